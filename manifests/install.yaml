@@ -406,6 +406,11 @@ spec:
                     items:
                       description: The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
                       properties:
+                        acceptChecks:
+                          description: |-
+                            Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
+                            is only held back. Default: false.
+                          type: boolean
                         checks:
                           description: |-
                             The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
@@ -1394,6 +1399,11 @@ spec:
                     items:
                       description: The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
                       properties:
+                        acceptChecks:
+                          description: |-
+                            Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
+                            is only held back. Default: false.
+                          type: boolean
                         checks:
                           description: |-
                             The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
@@ -2363,6 +2373,14 @@ spec:
                   Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
                   Default: `workflow.autoUndo`.
                 type: boolean
+              availableFor:
+                description: |-
+                  How long after submission the standby change can be activated: at most `366d`. Only with `standby`.
+                  Default: `90d`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               binaryValues:
                 additionalProperties:
                   type: string
@@ -2375,6 +2393,10 @@ spec:
                   autoUndo:
                     description: '`spec.autoUndo` at the time of the edit.'
                     type: boolean
+                  availableFor:
+                    description: '`spec.availableFor` at the time of the edit.'
+                    nullable: true
+                    type: string
                   contributors:
                     description: '`spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.'
                     items:
@@ -2385,6 +2407,10 @@ spec:
                     items:
                       type: string
                     type: array
+                  expiresAfter:
+                    description: '`spec.expiresAfter` at the time of the edit.'
+                    nullable: true
+                    type: string
                   publishAt:
                     description: '`spec.publishAt` at the time of the edit, unless it was already in the past.'
                     nullable: true
@@ -2446,13 +2472,28 @@ spec:
                     required:
                     - username
                     type: object
+                  standby:
+                    description: '`spec.standby` at the time of the edit.'
+                    nullable: true
+                    type: string
                   undoWindow:
                     description: '`spec.undoWindow` at the time of the edit.'
                     nullable: true
                     type: string
+                  urgent:
+                    description: '`spec.urgent` at the time of the edit.'
+                    type: boolean
                 required:
                 - requestedBy
                 type: object
+              expiresAfter:
+                description: |-
+                  Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
+                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               jsonValues:
                 additionalProperties:
                   type: string
@@ -2502,6 +2543,14 @@ spec:
                   type: string
                 description: Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
                 type: object
+              standby:
+                description: |-
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                maxLength: 63
+                nullable: true
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                type: string
               undoWindow:
                 description: |-
                   The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.
@@ -2510,6 +2559,11 @@ spec:
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
                 type: string
+              urgent:
+                description: |-
+                  Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
+                  could lift. Needs cluster version 4. Default: false.
+                type: boolean
               values:
                 description: |-
                   Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
@@ -2528,7 +2582,8 @@ spec:
             properties:
               conditions:
                 description: |-
-                  Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+                  Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
+                  expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
                   `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
@@ -5274,6 +5329,14 @@ spec:
               autoUndo:
                 description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.'
                 type: boolean
+              availableFor:
+                description: |-
+                  How long after submission the standby change can be activated: at most `366d`. Only with `standby`.
+                  Default: `90d`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'
                 maxLength: 174768
@@ -5400,6 +5463,14 @@ spec:
                 minimum: 0.0
                 nullable: true
                 type: integer
+              expiresAfter:
+                description: |-
+                  Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
+                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               json:
                 description: 'The value as JSON text, kept exactly as written: at most 131072 bytes.'
                 maxLength: 131072
@@ -5508,6 +5579,14 @@ spec:
                 nullable: true
                 pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
                 type: string
+              standby:
+                description: |-
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                maxLength: 63
+                nullable: true
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                type: string
               text:
                 description: 'The value as a string: at most 131072 bytes.'
                 maxLength: 131072
@@ -5527,6 +5606,11 @@ spec:
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
                 type: string
+              urgent:
+                description: |-
+                  Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
+                  could lift. Needs cluster version 4. Default: false.
+                type: boolean
               value:
                 description: The new value, as any JSON.
                 nullable: true
@@ -5548,6 +5632,11 @@ spec:
               reviews: []
             description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
+              availableUntil:
+                description: When a standby change can no longer be activated.
+                maxLength: 32
+                nullable: true
+                type: string
               baseVersions:
                 additionalProperties:
                   format: int64
@@ -5558,7 +5647,7 @@ spec:
                 type: object
               conditions:
                 description: |-
-                  Conditions: `Ready` (the change is published), `Reconciling`, `Stalled`, `PullRequestVerified` (with
+                  Conditions: `Ready` (the change is published or on standby), `Reconciling`, `Stalled`, `PullRequestVerified` (with
                   `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
@@ -5661,7 +5750,7 @@ spec:
                 type: string
               digest:
                 description: |-
-                  Digest of the cluster, path, key, operation, value, base version, undo window, `autoUndo` and `publishAt`. A review
+                  Digest of the cluster, path, key, operation, value, base version, and terms such as the undo window. A review
                   must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
@@ -5684,6 +5773,11 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              expiresAt:
+                description: When a published request with `spec.expiresAfter` is or was to be taken back.
+                maxLength: 32
+                nullable: true
+                type: string
               nativeApprovalsMissing:
                 description: How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
                 format: int32

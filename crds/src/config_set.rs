@@ -107,7 +107,8 @@ pub struct ConfigSetStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+    /// Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
+    /// expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
     /// `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]

@@ -287,7 +287,7 @@ pub struct PublishRequestStatus {
     /// The `metadata.generation` that this status describes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// Conditions: `Ready` (the change is published), `Reconciling`, `Stalled`, `PullRequestVerified` (with
+    /// Conditions: `Ready` (the change is published or on standby), `Reconciling`, `Stalled`, `PullRequestVerified` (with
     /// `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
@@ -297,7 +297,7 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub state: Option<String>,
-    /// Digest of the cluster, path, key, operation, value, base version, undo window, `autoUndo` and `publishAt`. A review
+    /// Digest of the cluster, path, key, operation, value, base version, and terms such as the undo window. A review
     /// must give it as `reviewedDigest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
@@ -321,6 +321,14 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub undo_until: Option<String>,
+    /// When a published request with `spec.expiresAfter` is or was to be taken back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub expires_at: Option<String>,
+    /// When a standby change can no longer be activated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 32))]
+    pub available_until: Option<String>,
     /// Details of the undo, once the change is undone. `state` stays `Published`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub undone: Option<Undone>,

@@ -23,6 +23,7 @@ pub struct ReaderRollout {
 
 /// The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
+#[serde(rename_all = "camelCase")]
 pub struct ReaderStage {
     /// Name of the stage, such as `canary`.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
@@ -47,6 +48,11 @@ pub struct ReaderStage {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 512)))]
     pub namespaces: Vec<String>,
+    /// Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
+    /// is only held back. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[garde(skip)]
+    pub accept_checks: bool,
     /// The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
     /// a query is a regular expression for the names of the pods that have the change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -1,4 +1,4 @@
-//! The terms of a request (`undoWindow`, `autoUndo` and `publishAt`), and the `with_terms!` macro that adds them to
+//! The terms of a request (such as `undoWindow` and `publishAt`), and the `with_terms!` macro that adds them to
 //! every spec that has them. The terms remain top-level fields, both in manifests and in Rust.
 
 /// The undo and scheduling options of a request, as written in a manifest.
@@ -10,6 +10,14 @@ pub struct Terms {
     pub auto_undo: bool,
     /// The earliest time to publish, in RFC 3339.
     pub publish_at: Option<String>,
+    /// Whether the change goes ahead of others in a rollout.
+    pub urgent: bool,
+    /// How long after publishing the change is taken back. For a standby change, the longest activation.
+    pub expires_after: Option<String>,
+    /// The name under which the approved change waits for a publisher to activate it.
+    pub standby: Option<String>,
+    /// How long after submission a standby change can be activated.
+    pub available_for: Option<String>,
 }
 
 /// Declares a struct with a field for each term, and accessors that get and set the fields as one [`Terms`].
@@ -56,21 +64,59 @@ macro_rules! with_terms {
             #[cfg_attr(not($edit), schemars(length(max = 64)))]
             #[serde(default, skip_serializing_if = "Option::is_none")]
             pub publish_at: Option<String>,
+
+            #[cfg_attr(not($edit),
+                doc = "Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers",
+                doc = "could lift. Needs cluster version 4. Default: false.")]
+            #[cfg_attr($edit, doc = "`spec.urgent` at the time of the edit.")]
+            #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+            pub urgent: bool,
+
+            #[cfg_attr(not($edit),
+                doc = "Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest",
+                doc = "activation. Needs cluster version 4. Default: never, or `1h` with `standby`.")]
+            #[cfg_attr($edit, doc = "`spec.expiresAfter` at the time of the edit.")]
+            #[cfg_attr(not($edit), schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32)))]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub expires_after: Option<String>,
+
+            #[cfg_attr(not($edit),
+                doc = "Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher",
+                doc = "can then activate it alone with `kubectl confman activate`. Needs cluster version 4.")]
+            #[cfg_attr($edit, doc = "`spec.standby` at the time of the edit.")]
+            #[cfg_attr(not($edit), schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"), length(max = 63)))]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub standby: Option<String>,
+
+            #[cfg_attr(not($edit),
+                doc = "How long after submission the standby change can be activated: at most `366d`. Only with `standby`.",
+                doc = "Default: `90d`.")]
+            #[cfg_attr($edit, doc = "`spec.availableFor` at the time of the edit.")]
+            #[cfg_attr(not($edit), schemars(regex(pattern = r"^([0-9]+[dhms])+$"), length(max = 32)))]
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            pub available_for: Option<String>,
             $($($after)*)?
         }
 
         impl $name {
             /// Returns the undo and scheduling options.
             pub fn terms(&self) -> Terms {
-                let Self { undo_window, auto_undo, publish_at, .. } = self;
-                Terms { undo_window: undo_window.clone(), auto_undo: *auto_undo, publish_at: publish_at.clone() }
+                Terms {
+                    undo_window: self.undo_window.clone(),
+                    auto_undo: self.auto_undo,
+                    publish_at: self.publish_at.clone(),
+                    urgent: self.urgent,
+                    expires_after: self.expires_after.clone(),
+                    standby: self.standby.clone(),
+                    available_for: self.available_for.clone(),
+                }
             }
 
             /// Replaces the undo and scheduling options.
             #[must_use]
             pub fn with_terms(self, terms: Terms) -> Self {
-                let Terms { undo_window, auto_undo, publish_at } = terms;
-                Self { undo_window, auto_undo, publish_at, ..self }
+                let Terms { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
+                Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, ..self }
             }
         }
     };

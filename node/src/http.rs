@@ -4,6 +4,7 @@
 //! in `routes`. Handlers parse input with `extract`, reach the rest of the node through `App`, and encode output with
 //! `response`.
 
+mod cut_off;
 pub mod extract;
 mod gauges;
 pub mod middleware;
@@ -27,6 +28,7 @@ use confman_schema::SchemaSet;
 use confman_store::{SnapshotView, StoreStats};
 use tokio::sync::Semaphore;
 
+pub(crate) use self::cut_off::CutOffLease;
 use self::extract::concurrency::ConcurrencyLimiter;
 use self::extract::context::{Caller, RequestContext, read_problem, storage_problem};
 use self::response::view_cache::{RenderedView, ViewCache, ViewKey};
@@ -98,6 +100,7 @@ pub struct App {
     pub started: Instant,
     /// Cancelled when shutdown begins, which makes the node report not ready.
     pub stopping: tokio_util::sync::CancellationToken,
+    pub(crate) cut_off_lease: CutOffLease,
 }
 
 impl App {

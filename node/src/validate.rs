@@ -233,7 +233,8 @@ impl Validator {
             Command::ApproveRequest(review) | Command::PublishApproved(review) => {
                 review.verdict = self.validate_request(view, &review.request_id, http_reviewer(&review.review))?;
             }
-            Command::PublishHeld(held) => match self.validate_request(view, &held.request_id, None) {
+            Command::ActivateStandby(activate) => activate.verdict = self.validate_activation(view, activate)?,
+            Command::PublishHeld(held) => match self.validate_timed_step(view, &held.request_id) {
                 // No client is waiting for the result, so record the rejection in the log.
                 Err(ValidationError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
                 verdict => held.verdict = verdict?,

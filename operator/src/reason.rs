@@ -23,7 +23,8 @@ pub(crate) enum Reason {
     SecretMissing, SecretNotLabelled, SecretNotReadable, SecretOfAnother, SecretsReady, TooLarge, ValuesBreakSchema,
     ValuesHold, ValuesTooOld, WriteDenied,
     // Reasons of a `PublishRequest`.
-    AlreadyApplied, OfAnotherCluster, Submitted, Unreadable, ValueChangedSince, WaitingForPublisher,
+    AlreadyApplied, ExpiryFailed, OfAnotherCluster, Standby, StandbyInvalid, Submitted, Unreadable, ValueChangedSince,
+    WaitingForPublisher,
     // Reasons of the `PullRequestVerified` condition.
     Checking, ForgeUnavailable, NotCovered, Verified,
     // Reasons of a `ConfigSet`.

@@ -393,6 +393,11 @@ spec:
                     items:
                       description: The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
                       properties:
+                        acceptChecks:
+                          description: |-
+                            Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
+                            is only held back. Default: false.
+                          type: boolean
                         checks:
                           description: |-
                             The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in
@@ -1381,6 +1386,11 @@ spec:
                     items:
                       description: The readers that get a change together. Set at most one of `pods`, `readers` and `namespaces`.
                       properties:
+                        acceptChecks:
+                          description: |-
+                            Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
+                            is only held back. Default: false.
+                          type: boolean
                         checks:
                           description: |-
                             The metrics that must stay within their thresholds from this stage to the end of the bake: at most 8. `$pods` in

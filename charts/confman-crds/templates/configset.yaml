@@ -53,6 +53,14 @@ spec:
                   Undo an edit automatically if its rollout or watch fails within the undo window. Changing it replaces an open request.
                   Default: `workflow.autoUndo`.
                 type: boolean
+              availableFor:
+                description: |-
+                  How long after submission the standby change can be activated: at most `366d`. Only with `standby`.
+                  Default: `90d`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               binaryValues:
                 additionalProperties:
                   type: string
@@ -65,6 +73,10 @@ spec:
                   autoUndo:
                     description: '`spec.autoUndo` at the time of the edit.'
                     type: boolean
+                  availableFor:
+                    description: '`spec.availableFor` at the time of the edit.'
+                    nullable: true
+                    type: string
                   contributors:
                     description: '`spec.onBehalfOf` at the time of the edit, plus the authors of earlier unpublished edits. They cannot approve.'
                     items:
@@ -75,6 +87,10 @@ spec:
                     items:
                       type: string
                     type: array
+                  expiresAfter:
+                    description: '`spec.expiresAfter` at the time of the edit.'
+                    nullable: true
+                    type: string
                   publishAt:
                     description: '`spec.publishAt` at the time of the edit, unless it was already in the past.'
                     nullable: true
@@ -136,13 +152,28 @@ spec:
                     required:
                     - username
                     type: object
+                  standby:
+                    description: '`spec.standby` at the time of the edit.'
+                    nullable: true
+                    type: string
                   undoWindow:
                     description: '`spec.undoWindow` at the time of the edit.'
                     nullable: true
                     type: string
+                  urgent:
+                    description: '`spec.urgent` at the time of the edit.'
+                    type: boolean
                 required:
                 - requestedBy
                 type: object
+              expiresAfter:
+                description: |-
+                  Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
+                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               jsonValues:
                 additionalProperties:
                   type: string
@@ -192,6 +223,14 @@ spec:
                   type: string
                 description: Map of key to a reference to an external secret, such as `vault://payments/stripe#key`.
                 type: object
+              standby:
+                description: |-
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                maxLength: 63
+                nullable: true
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                type: string
               undoWindow:
                 description: |-
                   The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.
@@ -200,6 +239,11 @@ spec:
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
                 type: string
+              urgent:
+                description: |-
+                  Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
+                  could lift. Needs cluster version 4. Default: false.
+                type: boolean
               values:
                 description: |-
                   Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
@@ -218,7 +262,8 @@ spec:
             properties:
               conditions:
                 description: |-
-                  Conditions: `Ready` (the live values equal the spec), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
+                  Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
+                  expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
                   `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:

@@ -60,6 +60,14 @@ spec:
               autoUndo:
                 description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.'
                 type: boolean
+              availableFor:
+                description: |-
+                  How long after submission the standby change can be activated: at most `366d`. Only with `standby`.
+                  Default: `90d`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               binary:
                 description: 'The value as bytes in base64: at most 131072 bytes decoded.'
                 maxLength: 174768
@@ -186,6 +194,14 @@ spec:
                 minimum: 0.0
                 nullable: true
                 type: integer
+              expiresAfter:
+                description: |-
+                  Take the change back this long after publishing, such as `1h`: at most `30d`. With `standby`, the longest
+                  activation. Needs cluster version 4. Default: never, or `1h` with `standby`.
+                maxLength: 32
+                nullable: true
+                pattern: ^([0-9]+[dhms])+$
+                type: string
               json:
                 description: 'The value as JSON text, kept exactly as written: at most 131072 bytes.'
                 maxLength: 131072
@@ -294,6 +310,14 @@ spec:
                 nullable: true
                 pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
                 type: string
+              standby:
+                description: |-
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
+                maxLength: 63
+                nullable: true
+                pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                type: string
               text:
                 description: 'The value as a string: at most 131072 bytes.'
                 maxLength: 131072
@@ -313,6 +337,11 @@ spec:
                 nullable: true
                 pattern: ^([0-9]+[dhms])+$
                 type: string
+              urgent:
+                description: |-
+                  Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that the requester and approvers
+                  could lift. Needs cluster version 4. Default: false.
+                type: boolean
               value:
                 description: The new value, as any JSON.
                 nullable: true
@@ -334,6 +363,11 @@ spec:
               reviews: []
             description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
+              availableUntil:
+                description: When a standby change can no longer be activated.
+                maxLength: 32
+                nullable: true
+                type: string
               baseVersions:
                 additionalProperties:
                   format: int64
@@ -344,7 +378,7 @@ spec:
                 type: object
               conditions:
                 description: |-
-                  Conditions: `Ready` (the change is published), `Reconciling`, `Stalled`, `PullRequestVerified` (with
+                  Conditions: `Ready` (the change is published or on standby), `Reconciling`, `Stalled`, `PullRequestVerified` (with
                   `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
                 items:
                   properties:
@@ -447,7 +481,7 @@ spec:
                 type: string
               digest:
                 description: |-
-                  Digest of the cluster, path, key, operation, value, base version, undo window, `autoUndo` and `publishAt`. A review
+                  Digest of the cluster, path, key, operation, value, base version, and terms such as the undo window. A review
                   must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
@@ -470,6 +504,11 @@ spec:
                   type: string
                 maxItems: 64
                 type: array
+              expiresAt:
+                description: When a published request with `spec.expiresAfter` is or was to be taken back.
+                maxLength: 32
+                nullable: true
+                type: string
               nativeApprovalsMissing:
                 description: How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
                 format: int32

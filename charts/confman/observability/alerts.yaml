@@ -120,3 +120,17 @@ groups:
         annotations:
           summary: Old backups could not be deleted within the last day, so they accumulate.
           description: See docs/operations/monitoring.md#confmanbackuppruningfails for the runbook.
+      - alert: ConfmanExpiryOverdue
+        expr: max by (cluster, namespace, job) (confman_expiries_overdue) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: A temporary change has expired and is still live.
+          description: See docs/operations/monitoring.md#confmanexpiryoverdue for the runbook.
+      - alert: ConfmanStandbyChangeInvalid
+        expr: max by (cluster, namespace, job) (confman_standby_changes_invalid) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An approved standby change can no longer be activated.
+          description: See docs/operations/monitoring.md#confmanstandbychangeinvalid for the runbook.

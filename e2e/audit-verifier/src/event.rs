@@ -9,6 +9,8 @@ use super::json::{self, Members as _};
 use super::pull_request::PullRequest;
 use super::terms::Terms;
 
+pub(super) const NODES: &str = "user:system:confman-node";
+
 pub(super) enum Line {
     Begin { cluster_id: String, filtered: bool },
     Event(Box<Event>),
@@ -40,6 +42,7 @@ pub(super) struct Event {
     pub(super) key: Option<String>,
     pub(super) change: Change,
     pub(super) workflow: Option<Workflow>,
+    pub(super) comment: Option<String>,
 }
 
 #[derive(Default)]
@@ -141,6 +144,7 @@ impl Event {
             key,
             change: change.unwrap_or_default(),
             workflow,
+            comment: line.optional_text("comment")?,
             computed_hash: canonical_hash(&line),
         })
     }

@@ -2,7 +2,7 @@
 //! code with the product, so that a bug there is not repeated here.
 //!
 //! `verify` parses each line (`event`), checks the hash chain (`chain`), and checks versions and approvals (`rules`,
-//! `approvals`, `undo`).
+//! `approvals`, `undo`, `standby`, `versions`).
 
 mod approvals;
 mod chain;
@@ -10,8 +10,10 @@ mod event;
 mod json;
 mod pull_request;
 mod rules;
+mod standby;
 mod terms;
 mod undo;
+mod versions;
 
 use std::io::{self, BufRead, Read as _};
 

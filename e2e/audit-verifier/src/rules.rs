@@ -7,11 +7,12 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use super::approvals::{Approvals, is_person};
-use super::event::{Event, Workflow, canonical_hash};
+use super::event::{Event, NODES, Workflow, canonical_hash};
 use super::pull_request::{PullRequest, PullRequestId};
+use super::standby::Standby;
 use super::undo::UndoTracker;
+use super::versions::{Base, Versions};
 
-const NODES: &str = "user:system:confman-node";
 /// How long root admins must be able to reject a recovery of root admins.
 const RECOVERY_DELAY: SignedDuration = SignedDuration::from_hours(3 * 24);
 
@@ -22,7 +23,11 @@ pub(super) struct Rules {
     filtered: bool,
     has_hidden: bool,
     keys: BTreeMap<(String, String), KeyState>,
+    versions: Versions,
     requests: BTreeMap<String, Request>,
+    /// The IDs of the standby changes with each digest, oldest first.
+    standby_ids: BTreeMap<String, Vec<String>>,
+    activation_ids: BTreeSet<String>,
     set: Option<PublishedSet>,
     undos: UndoTracker,
     /// Each namespace with the pull requests that have published there.
@@ -43,18 +48,54 @@ struct PublishedSet {
     request_id: String,
     /// The log entry that must publish the whole set.
     index: u64,
-    content_digests: Vec<Option<String>>,
+    contents: Vec<Content>,
     /// `false` if some of the set's events may be hidden.
     is_whole: bool,
 }
 
+/// The digest of what was published, without the terms.
+struct Content {
+    /// With the base versions that the events name.
+    stated: Option<String>,
+    /// With the base versions at submission, if the request may follow the versions since.
+    submitted: Option<String>,
+    /// Whether a filter hides the base versions at submission.
+    is_base_hidden: bool,
+}
+
+impl Content {
+    fn of_set(parts: &[Self]) -> Self {
+        let hash = |digests: Vec<Option<&String>>| Some(canonical_hash(&json!({ "changes": digests })));
+        Self {
+            stated: hash(parts.iter().map(|it| it.stated.as_ref()).collect()),
+            submitted: hash(parts.iter().map(|it| it.submitted.as_ref()).collect()),
+            is_base_hidden: parts.iter().any(|it| it.is_base_hidden),
+        }
+    }
+}
+
 struct Request {
+    /// The log index of its submission.
+    index: u64,
+    standby: Option<Standby>,
     digest: String,
     target: (String, Option<String>),
     approvals: Approvals,
     /// For a recovery of root admins: the time from which it may take effect without approval.
     recovers_at: Option<Timestamp>,
     has_ended: bool,
+}
+
+impl Request {
+    fn note_state(&mut self, workflow: &Workflow) {
+        if let Some(standby) = &mut self.standby {
+            standby.is_approved = workflow.state == "Approved";
+        }
+    }
+
+    fn can_be_activated(&self) -> bool {
+        !self.has_ended && self.standby.as_ref().is_some_and(|it| it.is_approved)
+    }
 }
 
 impl Rules {
@@ -97,7 +138,9 @@ impl Rules {
             ("request.rejected" | "request.withdrawn" | "request.superseded", Some(workflow)) => {
                 self.on_ended(event, workflow, &mut violations);
             }
-            ("request.commented", Some(_)) if event.change.new_version.is_none() => {}
+            ("request.commented", Some(workflow)) if event.change.new_version.is_none() => {
+                self.on_commented(event, workflow, &mut violations);
+            }
             (_, Some(workflow)) if UndoTracker::is_undo(event) => self.on_undone(event, workflow, &mut violations),
             (action, None) if action.starts_with("request.") || action == "config.published" => {
                 violations.push("belongs to no request".to_owned());
@@ -111,6 +154,7 @@ impl Rules {
             (_, Some(workflow)) => self.on_applied(event, workflow, &mut violations),
         }
         self.check_version(event, &mut violations);
+        self.versions.record(event);
         violations
     }
 
@@ -125,25 +169,33 @@ impl Rules {
             violations.push(format!("needs {required} approvals, which are too few"));
         }
         let recovers_at = recovery_time(event, workflow);
+        let standby = Standby::submitted(event, workflow);
+        if standby.is_some() {
+            let ids = self.standby_ids.entry(workflow.digest.clone()).or_default();
+            ids.push(workflow.request_id.clone());
+        }
         let request = Request {
+            index: event.position.index,
+            standby,
             digest: workflow.digest.clone(),
             target: event_target(event),
             approvals: Approvals::new(&event.principal, contributors, required.max(minimum)),
             recovers_at,
             has_ended: !is_pending && recovers_at.is_none(),
         };
-        if self.requests.insert(workflow.request_id.clone(), request).is_some() {
+        let is_known = self.requests.insert(workflow.request_id.clone(), request).is_some();
+        if is_known || self.activation_ids.contains(&workflow.request_id) {
             violations.push(format!("submits request {} again", workflow.request_id));
         }
     }
 
     fn find_request<'r>(
         &'r mut self,
+        id: &str,
         event: &Event,
         workflow: &Workflow,
         violations: &mut Vec<String>,
     ) -> Option<&'r mut Request> {
-        let id = &workflow.request_id;
         let Some(request) = self.requests.get_mut(id) else {
             if !self.has_hidden {
                 violations.push(format!("is about request {id}, which nobody submitted"));
@@ -171,7 +223,8 @@ impl Rules {
         if !is_person(approver) {
             violations.push(format!("{approver} is no person and approves"));
         }
-        if let Some(request) = self.find_request(event, workflow, violations) {
+        if let Some(request) = self.find_request(&workflow.request_id, event, workflow, violations) {
+            request.note_state(workflow);
             request.approvals.add_native(approver, event.login.as_ref(), violations);
         }
     }
@@ -187,7 +240,8 @@ impl Rules {
         if let Some(operation @ ("Govern" | "Rollback")) = workflow.operation.as_deref() {
             violations.push(format!("a pull request cannot approve a {operation} request"));
         }
-        if let Some(request) = self.find_request(event, workflow, violations) {
+        if let Some(request) = self.find_request(&workflow.request_id, event, workflow, violations) {
+            request.note_state(workflow);
             request
                 .approvals
                 .add_pull_request(event.position.index, pull, violations);
@@ -195,13 +249,24 @@ impl Rules {
     }
 
     fn on_ended(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
-        if let Some(request) = self.find_request(event, workflow, violations) {
+        if let Some(request) = self.find_request(&workflow.request_id, event, workflow, violations) {
             request.has_ended = true;
         }
     }
 
+    fn on_commented(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
+        // A comment can return a request to review, but never approves one.
+        let request = self.requests.get_mut(&workflow.request_id);
+        if let Some(request) = request.filter(|_| workflow.state == "PendingReview") {
+            request.note_state(workflow);
+        }
+        if !self.filtered {
+            self.undos.on_commented(event, workflow, &self.versions, violations);
+        }
+    }
+
     fn on_undone(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
-        let is_known = self.undos.on_restored(event, workflow, violations);
+        let is_known = self.undos.on_restored(event, workflow, &self.versions, violations);
         // A namespace's export has all its events, but a filter may hide the publication or other keys of the undo.
         if self.filtered {
             self.undos.on_hidden_event();
@@ -211,8 +276,21 @@ impl Rules {
         }
     }
 
+    /// The ID of the request whose approvals a publication rests on: for an activation, that of its standby change.
+    fn approved_id(&self, workflow: &Workflow) -> String {
+        let own = &workflow.request_id;
+        let is_activation = workflow.terms.as_ref().is_some_and(|terms| terms.standby.is_some());
+        let ids = self.standby_ids.get(&workflow.digest);
+        let Some(ids) = ids.filter(|_| is_activation && !self.requests.contains_key(own)) else {
+            return own.clone();
+        };
+        let is_available = |id: &&String| self.requests.get(*id).is_some_and(Request::can_be_activated);
+        ids.iter().rfind(is_available).or(ids.last()).unwrap_or(own).clone()
+    }
+
     fn on_applied(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) {
-        let mut content = self.content_digest(event, workflow);
+        let approved_id = self.approved_id(workflow);
+        let mut content = self.content(event, workflow, self.requests.get(&approved_id));
         self.undos.on_published(event, workflow);
         let publish_at = workflow.terms.as_ref().and_then(|terms| terms.publish_at);
         if event.time() < publish_at {
@@ -222,35 +300,66 @@ impl Rules {
             let mut set = self.set.take().unwrap_or_else(|| PublishedSet {
                 request_id: workflow.request_id.clone(),
                 index: event.position.index,
-                content_digests: Vec::new(),
+                contents: Vec::new(),
                 is_whole: !self.has_hidden || workflow.set_position == Some(1),
             });
-            set.content_digests.push(content);
-            if set.is_whole && workflow.set_position != Some(set.content_digests.len() as u64) {
+            set.contents.push(content);
+            if set.is_whole && workflow.set_position != Some(set.contents.len() as u64) {
                 violations.push(format!("is out of place in change set {}", set.request_id));
             }
             if workflow.set_position < Some(size) {
                 self.set = Some(set);
                 return;
             }
-            content = set
-                .is_whole
-                .then(|| canonical_hash(&json!({ "changes": set.content_digests })));
+            content = Content::of_set(&set.contents);
+            content.stated = content.stated.filter(|_| set.is_whole);
         }
-        if let Some(terms) = &workflow.terms {
-            content = content.map(|content| canonical_hash(&terms.digest_input(&content)));
-        }
-        if content.is_some_and(|content| content != workflow.digest) {
+        let standby = self.requests.get(&approved_id).and_then(|it| it.standby.as_ref());
+        let terms = standby.map(|it| &it.terms).or(workflow.terms.as_ref());
+        let is_approved = |digest: &String| {
+            let with_terms = terms.map(|terms| canonical_hash(&terms.digest_input(digest)));
+            *with_terms.as_ref().unwrap_or(digest) == workflow.digest
+        };
+        let fits = content.stated.is_none() || content.stated.iter().chain(&content.submitted).any(is_approved);
+        if !fits && !content.is_base_hidden {
             violations.push("put something into force that is not what was approved".to_owned());
         }
-        let Some(request) = self.find_request(event, workflow, violations) else {
+        let is_judged = fits || !content.is_base_hidden;
+        if self.check_approvals(&approved_id, event, workflow, violations) {
+            self.checked += u64::from(is_judged);
+            self.unchecked += u64::from(!is_judged);
+        }
+    }
+
+    /// Checks that the request `approved_id` allows this publication. Returns whether its approvals were counted.
+    fn check_approvals(
+        &mut self,
+        approved_id: &str,
+        event: &Event,
+        workflow: &Workflow,
+        violations: &mut Vec<String>,
+    ) -> bool {
+        let is_activation = approved_id != workflow.request_id;
+        if is_activation && !self.activation_ids.insert(workflow.request_id.clone()) {
+            violations.push(format!("publishes activation {} again", workflow.request_id));
+        }
+        let Some(request) = self.find_request(approved_id, event, workflow, violations) else {
             self.unchecked += u64::from(self.has_hidden);
-            return;
+            return false;
         };
+        if let Some(standby) = &request.standby {
+            if !is_activation {
+                violations.push(format!("publishes standby change {approved_id} itself"));
+            }
+            standby.check_activation(approved_id, event, workflow, violations);
+            // The same pull requests stand behind every activation.
+            request.approvals.check_enough(violations);
+            return true;
+        }
         request.has_ended = true;
         if request.recovers_at.is_some_and(|at| event.time() >= Some(at)) && event.action == "namespace.updated" {
             self.unreviewed += 1;
-            return;
+            return false;
         }
         for id in request.approvals.check_enough(violations) {
             let number = id.2;
@@ -260,18 +369,34 @@ impl Rules {
                 ));
             }
         }
-        self.checked += 1;
+        true
+    }
+
+    fn content(&self, event: &Event, workflow: &Workflow, request: Option<&Request>) -> Content {
+        let base = request.map_or(Base::Hidden, |it| {
+            self.versions.base_at_submission(it.index, event, workflow)
+        });
+        let digest = |version: Option<u64>| self.content_digest(event, workflow, version?);
+        Content {
+            stated: digest(workflow.base_version),
+            submitted: digest(if let Base::Version(number) = base {
+                Some(number)
+            } else {
+                workflow.base_version
+            }),
+            is_base_hidden: self.filtered && base == Base::Hidden,
+        }
     }
 
     /// The digest that approvals of this change must name, or `None` if the event lacks the fields to compute it.
-    fn content_digest(&self, event: &Event, workflow: &Workflow) -> Option<String> {
+    fn content_digest(&self, event: &Event, workflow: &Workflow, base_version: u64) -> Option<String> {
         let operation = workflow.operation.clone()?;
         // For other operations, the event does not contain every input of the digest.
         if !matches!(operation.as_str(), "Put" | "Delete" | "Rollback") {
             return None;
         }
         let mut content = json!({
-            "baseVersion": workflow.base_version?,
+            "baseVersion": base_version,
             "clusterId": self.cluster_id.as_ref()?,
             "key": event.key.as_ref()?,
             "namespace": event.namespace,

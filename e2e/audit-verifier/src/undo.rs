@@ -1,23 +1,45 @@
 //! Checks undos. An undo must be the exact inverse of a request that was approved with an undo window: complete, at
 //! most once, within the window, and with no newer version of its keys.
+//!
+//! An expiring request needs no window: the nodes undo it at or after its end, and a person may do so earlier. That undo
+//! leaves out the keys that have a newer version. No undo restores a temporary value.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::event::{Event, Workflow};
+use super::event::{Event, NODES, Workflow};
 use super::terms::Terms;
+use super::versions::Versions;
 
 const OPERATOR: &str = "user:system:confman-courier";
 
-/// A published request with an undo window.
+/// A published request with an undo window or an expiry.
 struct UndoableRequest {
     terms: Terms,
     digest: String,
     namespace: String,
     published_at: Option<Timestamp>,
-    /// For each key that is not restored yet: the published version, and the digest of the previous value.
-    keys: BTreeMap<String, (Option<u64>, Option<String>)>,
+    /// The keys that are not restored yet.
+    keys: BTreeMap<String, PublishedKey>,
+}
+
+struct PublishedKey {
+    version: u64,
+    is_deletion: bool,
+}
+
+impl UndoableRequest {
+    /// The end of its temporary values, or else of its undo window.
+    fn end(&self) -> Option<Timestamp> {
+        let period = self.terms.expires_after.or(self.terms.undo_window)?;
+        self.published_at?.checked_add(period).ok()
+    }
+
+    fn forget_replaced_keys(&mut self, versions: &Versions) {
+        let namespace = &self.namespace;
+        self.keys.retain(|key, it| versions.last(namespace, key) == it.version);
+    }
 }
 
 #[derive(Default)]
@@ -33,7 +55,10 @@ impl UndoTracker {
     }
 
     pub(super) fn on_published(&mut self, event: &Event, workflow: &Workflow) {
-        let terms = workflow.terms.as_ref().filter(|terms| terms.undo_window.is_some());
+        let terms = workflow
+            .terms
+            .as_ref()
+            .filter(|terms| terms.undo_window.or(terms.expires_after).is_some());
         let (Some(terms), Some(key)) = (terms, &event.key) else {
             return;
         };
@@ -47,10 +72,35 @@ impl UndoTracker {
                 published_at: event.time(),
                 keys: BTreeMap::new(),
             });
-        let change = &event.change;
-        published
-            .keys
-            .insert(key.clone(), (change.new_version, change.previous_digest.clone()));
+        let written = PublishedKey {
+            version: event.change.new_version.unwrap_or(0),
+            is_deletion: event.change.new_digest.is_none(),
+        };
+        published.keys.insert(key.clone(), written);
+    }
+
+    /// Checks the comment with which the nodes close an expired request that has nothing left to restore.
+    pub(super) fn on_commented(
+        &mut self,
+        event: &Event,
+        workflow: &Workflow,
+        versions: &Versions,
+        violations: &mut Vec<String>,
+    ) {
+        let id = &workflow.request_id;
+        let closes = event.principal == NODES && event.comment.as_ref().is_some_and(|it| it.starts_with("expired at "));
+        let Some(published) = self.published.get_mut(id).filter(|_| closes) else {
+            return;
+        };
+        published.forget_replaced_keys(versions);
+        // A temporary deletion also ends with the deletion of its namespace.
+        if published.keys.values().any(|it| !it.is_deletion) {
+            violations.push(format!("closes request {id} while its temporary values are live"));
+        }
+        if event.time() < published.end() {
+            violations.push(format!("closes request {id} before it expires"));
+        }
+        published.keys.clear();
     }
 
     /// Forgets the undo in progress, because it may continue in hidden events.
@@ -76,32 +126,43 @@ impl UndoTracker {
     }
 
     /// Returns `false` if no matching publication has been seen.
-    pub(super) fn on_restored(&mut self, event: &Event, workflow: &Workflow, violations: &mut Vec<String>) -> bool {
+    pub(super) fn on_restored(
+        &mut self,
+        event: &Event,
+        workflow: &Workflow,
+        versions: &Versions,
+        violations: &mut Vec<String>,
+    ) -> bool {
         let id = &workflow.request_id;
         let Some(published) = self.published.get_mut(id) else {
             return false;
         };
-        let Some((version, before)) = event.key.as_ref().and_then(|key| published.keys.remove(key)) else {
+        let Some((key, written)) = event.key.as_ref().and_then(|key| published.keys.remove_entry(key)) else {
             return false;
         };
         self.in_progress = Some((id.clone(), event.position.index));
-        let end = published.published_at.zip(published.terms.undo_window);
-        let end = end.and_then(|(at, window)| at.checked_add(window).ok());
+        let expires = published.terms.expires_after.is_some();
+        if expires {
+            published.forget_replaced_keys(versions);
+        }
+        let is_before_end = event.time().zip(published.end()).is_some_and(|(time, end)| time < end);
+        let before = versions.permanent(&published.namespace, &key, written.version.saturating_sub(1));
         let rules = [
             (
                 published.digest == workflow.digest && published.namespace == event.namespace,
                 "under another digest or namespace",
             ),
+            (expires || is_before_end, "after its undo window"),
             (
-                event.time().zip(end).is_some_and(|(time, end)| time < end),
-                "after its undo window",
+                event.principal != NODES || (expires && !is_before_end),
+                "by the nodes, before it expires",
             ),
             (
-                event.change.new_version == version.map(|version| version + 1),
+                event.change.new_version == written.version.checked_add(1),
                 "after a later version of the key",
             ),
             (
-                event.change.new_digest == before,
+                before.is_none_or(|it| it.digest == event.change.new_digest),
                 "with another value than the one it replaced",
             ),
             (

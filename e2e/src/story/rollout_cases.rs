@@ -10,6 +10,7 @@ mod exposure;
 mod governance;
 mod http_readers;
 mod manifests;
+mod on_call;
 mod prometheus;
 mod readiness;
 mod retry;
@@ -61,10 +62,12 @@ const CONSUL_CASES: &[NamedCase] = &[
     ("checks-consul-bad", consul_readers::bad_values_are_undone),
     ("checks-consul-good", consul_readers::good_value_reaches_all),
 ];
-/// These would disturb any other case.
+/// These would disturb any other case, or measure a time that other cases would distort.
 const SOLITARY_CASES: &[NamedCase] = &[
     ("checks-consul-kill-leader", consul_readers::leader_is_killed),
     ("checks-consul-kill-operator", consul_readers::operator_is_killed),
+    ("on-call-urgent", on_call::urgent_fix_passes_freeze_and_bake),
+    ("on-call-standby", on_call::activation_ends_without_its_leader),
 ];
 /// The groups run one after the other, each with that many cases at a time.
 const GROUPS: [(&[NamedCase], usize); 3] = [(CASES, MAX_CONCURRENT_CASES), (CONSUL_CASES, 2), (SOLITARY_CASES, 1)];

@@ -67,6 +67,10 @@ impl ChangeSetBody {
             undo_window: None,
             auto_undo: false,
             publish_at: None,
+            urgent: false,
+            expires_after: None,
+            standby: None,
+            available_for: None,
         }
     }
 }

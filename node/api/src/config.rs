@@ -41,6 +41,10 @@ pub struct ConfigValueView {
     /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
+    /// When the value is taken back, if an expiring request published it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub expires_at: Option<Timestamp>,
     /// Who published the version: the last approver, or the writer if no approval was required.
     #[schema(value_type = String, example = "user:bob")]
     pub published_by: Principal,
@@ -80,6 +84,8 @@ struct FieldsAfterValue<'a> {
     version: u64,
     digest: &'a Digest,
     published_at: Timestamp,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<Timestamp>,
     published_by: &'a Principal,
     approvers: &'a [Principal],
     request_id: Option<&'a RequestId>,
@@ -104,6 +110,7 @@ pub fn write_value_view(version: &Version, out: &mut Vec<u8>) -> bool {
         version: version.number,
         digest,
         published_at: version.published_at,
+        expires_at: version.expires_at(),
         published_by: &version.published_by,
         approvers: &version.approvers,
         request_id: version.request_id.as_ref(),
@@ -186,6 +193,10 @@ pub struct KeyView {
     /// Time at which the live value was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
+    /// When the value is taken back, if an expiring request published it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub expires_at: Option<Timestamp>,
 }
 
 impl KeyView {
@@ -198,6 +209,7 @@ impl KeyView {
             version: version.number,
             digest: version.digest?,
             published_at: version.published_at,
+            expires_at: version.expires_at(),
         })
     }
 }
@@ -245,6 +257,7 @@ mod tests {
             position: LogPosition { term: 2, index: 40 },
             is_sensitive: false,
             schema_revision: None,
+            expiry: None,
         }
     }
 

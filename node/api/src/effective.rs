@@ -33,6 +33,10 @@ pub struct EffectiveValueView {
     /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
+    /// When the value is taken back, if an expiring request published it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub expires_at: Option<Timestamp>,
     /// True if the schema marks the key as sensitive or encrypted.
     #[serde(default)]
     pub sensitive: bool,
@@ -62,6 +66,7 @@ impl EffectiveValueView {
             version: version.number,
             digest: version.digest?,
             published_at: version.published_at,
+            expires_at: version.expires_at(),
             sensitive: true,
             deprecated,
         })

@@ -46,6 +46,10 @@ pub struct VersionView {
     /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
+    /// When the value is taken back, if an expiring request published it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub expires_at: Option<Timestamp>,
     /// Who published the version: the last approver, or the writer if no approval was required.
     #[schema(value_type = String, example = "user:bob")]
     pub published_by: Principal,
@@ -77,6 +81,7 @@ impl VersionView {
             digest: version.digest,
             sensitive: hidden,
             published_at: version.published_at,
+            expires_at: version.expires_at(),
             published_by: version.published_by,
             approvers: version.approvers,
             request_id: version.request_id,
@@ -126,6 +131,7 @@ mod tests {
             position: LogPosition { term: 1, index: 9 },
             is_sensitive: false,
             schema_revision: None,
+            expiry: None,
         }
     }
 

@@ -28,6 +28,7 @@
 //! | `POST membership` | `MembershipBody` → `MembershipView` |
 //! | `POST transfer-leader` | `TransferBody` → `LeaderView` |
 //! | `POST backup` | [`NodeStatus`], which later reports the result |
+//! | `POST leave-service` | [`NodeStatus`] |
 //! | `GET stamp-keys` | [`Items<StampKey>`] |
 //! | `GET governance` (L) | [`ClusterGovernanceStatus`] |
 //! | `GET namespaces` (L) | [`Items<ConfigNamespace>`] |
@@ -208,6 +209,13 @@ pub struct NodeStatus {
     /// Name of the key that the node encrypts secrets with; `None` if it has no usable key.
     #[serde(default)]
     pub sealing_key: Option<String>,
+    /// Whether the node is ready and its state is up to date. Nodes before version 0.4 omit it.
+    #[serde(default)]
+    pub is_current: bool,
+    /// Whether the node's state has not been up to date for several seconds. The node cannot tell whether the others
+    /// have a quorum. Nodes before version 0.4 omit it.
+    #[serde(default)]
+    pub is_cut_off: bool,
 }
 
 /// The backup results that a node has seen since it started. The leader takes scheduled backups; any node takes one on

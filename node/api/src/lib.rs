@@ -60,6 +60,7 @@ pub mod schema;
 pub mod search;
 pub mod spring;
 pub mod target;
+pub mod temporary;
 mod terms;
 pub mod validation;
 mod warning_schema;

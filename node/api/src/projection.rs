@@ -140,6 +140,9 @@ pub struct Publication {
     /// How many of the changed keys now have a later version. Nodes before version 0.4 omit it.
     #[serde(default)]
     pub replaced_keys: usize,
+    /// Whether it goes ahead of other changes, and soaks only briefly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_urgent: bool,
     /// Whether an ancestor's rollout still keeps it out of the projection.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_ancestor: bool,
@@ -172,6 +175,9 @@ pub struct CompareRequest {
 pub struct CompareResponse {
     /// The keys whose live value differs from the expected one.
     pub differing: Vec<ConfigKey>,
+    /// For each key with a temporary value or deletion, whether it returns to what is expected.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub temporary: BTreeMap<ConfigKey, bool>,
 }
 
 /// Counts and health of a namespace, from which the operator builds the status of its `ConfigNamespace`.

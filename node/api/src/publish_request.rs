@@ -23,6 +23,7 @@ use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
+use crate::temporary::TemporaryView;
 use crate::terms::with_terms;
 pub use crate::warning_schema::WarningSchema;
 
@@ -124,6 +125,9 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>, format = DateTime)]
         pub undo_until: Option<Timestamp>,
+        /// The state of an expiring request, a standby change or an activation.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub temporary: Option<TemporaryView>,
         /// Details of the undo, once the change is undone. `state` stays `Published`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub undone: Option<UndoneView>,
@@ -400,6 +404,12 @@ pub struct PublishRequestItem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1h")]
     pub undo_window: Option<Period>,
+    /// True if the request is urgent.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub urgent: bool,
+    /// The state of an expiring request, a standby change or an activation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub temporary: Option<TemporaryView>,
     /// True if the request was published and then undone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undone: bool,
@@ -459,6 +469,8 @@ impl PublishRequestItem {
             published_version: request.published_version,
             keys: request.is_change_set().then(|| request.effective_changes().count()),
             undo_window: request.terms.undo_window,
+            urgent: request.terms.urgent,
+            temporary: TemporaryView::from_request(request),
             undone: request.undone.is_some(),
             approvals: None,
             outdated: false,
@@ -553,6 +565,10 @@ impl OpenRequestBody {
             undo_window: None,
             auto_undo: false,
             publish_at: None,
+            urgent: false,
+            expires_after: None,
+            standby: None,
+            available_for: None,
         }
     }
 }
@@ -646,7 +662,10 @@ impl PublishRequestView {
         let (key, operation) = (request.key().cloned(), request.operation());
         let reason = request.reason().map(str::to_owned);
         let sensitive = request.has_masked_values();
-        let undo_until = request.undo_deadline(Workflow::MAX_UNDO_WINDOW);
+        let (undo_until, temporary) = (
+            request.undo_deadline(Workflow::MAX_UNDO_WINDOW),
+            TemporaryView::from_request(&request),
+        );
         let value = request.new_value().filter(|_| !sensitive);
         let json = value.map(|value| RawValue::from_string(value.to_json_text()));
         let (json, value_type) = (json.transpose().ok()?, request.new_value().map(ConfigValue::value_type));
@@ -682,6 +701,7 @@ impl PublishRequestView {
             inheritance: _,
             requirements: _,
             pull_request_check,
+            temporary: _,
         } = request;
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_change_set() => (None, None, None),
@@ -726,6 +746,11 @@ impl PublishRequestView {
             undo_window: terms.undo_window,
             auto_undo: terms.auto_undo,
             publish_at: terms.publish_at,
+            urgent: terms.urgent,
+            expires_after: terms.expires_after,
+            standby: terms.standby,
+            available_for: terms.available_for,
+            temporary,
             undo_until,
             undone: undone.map(|undone| UndoneView::from_record(*undone)),
             pull_requests: pull_request_check.map(|check| PullRequestsView::from_check(*check)),

@@ -107,6 +107,9 @@ pub struct AttemptView {
     pub has_soaked: bool,
     /// True if every application gets the changes.
     pub is_for_everyone: bool,
+    /// True if the changes are urgent, so that each stage soaks only briefly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_urgent: bool,
     /// The selected subjects.
     pub readers: Vec<String>,
     /// The selected descendants.

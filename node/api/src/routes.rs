@@ -333,6 +333,9 @@ routes! {
     DismissApproval: Public Post "/api/v1/publish-requests/{id}/dismiss", Known,
         "Stops one person's approval from counting", NONE, headers: IDEMPOTENCY_HEADERS,
         body: BodyKind::Json(&["DismissalBody"]), success: Success::Json("the request", &["PublishRequestView"]);
+    ActivateStandby: Public Post "/api/v1/publish-requests/{id}/activate", Known,
+        "Activates a standby change, or ends its activation", NONE, headers: IDEMPOTENCY_HEADERS,
+        body: BodyKind::Json(&["ActivationBody"]), success: Success::Json("the activation", &["PublishRequestView"]);
     ListComments: Public Get "/api/v1/publish-requests/{id}/comments", Known,
         "Lists the comments on a publish request, oldest first", PAGED_READ_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of comments", &["CommentPage"]);
@@ -378,6 +381,7 @@ routes! {
     RolloutState: Internal Get "/internal/v1/rollout", Courier, "Reads a namespace's rollout to HTTP readers",
         NAMESPACE_STATUS_PARAMS;
     MoveRollout: Internal Post "/internal/v1/rollout", Courier, "Takes the next step of a rollout to HTTP readers", NONE;
+    LeaveService: Internal Post "/internal/v1/leave-service", Courier, "Makes a cut-off node unready for a while", NONE;
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The `with_terms!` macro, which adds a request's terms (`undoWindow`, `autoUndo` and `publishAt`) to every body that
+//! The `with_terms!` macro, which adds a request's terms (such as `undoWindow` and `publishAt`) to every body that
 //! has them.
 //!
 //! The terms are top-level members in JSON and public fields in Rust. With `#[serde(flatten)]` they would no longer be
@@ -39,20 +39,42 @@ macro_rules! with_terms {
             #[serde(default, skip_serializing_if = "Option::is_none")]
             #[schema(value_type = Option<String>, format = DateTime)]
             pub publish_at: Option<confman_core::ids::Timestamp>,
+
+            /// Whether the change goes ahead of others in a rollout, soaks only briefly, and passes a freeze that its
+            /// requester and approvers could lift.
+            #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+            pub urgent: bool,
+
+            /// How long after publication the change is taken back, at most `30d`. For a standby change, the longest
+            /// activation; by default `1h`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
+            pub expires_after: Option<confman_core::ids::Period>,
+
+            /// The name under which the approved change waits for a publisher to activate it.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schema(value_type = Option<String>, example = "payments-off")]
+            pub standby: Option<confman_core::ids::StandbyName>,
+
+            /// How long after submission a standby change can be activated, at most `366d`; by default `90d`.
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "90d")]
+            pub available_for: Option<confman_core::ids::Period>,
             $($($after)*)?
         }
 
         impl $name {
             /// Returns the undo and scheduling options.
             pub fn terms(&self) -> Terms {
-                Terms { undo_window: self.undo_window, auto_undo: self.auto_undo, publish_at: self.publish_at }
+                let Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, .. } = *self;
+                Terms { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for }
             }
 
             /// Replaces the undo and scheduling options.
             #[must_use]
             pub fn with_terms(self, terms: Terms) -> Self {
-                let Terms { undo_window, auto_undo, publish_at } = terms;
-                Self { undo_window, auto_undo, publish_at, ..self }
+                let Terms { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for } = terms;
+                Self { undo_window, auto_undo, publish_at, urgent, expires_after, standby, available_for, ..self }
             }
         }
     };

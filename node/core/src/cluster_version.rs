@@ -16,3 +16,5 @@ pub const COMPOSABLE_SETTINGS_VERSION: u16 = 4;
 pub const CURRENT_RULES_VERSION: u16 = 4;
 /// From this cluster version on, a rollout can hold changes back from HTTP readers, and `workflow.autoUndo` exists.
 pub const STAGED_READS_VERSION: u16 = 4;
+/// From this cluster version on, a request can be urgent, expiring or on standby, and scheduled requests compose.
+pub(crate) const TEMPORARY_CHANGES_VERSION: u16 = 4;

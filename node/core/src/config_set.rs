@@ -117,7 +117,10 @@ impl StoredConfigSet<'_> {
             let changes_terms = self.terms != Some(new.terms) && open.terms != Some(edit.terms);
             changes_terms || !new.on_behalf_of.iter().all(is_known)
         });
+        let becomes_permanent =
+            self.terms.is_some_and(|it| it.expires_after.is_some()) && new.terms.expires_after.is_none();
         self.values.as_ref() == Some(&new.values)
+            && !becomes_permanent
             && (self.prune == new.prune || deleted.eq(&edit.deletes))
             && !is_resubmitted
             && !replaces_open_request

@@ -179,9 +179,25 @@ pub struct Version {
     /// Revision of the nearest namespace whose schema validated the value.
     #[serde(default)]
     pub schema_revision: Option<u64>,
+    /// Set if an expiring request published the version.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expiry: Option<Expiry>,
+}
+
+/// When and to what a temporary version returns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Expiry {
+    pub at: Timestamp,
+    /// The last version before it that is not temporary; 0 if there is none.
+    pub returns_to: u64,
 }
 
 impl Version {
+    pub fn expires_at(&self) -> Option<Timestamp> {
+        self.expiry.map(|expiry| expiry.at)
+    }
+
     /// Returns whether the value was stored as a secret, so that diffs, audit and webhooks must mask it.
     pub fn is_secret(&self) -> bool {
         self.is_sensitive || self.value.as_ref().is_some_and(|value| value.protection().is_some())

@@ -3,9 +3,11 @@
 use std::fmt;
 use std::sync::Arc;
 
+use crate::identity::Identity;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{ConfigNamespace, Freeze, iter_lineage};
 use crate::publish_request::PublishRequest;
+use crate::reviewers::could_lift_freeze;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Hold<'a> {
@@ -62,10 +64,39 @@ pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&
 }
 
 impl PublishRequest {
-    /// The hold on this request in its own namespace at `now`. A freeze there does not hold back a governance request,
-    /// since lifting the freeze is one.
+    /// Like [`Self::current_hold`], as if the request were not urgent.
     pub fn hold<'a>(&self, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Hold<'a>> {
         let lineage = if self.spec().is_some() { lineage } else { &[] };
         Hold::find(self.terms.publish_at, lineage, now)
+    }
+
+    /// The hold on this request in its own namespace at `now`. A freeze there does not hold back a governance request,
+    /// since lifting the freeze is one.
+    pub fn current_hold<'a>(
+        &self,
+        lineage: &'a [Arc<ConfigNamespace>],
+        identity: &Identity,
+        now: Timestamp,
+    ) -> Option<Hold<'a>> {
+        let later = self.terms.publish_at.filter(|time| *time > now);
+        let frozen = self
+            .spec()
+            .and_then(|_| self.freeze(lineage, identity, later.unwrap_or(now)));
+        frozen.or(later.map(Hold::Scheduled))
+    }
+
+    /// Among the freezes in `lineage` that cover `time` and that this request does not pass, the one that ends last.
+    pub(crate) fn freeze<'a>(
+        &self,
+        lineage: &'a [Arc<ConfigNamespace>],
+        identity: &Identity,
+        time: Timestamp,
+    ) -> Option<Hold<'a>> {
+        let binding = (0..lineage.len()).filter_map(|at| {
+            let (path, freeze) = freeze_at(lineage.get(at..=at)?, time)?;
+            let passes = self.terms.urgent && could_lift_freeze(self, lineage.get(at..)?, identity);
+            (!passes).then_some(Hold::Frozen(path, freeze))
+        });
+        binding.max_by_key(|hold| (hold.until().is_none(), hold.until()))
     }
 }

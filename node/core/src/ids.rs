@@ -8,8 +8,10 @@ use serde::{Deserialize, Serialize, Serializer};
 use crate::text::is_invisible;
 
 mod period;
+mod standby_name;
 
 pub use period::Period;
+pub use standby_name::StandbyName;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum IdError {

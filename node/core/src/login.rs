@@ -242,7 +242,7 @@ pub fn derive_public_key(private_key: &[u8; 32]) -> [u8; 32] {
     SigningKey::from_bytes(private_key).verifying_key().to_bytes()
 }
 
-/// Returns whether a Kubernetes login may issue `command`: only drafts, comments, rollouts and administration. Submitting,
+/// Returns whether a Kubernetes login may issue `command`: only drafts, comments, rollouts, activations and administration. Submitting,
 /// reviewing and publishing must use Kubernetes objects, where RBAC and the admission policies apply. This is an
 /// allowlist, so new commands are denied.
 pub const fn allows_command(command: &Command) -> bool {
@@ -253,6 +253,7 @@ pub const fn allows_command(command: &Command) -> bool {
             | Command::AddComment(_)
             | Command::DismissApproval(_)
             | Command::DecideRollout(_)
+            | Command::ActivateStandby(_)
             | Command::DescribeEntry(_)
             | Command::PutNamespace(_)
             | Command::DeleteNamespace(_)

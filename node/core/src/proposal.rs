@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::api_key::ApiKeyRecord;
 use crate::cluster_version::{
     COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION, REVIEW_RULES_VERSION,
-    STAGED_READS_VERSION,
+    STAGED_READS_VERSION, TEMPORARY_CHANGES_VERSION,
 };
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
@@ -31,8 +31,9 @@ pub use entry::{
 };
 pub use maintenance::{Checkpoint, CompareReplicas, RaiseClusterVersion, RecoverAdmins, RecoverCluster};
 pub use request::{
-    AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld, ReportPullRequestCheck,
-    Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause, WithdrawRequest,
+    ActivateStandby, AddComment, AuthenticatedReview, DismissApproval, FailedRollout, OpenRequest, PublishHeld,
+    ReportPullRequestCheck, Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause,
+    WithdrawRequest,
 };
 pub use rollout::{DecideRollout, MoveRollout, RolloutDecision, RolloutStep, UndoWrite};
 
@@ -116,6 +117,7 @@ pub enum Command {
     MoveRollout(MoveRollout),
     DecideRollout(DecideRollout),
     UndoWrite(UndoWrite),
+    ActivateStandby(ActivateStandby),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -184,6 +186,7 @@ impl Command {
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => REVIEW_RULES_VERSION,
             Self::AddComment(_) => COLLABORATION_VERSION,
+            Self::ActivateStandby(_) => TEMPORARY_CHANGES_VERSION,
             Self::DismissApproval(_) => CURRENT_RULES_VERSION,
             Self::RecoverAdmins(_) => COMPOSABLE_SETTINGS_VERSION,
             Self::MoveRollout(_) | Self::DecideRollout(_) | Self::UndoWrite(_) => STAGED_READS_VERSION,
@@ -230,6 +233,7 @@ impl Command {
             | Self::DismissApproval(_)
             | Self::RecoverAdmins(_)
             | Self::DecideRollout(_)
+            | Self::ActivateStandby(_)
             | Self::UndoWrite(_)
             | Self::RecoverCluster(_) => true,
             Self::MoveRollout(command) => !matches!(command.step, RolloutStep::Report { .. }),
@@ -253,6 +257,7 @@ impl Command {
             Self::DeleteDraft(command) => Some(&mut command.actor),
             Self::AddComment(command) => Some(&mut command.actor),
             Self::DismissApproval(command) => Some(&mut command.actor),
+            Self::ActivateStandby(command) => Some(&mut command.actor),
             Self::DecideRollout(command) => Some(&mut command.actor),
             Self::OpenRequest(command) => Some(&mut command.actor),
             Self::RollBackEntry(command) => Some(&mut command.actor),
@@ -312,6 +317,7 @@ impl Command {
             Self::PublishHeld(command) => command.verdict.as_ref(),
             Self::VerifyPullRequests(command) => command.verdict.as_ref(),
             Self::UndoRollout(command) => command.verdict.as_ref(),
+            Self::ActivateStandby(command) => command.verdict.as_ref(),
             Self::UndoWrite(command) => command.verdict.as_ref(),
             _ => None,
         }

@@ -18,6 +18,7 @@ mod evidence;
 mod governance;
 mod inheritance;
 mod requirements;
+mod temporary;
 mod terms;
 mod undo;
 
@@ -27,6 +28,7 @@ pub use evidence::{CoveringPullRequest, Evidence, ForgeApproval, PullRequestChec
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsScope};
 pub use inheritance::Inheritance;
 pub use requirements::{RequiredRule, Requirements};
+pub use temporary::TemporaryState;
 pub use terms::Terms;
 pub use undo::UndoRecord;
 
@@ -106,7 +108,8 @@ pub enum Operation {
 )]
 pub enum RequestState {
     PendingReview,
-    /// The request has enough approvals, and waits for a publisher, its `publishAt` or the end of a freeze.
+    /// The request has enough approvals, and waits for a publisher, its `publishAt` or the end of a freeze. A standby
+    /// change stays in this state.
     Approved,
     /// Published, although later changes may have replaced the values.
     Published,
@@ -270,6 +273,9 @@ pub struct PublishRequest {
     /// `None` until the leader has asked the forge, and in a namespace without `workflow.pullRequests`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_request_check: Option<Box<PullRequestCheck>>,
+    /// `None` unless the request is a standby change or an activation, or could not expire.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub temporary: Option<Box<TemporaryState>>,
 }
 
 impl PublishRequest {

@@ -225,6 +225,26 @@ pub(crate) fn meets_rule(
     native_candidates(request, identity).count(&is_named).0.len() >= usize::from(rule.count)
 }
 
+/// Returns whether the requester and the approvers of `request` could lift a freeze of the first namespace of `lineage`:
+/// two of them are its admins, and one is an admin of its parent.
+pub(crate) fn could_lift_freeze(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+) -> bool {
+    let steps = request.steps.first().into_iter().chain(request.approvals());
+    let candidates = Candidates {
+        approvals: steps.map(Approval::from_step).collect(),
+        contributors: Vec::new(),
+        identity,
+    };
+    let admins_of = |lineage| {
+        let is_admin = |actor: &Actor| is_authorized(iter_lineage(lineage), actor, Action::Govern);
+        candidates.count(&is_admin).0.len()
+    };
+    admins_of(lineage) >= 2 && admins_of(parent_lineage(lineage).unwrap_or(lineage)) >= 1
+}
+
 fn native_candidates<'a>(request: &'a PublishRequest, identity: &'a Identity) -> Candidates<'a> {
     Candidates {
         approvals: request.approvals().map(Approval::from_step).collect(),

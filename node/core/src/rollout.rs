@@ -61,6 +61,10 @@ impl HeldChange {
         self.state == HeldState::Running
     }
 
+    pub fn is_paused(&self) -> bool {
+        self.state == HeldState::Paused
+    }
+
     /// Whether this entry has a publish in common with the log indexes `first..=last` of `namespace`.
     pub fn overlaps(&self, namespace: &NamespacePath, first: u64, last: u64) -> bool {
         self.namespace == *namespace && self.first_index <= last && first <= self.index

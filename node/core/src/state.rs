@@ -52,6 +52,31 @@ pub trait StateView {
         Ok(Vec::new())
     }
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, Self::Error>;
+    /// Like [`Self::version`], but for a temporary version returns the one that it returns to.
+    fn permanent_version(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Option<Version>, Self::Error> {
+        let found = self.version(namespace, key, number)?;
+        match found
+            .as_ref()
+            .map(|version| self.returns_to(version))
+            .transpose()?
+            .flatten()
+        {
+            Some(number) => self.version(namespace, key, number),
+            None => Ok(found),
+        }
+    }
+    /// The version that `version` returns to, if it is temporary. Nothing returns from a namespace that was deleted.
+    fn returns_to(&self, version: &Version) -> Result<Option<u64>, Self::Error> {
+        let Some(expiry) = version.expiry else { return Ok(None) };
+        let namespace = self.namespace(&version.namespace)?;
+        let is_current = namespace.is_some_and(|it| it.created_at <= version.published_at);
+        Ok(is_current.then_some(expiry.returns_to))
+    }
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, Self::Error>;
     /// The comments on a request, oldest first. Defaulted for the same reason as [`Self::list_keys`].
     fn comments(&self, _id: &RequestId) -> Result<Vec<Comment>, Self::Error> {

@@ -121,7 +121,9 @@ impl Served {
                 (served.attempt, served.switched_at) = (attempt.id, served.switched_at.max(attempt.selected_at));
             }
             let changes = rollout.changes.iter();
-            let held = changes.filter(|it| !(is_for_everyone && it.is_running())).count();
+            let held = changes
+                .filter(|it| !(it.is_paused() || (is_for_everyone && it.is_running())))
+                .count();
             let name = match (application, selected) {
                 (Some(_), Some(_)) if !is_for_everyone => "canary",
                 (Some(_), _) if held > 0 => "held",

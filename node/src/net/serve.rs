@@ -28,7 +28,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::Service as _;
 
-use self::connections::{Connection, ConnectionLimits, ConnectionPool, OverflowConnections, Peer};
+use self::connections::{Connection, ConnectionLimits, ConnectionPool, Disconnector, OverflowConnections, Peer};
 use self::response_body::{ResponseBody, StreamExecutor};
 use self::takeover::{LongLived, Takeover};
 use self::write_timeout::WriteTimeout;
@@ -53,6 +53,8 @@ const IDLE_TIMEOUT: Duration = limits::HEADER_TIMEOUT.duration();
 /// Lifetime of a connection accepted over the connection limit. It is short, so that the client reconnects and may get
 /// a slot.
 const OVERFLOW_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time for ordinary requests to finish on a connection that is being disconnected. Streams and long polls break after it.
+const DISCONNECT_GRACE_PERIOD: Duration = Duration::from_secs(1);
 
 /// HTTP/2 flow control windows: how many bytes a client may send that no handler has read yet.
 #[derive(Clone, Copy, Debug)]
@@ -91,6 +93,7 @@ pub struct Listener {
     pub limits: ConnectionLimits,
     pub proxies: TrustedProxies,
     pub windows: FlowControlWindows,
+    pub(crate) disconnector: Disconnector,
 }
 
 /// The per-connection data that is attached to each request.
@@ -122,6 +125,7 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
         limits,
         proxies,
         windows,
+        disconnector,
     } = listener;
     let pool = ConnectionPool::new(limits);
     let mut overflow = OverflowConnections::default();
@@ -145,6 +149,7 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
         let is_proxy = proxies.contains(address) || is_sidecar(address, local);
         let connection = Connection::new(&pool, Peer { address, is_proxy });
         let is_over_limit = connection.is_over_limit();
+        let (disconnect, evicted) = (disconnector.token(), connection.eviction_token().clone());
         let acceptor = tls.as_ref().map(|tls| TlsHandshake {
             port: name,
             acceptor: tls.load_full().into(),
@@ -159,12 +164,22 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
             idle_timeout: if is_over_limit { OVERFLOW_TIMEOUT } else { IDLE_TIMEOUT },
         };
         let task = tasks.spawn(async move {
-            handle_connection(stream, acceptor, &builder, router, client, stop).await;
+            tokio::select! {
+                () = handle_connection(stream, acceptor, &builder, router, client, stop) => {}
+                () = evict_on_disconnect(&disconnect, &evicted) => {}
+            }
         });
         if is_over_limit && overflow.push(task.abort_handle()) {
             tracing::warn!(port = name, remote = %address, "connection limit reached: this connection serves only probes");
         }
     }
+}
+
+/// Once `disconnect` is cancelled, asks the connection to close, and completes when its grace period is over.
+async fn evict_on_disconnect(disconnect: &CancellationToken, evicted: &CancellationToken) {
+    disconnect.cancelled().await;
+    evicted.cancel();
+    tokio::time::sleep(DISCONNECT_GRACE_PERIOD).await;
 }
 
 fn connection_builder(stall_timeout: Duration, windows: FlowControlWindows) -> Builder<StreamExecutor> {

@@ -14,7 +14,7 @@ use super::{Addresses, NodeOptions, StartError, TaskGroup};
 use crate::auth::api_keys::ApiKeys;
 use crate::http::extract::concurrency::ConcurrencyLimiter;
 use crate::http::response::view_cache::ViewCache;
-use crate::http::{App, SharedApp};
+use crate::http::{App, CutOffLease, SharedApp};
 use crate::raft::Raft;
 use crate::raft::bootstrap::{Bootstrap, BootstrapOptions, BootstrapParts};
 use crate::raft::clock_skew::CheckedClock;
@@ -149,6 +149,7 @@ impl Components {
             sample_users: std::sync::OnceLock::new(),
             started: Instant::now(),
             stopping,
+            cut_off_lease: CutOffLease::default(),
         });
         Ok(Self {
             store,

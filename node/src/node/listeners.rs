@@ -10,7 +10,7 @@ use super::ports::Sockets;
 use super::{NodeOptions, StartError, TaskGroup};
 use crate::http::router::build_router;
 use crate::net::proxies::TrustedProxies;
-use crate::net::serve::connections::ConnectionLimits;
+use crate::net::serve::connections::{ConnectionLimits, Disconnector};
 use crate::net::serve::{self, FlowControlWindows, Listener};
 use crate::net::tls::{NodeCertificate, PublicCertificate};
 use crate::raft::peer_auth::PeerAuthInterceptor;
@@ -39,6 +39,7 @@ impl Components {
             limits: ConnectionLimits::default(),
             proxies: TrustedProxies::default(),
             windows: FlowControlWindows::WIDE,
+            disconnector: Disconnector::default(),
         };
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
         let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(local_node));
@@ -57,6 +58,7 @@ impl Components {
             limits: options.connection_limits,
             proxies: options.trusted_proxies.clone(),
             windows: FlowControlWindows::NARROW,
+            disconnector: self.app.cut_off_lease.disconnector.clone(),
             ..listener("http", sockets.http, server, public)
         };
         spawn_listener(&self.client_tasks, http);

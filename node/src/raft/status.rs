@@ -25,7 +25,7 @@ const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);
 /// Timeout for querying Raft's state, which gets no response until Raft is running.
 const RAFT_QUERY_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// Returns this node's Raft status. The caller fills in the backup and encryption key fields.
+/// Returns this node's Raft status. The caller fills in the backup, encryption key and freshness fields.
 pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStatus {
     let term = raft.with_raft_state(|state| state.log_ids.last().map(|last| last.leader_id.term));
     let response = tokio::time::timeout(RAFT_QUERY_TIMEOUT, term).await;
@@ -54,6 +54,8 @@ pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStat
             .collect(),
         backup: BackupStatus::default(),
         sealing_key: None,
+        is_current: false,
+        is_cut_off: false,
     }
 }
 

@@ -1,5 +1,6 @@
 //! Scheduled publishing. The leader publishes approved requests once their `publishAt` time has passed and no freeze
-//! applies, and returns those that lack approvals to review.
+//! applies, and returns those that lack approvals to review. It takes back expired requests, and checks that standby
+//! changes can still be activated.
 //!
 //! All inputs are replicated, so a new leader resumes immediately. The state machine rechecks the time and publishes a
 //! request only once, so an early or duplicate proposal is harmless.
@@ -12,7 +13,7 @@ use confman_core::causes::with_causes;
 use confman_core::cluster_version::CURRENT_RULES_VERSION;
 use confman_core::digest::Digest;
 use confman_core::hold::Hold;
-use confman_core::ids::{NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{NamespacePath, Period, RequestId, Timestamp};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, PublishHeld};
@@ -34,6 +35,10 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How often the approvals of a request that awaits a publisher are counted although no settings have changed: a change
 /// of values may have brought it under a descendant's rule.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
+/// How often a standby change is checked against the current values and schemas.
+const STANDBY_INTERVAL: Duration = Duration::from_secs(3);
+/// Delay before retrying an expiry that has failed.
+const FAILED_EXPIRY_DELAY: Duration = Duration::from_secs(10);
 /// Limits the requests that one check counts again, so that those that are due do not wait.
 const MAX_RECOUNTS: usize = 32;
 /// Number of namespaces published concurrently. Requests within a namespace are published in order.
@@ -46,8 +51,9 @@ struct WaitingRequest {
     submitted_at: Option<Timestamp>,
     /// True if the request must be published by a person, so that the schedule skips it.
     is_manual: bool,
-    /// False for governance requests, which are exempt from their own namespace's freeze.
-    changes_values: bool,
+    is_standby: bool,
+    /// False for governance requests, which are exempt from their own namespace's freeze, and for urgent ones.
+    waits_for_freeze: bool,
     retry_at: Option<Instant>,
     /// When its approvals were last counted, and the `rules_revision` at that time.
     counted: Option<(Instant, Digest)>,
@@ -58,8 +64,9 @@ impl WaitingRequest {
         Self {
             publish_at: request.terms.publish_at,
             submitted_at: request.steps.first().map(|step| step.at),
-            is_manual: request.waits_for_publisher,
-            changes_values: request.spec().is_some(),
+            is_manual: request.waits_for_publisher || request.is_standby(),
+            is_standby: request.is_standby(),
+            waits_for_freeze: request.spec().is_some() && !request.terms.urgent,
             namespace: request.namespace,
             retry_at: None,
             counted: None,
@@ -67,26 +74,49 @@ impl WaitingRequest {
     }
 }
 
-/// The approved requests that are not published yet.
 #[derive(Default)]
-struct Schedule(BTreeMap<RequestId, WaitingRequest>);
+struct Schedule {
+    waiting: BTreeMap<RequestId, WaitingRequest>,
+    /// The published requests that have yet to expire, each with the time of the next attempt.
+    expiring: BTreeMap<RequestId, Timestamp>,
+}
 
 impl Schedule {
+    /// Refreshes the cache and returns the requests to take back now.
+    fn expired_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<RequestId>, ReadError> {
+        let (mut cached, time, mut due) = (std::mem::take(&mut self.expiring), now(), Vec::new());
+        for id in view.list_expiring_request_ids()? {
+            let mut next = cached.remove(&id).unwrap_or(time);
+            if next <= time
+                && let Some(request) = view.request(&id)?
+            {
+                next = request.expires_at().unwrap_or(time);
+                if next <= time {
+                    let delay = request.failure().map_or(RETRY_DELAY, |_| FAILED_EXPIRY_DELAY);
+                    next = Period::from_secs(u32::try_from(delay.as_secs()).unwrap_or(1)).end_from(time);
+                    due.push(id.clone());
+                }
+            }
+            self.expiring.insert(id, next);
+        }
+        Ok(due)
+    }
+
     /// Refreshes the cache and returns the requests to publish now, grouped by namespace, earliest first.
     fn due_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
-        let mut cached = std::mem::take(&mut self.0);
+        let mut cached = std::mem::take(&mut self.waiting);
         for id in view.list_request_ids(RequestState::Approved)? {
             let waiting = match cached.remove(&id) {
                 Some(waiting) => Some(waiting),
                 None => view.request(&id)?.map(WaitingRequest::new),
             };
-            self.0.extend(waiting.map(|waiting| (id, waiting)));
+            self.waiting.extend(waiting.map(|waiting| (id, waiting)));
         }
         let (time, instant) = (now(), Instant::now());
         let mut due = BTreeMap::<_, Vec<_>>::new();
-        for (id, waiting) in &mut self.0 {
+        for (id, waiting) in &mut self.waiting {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
-            let freezing = if waiting.changes_values { &*lineage } else { &[] };
+            let freezing = if waiting.waits_for_freeze { &*lineage } else { &[] };
             let is_held = Hold::find(waiting.publish_at, freezing, time).is_some();
             if waiting.is_manual || waiting.retry_at > Some(instant) || is_held {
                 continue;
@@ -110,15 +140,21 @@ impl Schedule {
         Ok(in_order.collect())
     }
 
-    /// Returns the cached requests that no longer have enough approvals, as the state machine would decide.
+    /// Returns the cached requests that no longer have enough approvals, and the standby changes whose state has changed,
+    /// as the state machine would decide.
     fn unapproved_requests(&mut self, validator: &Validator) -> Result<Vec<RequestId>, ReadError> {
-        if self.0.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
+        if self.waiting.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
             return Ok(Vec::new());
         }
         let revision = rules_revision(&validator.state);
-        let unchecked = self.0.iter_mut().filter(|(_, waiting)| {
+        let unchecked = self.waiting.iter_mut().filter(|(_, waiting)| {
             waiting.counted.is_none_or(|(at, counted)| {
-                counted != revision || (waiting.is_manual && at.elapsed() > RECOUNT_INTERVAL)
+                let interval = if waiting.is_standby {
+                    STANDBY_INTERVAL
+                } else {
+                    RECOUNT_INTERVAL
+                };
+                counted != revision || (waiting.is_manual && at.elapsed() > interval)
             })
         });
         let mut unapproved = Vec::new();
@@ -127,7 +163,8 @@ impl Schedule {
             let mut command = publish_command(id);
             if validator.prepare(&mut command).is_ok()
                 && let Ok(Outcome::Request(request)) = validator.state.read(|view| validator.dry_run(view, command))?
-                && request.state == RequestState::PendingReview
+                && (request.state == RequestState::PendingReview
+                    || (waiting.is_standby && validator.state.get_request(id)?.as_ref() != Some(&*request)))
             {
                 // Count it again if the proposal fails.
                 waiting.counted = None;
@@ -139,6 +176,8 @@ impl Schedule {
 
     fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
         let mut requests = validator.state.read(|view| self.due_requests(view))?;
+        let expired = validator.state.read(|view| self.expired_requests(view))?;
+        requests.extend(expired.into_iter().map(|id| vec![id]));
         if requests.is_empty() {
             requests.push(self.unapproved_requests(validator)?);
         }
@@ -158,7 +197,7 @@ impl Schedule {
         });
         let publishing = futures::stream::iter(due).map(|requests| publish_in_order(proposer, requests));
         for id in publishing.buffer_unordered(MAX_CONCURRENT_NAMESPACES).concat().await {
-            if let Some(waiting) = schedule.0.get_mut(&id) {
+            if let Some(waiting) = schedule.waiting.get_mut(&id) {
                 waiting.retry_at = Some(Instant::now() + RETRY_DELAY);
             }
         }
@@ -187,8 +226,12 @@ fn changes_frozen_values(
     lineage: &[Arc<ConfigNamespace>],
     time: Timestamp,
 ) -> Result<bool, ReadError> {
-    let found = request.compute_effect(view, lineage)?.zip(view.cluster()?);
-    Ok(found.is_some_and(|(effect, cluster)| effect.longest_freeze(&cluster, time).is_some()))
+    let Some(cluster) = view.cluster()? else {
+        return Ok(false);
+    };
+    let effect = request.compute_effect(view, lineage)?;
+    Ok(request.current_hold(lineage, &cluster.identity, time).is_some()
+        || effect.is_some_and(|effect| request.freeze_below(&effect, &cluster, time).is_some()))
 }
 
 /// Publishes `requests` in order, and returns those to retry after `RETRY_DELAY`. Stops early on a transient error,

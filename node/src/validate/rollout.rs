@@ -8,7 +8,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::UndoWrite;
-use confman_core::rollout::{Batch, HeldValues, Rollout, governing_rollout};
+use confman_core::rollout::{Batch, HeldChange, HeldValues, Rollout, governing_rollout};
 use confman_core::state::StateView as _;
 use confman_core::verdict::Verdict;
 use confman_store::SnapshotView;
@@ -32,7 +32,7 @@ impl Validator {
             return Ok(None);
         };
         let batches = rollout.batches(iter_lineage(&lineage), is_retry).into_iter();
-        for changes in batches.filter(|it| rollout.attempt.is_none() || rollout.has_only_undos(it)) {
+        for changes in batches.filter(|it| rollout.can_start(it)) {
             let Some(violation) = self.find_invalid_view(view, path, &rollout, &changes)? else {
                 let revision = rollout.revision;
                 return Ok(Some(Batch { revision, changes }));
@@ -61,11 +61,15 @@ impl Validator {
         };
         let descendants = inheriting_descendants(view, path)?;
         let paths = descendants.iter().map(|it| &it.path).filter(is_governed);
+        let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
         let audiences = [Some(false), rollout.attempt.as_ref().map(|_| true)];
         for namespace in [path].into_iter().chain(paths) {
             for is_selected in audiences.into_iter().flatten() {
-                let before = rollout.held_values(|it| is_selected && it.is_running());
-                let after = rollout.held_values(|it| batch.contains(&it.index) || (is_selected && it.is_running()));
+                let has = |it: &HeldChange| (is_selected || is_baking) && it.is_running();
+                let (before, after) = (
+                    rollout.held_values(has),
+                    rollout.held_values(|it| batch.contains(&it.index) || has(it)),
+                );
                 if let Some(violation) = self.first_new_violation(view, namespace, Some(before), after)? {
                     return Ok(Some(format!("in {namespace}, {violation}")));
                 }
@@ -114,7 +118,7 @@ impl Validator {
         view: &SnapshotView<'_>,
         undo: &UndoWrite,
     ) -> Result<Option<Verdict>, ValidationError> {
-        let previous = view.version(&undo.namespace, &undo.key, undo.version.saturating_sub(1))?;
+        let previous = view.permanent_version(&undo.namespace, &undo.key, undo.version.saturating_sub(1))?;
         let value = previous.and_then(|version| version.value);
         let edit = Edit::single_value(&undo.key, value.as_ref());
         self.build_verdict(view, &undo.namespace, &edit, ValidationPurpose::Undo, &|_| false)

@@ -4,7 +4,7 @@ use confman_core::effect::Edit;
 use confman_core::ids::{NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
-use confman_core::proposal::Review;
+use confman_core::proposal::{ActivateStandby, Review};
 use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec};
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
@@ -53,6 +53,32 @@ impl Validator {
         }
     }
 
+    /// Returns the verdict on what the leader does next with request `id`: take it back, or publish it.
+    pub(super) fn validate_timed_step(
+        &self,
+        view: &SnapshotView<'_>,
+        id: &RequestId,
+    ) -> Result<Option<Verdict>, ValidationError> {
+        if view.request(id)?.is_some_and(|request| request.awaits_expiry()) {
+            self.validate_undo(view, id, None)
+        } else {
+            self.validate_request(view, id, None)
+        }
+    }
+
+    pub(super) fn validate_activation(
+        &self,
+        view: &SnapshotView<'_>,
+        command: &ActivateStandby,
+    ) -> Result<Option<Verdict>, ValidationError> {
+        if !command.is_end {
+            return self.validate_request(view, &command.request_id, Some(&command.actor));
+        }
+        let standby = view.request(&command.request_id)?;
+        let activation = standby.as_ref().and_then(|it| it.last_activation());
+        activation.map_or(Ok(None), |id| self.validate_undo(view, id, Some(&command.actor)))
+    }
+
     /// Returns the verdict on restoring the values that request `id` replaced.
     pub(super) fn validate_undo(
         &self,
@@ -60,7 +86,7 @@ impl Validator {
         id: &RequestId,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError> {
-        let Some(request) = view.request(id)?.filter(|request| request.terms.undo_window.is_some()) else {
+        let Some(request) = view.request(id)?.filter(|request| request.terms.allows_undo()) else {
             return Ok(None);
         };
         self.defer_if(request.effective_changes().count() > MAX_INLINE_KEYS)?;

@@ -315,6 +315,15 @@ pub fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
     Key::new(REQUESTS_BY_STATE_PREFIX).push_byte(state).build()
 }
 
+/// Key prefix of the index rows for the published requests that the leader has yet to take back.
+pub(crate) fn expiring_request_index_prefix() -> Vec<u8> {
+    Key::new(REQUESTS_BY_STATE_PREFIX).push_byte(7).build()
+}
+
+pub(crate) fn expiring_request_index_key(id: &RequestId) -> Vec<u8> {
+    Key(expiring_request_index_prefix()).push_str(id.as_str()).build()
+}
+
 pub fn request_state_index_key(state: RequestState, id: &RequestId) -> Vec<u8> {
     Key(request_state_index_prefix(state)).push_str(id.as_str()).build()
 }

@@ -4,6 +4,7 @@ mod decisions;
 mod histories;
 mod reads;
 mod undo;
+mod urgent;
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::rollout::{MoveRollout, RolloutState, RolloutStep};

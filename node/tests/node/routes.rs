@@ -36,6 +36,7 @@ fn example_path(route: &Route) -> String {
         RouteId::AzureKey => "apps/kv/colour",
         RouteId::AddComment | RouteId::ListComments => "request-1/comments",
         RouteId::DismissApproval => "request-1/dismiss",
+        RouteId::ActivateStandby => "request-1/activate",
         RouteId::Search => "apps?q=colour",
         RouteId::SearchRoot => return "/api/v1/search?q=colour".to_owned(),
         RouteId::ConsulRoot => return "/v1/kv/?recurse".to_owned(),
@@ -111,6 +112,7 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::IssueKey => r#"{"name":"apps/bot","environment":"test","scope":{"namespace":"/apps"}}"#,
         RouteId::DescribeConfig | RouteId::WriteSchema | RouteId::WriteIdentity => "{}",
         RouteId::AddComment => r#"{"comment":"why?"}"#,
+        RouteId::ActivateStandby => r#"{"for":"1m"}"#,
         RouteId::DismissApproval => r#"{"approver":"user:bob"}"#,
         RouteId::DecideRollout | RouteId::DecideRolloutRoot => r#"{"action":"abort"}"#,
         _ => "1",
@@ -132,6 +134,7 @@ fn status_without_role(route: &Route) -> u16 {
     }
 }
 
+#[expect(clippy::too_many_lines, reason = "one line for each route")]
 fn status_for_viewer(route: &Route) -> u16 {
     match route.id {
         RouteId::WriteConfig
@@ -148,6 +151,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::WriteSchema
         | RouteId::ConsulRoot
         | RouteId::DismissApproval
+        | RouteId::ActivateStandby
         | RouteId::DecideRollout
         | RouteId::IssueKey => 403,
         // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema or rollout exists.
@@ -215,6 +219,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ChangeMembers
         | RouteId::MoveLeader
         | RouteId::BeginBackup
+        | RouteId::LeaveService
         | RouteId::RegisterStampKey
         | RouteId::RetireStampKey
         | RouteId::StampKeys

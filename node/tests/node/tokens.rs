@@ -101,3 +101,34 @@ async fn rotated_service_account_key_is_discovered_without_operator() {
         .retry_until(200, "serviceaccount:apps/web")
         .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn documented_service_account_token_outlasts_day_without_kubernetes_api() {
+    const DAY: u64 = 24 * 60 * 60;
+    let manual = include_str!("../../../docs/security/authentication.md");
+    let (_, rest) = manual.split_once("expirationSeconds: ").expect("an example");
+    let (seconds, _) = rest.split_once(',').expect("another field");
+    let lifetime: u64 = seconds.parse().expect("a number");
+
+    let signer = Signer::es256("one");
+    let issuer = Server::start(&[&signer]).await;
+    issuer.set_behavior(Behavior::Disconnect);
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let jwks = json!({"keys": [signer.jwk()]}).to_string();
+    for (name, text) in [("issuer", issuer.url()), ("jwks", jwks)] {
+        std::fs::write(dir.path().join(name), text).expect("the file can be written");
+    }
+    let path = dir.path().display().to_string();
+    let cluster = Cluster::running(Settings::nodes(1).with_env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", path)).await;
+
+    // The kubelet renews a token at 80 % of its lifetime, or after a day. The outage began just before that.
+    let age_at_outage = (lifetime * 4 / 5).min(DAY);
+    let mut claims = issuer.claims();
+    let issued_at = claims["iat"].as_u64().expect("a time") - age_at_outage - DAY;
+    claims["sub"] = json!("system:serviceaccount:apps:web");
+    claims["iat"] = json!(issued_at);
+    claims["exp"] = json!(issued_at + lifetime);
+    whoami(&cluster, &signer.token(&claims))
+        .retry_until(200, "serviceaccount:apps/web")
+        .await;
+}

@@ -1,6 +1,7 @@
 //! Defines the subcommands and dispatches to them. Those that can work without Kubernetes choose their mode with
 //! `backend`.
 
+mod activate;
 mod audit;
 mod comment;
 mod compare;
@@ -11,6 +12,7 @@ mod doctor;
 mod edit;
 mod explain;
 mod export;
+mod freeze;
 mod get;
 mod history;
 mod import;
@@ -83,6 +85,12 @@ pub(crate) enum Command {
     Withdraw(withdraw::Withdraw),
     /// Undo a published request without a new review, within its undo window.
     Undo(undo::Undo),
+    /// Activate a standby change on your own, end its activation, or list the standby changes.
+    Activate(activate::Activate),
+    /// Hold back all changes of a namespace, for some time or until it is unfrozen.
+    Freeze(freeze::FreezeArgs),
+    /// Lift the freeze of a namespace, once another admin approves.
+    Unfreeze(freeze::NamespaceArgs),
     /// Show, promote or abort the staged delivery of published changes.
     #[command(subcommand)]
     Rollout(rollout::Rollout),
@@ -116,7 +124,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         return Err(FailureKind::Usage.with_message("only `diff -f` prints Markdown"));
     }
     match command {
-        Command::Status => status::run(&connection()?).await,
+        Command::Status => Box::pin(status::run(&connection()?)).await,
         Command::Tree(args) => tree::run(&connection()?, &args).await,
         Command::Diff(args) => Box::pin(diff::run(&connection()?, &args)).await,
         Command::Edit(args) => Box::pin(edit::run(&connection()?, &args)).await,
@@ -126,7 +134,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
         Command::Restore(args) => Box::pin(restore::restore(&connection()?, &args)).await,
         Command::Audit(args) => audit::run(&connection()?, &args).await,
-        Command::Explain(args) => explain::run(&connection()?, &args).await,
+        Command::Explain(args) => Box::pin(explain::run(&connection()?, &args)).await,
         Command::Watch(args) => watch::run(&connection()?, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
         Command::Onboard(args) => Box::pin(onboard::run(&connection()?, &args)).await,
@@ -141,6 +149,9 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Get(args) => Box::pin(get::run(&options, &args)).await,
         Command::Readers(args) => Box::pin(readers::run(&options, &args)).await,
         Command::Rollout(command) => Box::pin(rollout::run(&options, &command)).await,
+        Command::Activate(args) => Box::pin(activate::run(&options, &args)).await,
+        Command::Freeze(args) => Box::pin(freeze::freeze(&options, &args)).await,
+        Command::Unfreeze(args) => Box::pin(freeze::unfreeze(&options, &args)).await,
         Command::Dismiss(args) => Box::pin(dismiss::run(&options, &args)).await,
         Command::Comment(args) => Box::pin(comment::run(&options, &args)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,

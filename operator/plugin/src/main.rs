@@ -18,6 +18,7 @@ mod objects;
 mod output;
 mod rbac;
 mod request;
+mod standby;
 mod text;
 
 use std::process::ExitCode;

@@ -8,7 +8,9 @@ pub(crate) mod difference;
 pub(crate) mod inbox;
 pub(crate) mod outcome;
 pub(crate) mod select;
+pub(crate) mod standby;
 pub(crate) mod view;
+pub(crate) mod waiting;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;

@@ -230,6 +230,9 @@ fn check_digest_and_state(object: &PublishRequestObject, review: &Review) -> Res
         Some(state) if state.is_final() => Err(Denial::conflict(format!(
             "the request is {state}; it can no longer be reviewed"
         ))),
+        Some(_) | None if review.decision == "Publish" && object.spec.standby.is_some() => Err(Denial::invalid(
+            "a standby change is not published, but activated: kubectl confman activate NAME",
+        )),
         Some(RequestState::Approved) => Ok(()),
         Some(_) | None if review.decision == "Publish" => Err(Denial::conflict(
             "the request is not approved yet; it can be published once it is",

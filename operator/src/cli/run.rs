@@ -153,6 +153,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
             context.request_queue().run_dispatcher(request_tx, stop.clone()).boxed(),
             follow::run(watch_client.clone(), triggers, context.clone(), stop.clone()).boxed(),
             sweep::run(context.clone(), stop.clone()).boxed(),
+            cluster::cut_off::run(context.clone(), stop.clone()).boxed(),
             cluster::run(clusters, context.clone(), stop.clone()).boxed(),
             namespace::run(namespaces, &watch_client, context.clone(), stop.clone()).boxed(),
             rollout::run(rollouts, context.clone(), stop.clone()).boxed(),

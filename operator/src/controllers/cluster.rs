@@ -5,8 +5,11 @@
 //! 3. `execute` performs the planned steps.
 //! 4. `backup` and `governance` relay on-demand backups and cluster-wide governance to the nodes.
 //! 5. `status` writes the conditions and the membership.
+//!
+//! `cut_off` runs in a loop of its own, and takes nodes that are cut off out of the client Service.
 
 mod backup;
+pub(crate) mod cut_off;
 mod execute;
 pub mod governance;
 mod identity;

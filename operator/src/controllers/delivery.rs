@@ -139,10 +139,12 @@ pub(super) async fn add_to_set_status(
 ) -> Result<(), Error> {
     let old = set.status.as_ref();
     let stored_report = old.and_then(|old| final_report_for_same_edit(old, status));
+    let mut reported = status.conditions.iter();
+    let is_inactive = reported.any(|found| found.reason == Reason::Standby || found.reason == Reason::Expired);
     let published = request.and_then(|request| request.status.as_ref());
     let report = match published.filter(|status| request_state::is_published(status.state.as_deref())) {
         Some(published) => report_from_status(&published.conditions, &published.delivery),
-        None if !conditions::is_true(&status.conditions, "Ready") => stored_report,
+        None if is_inactive || !conditions::is_true(&status.conditions, "Ready") => stored_report,
         None => {
             let name = &set.spec.namespace_ref.name;
             let namespace = get_rollout_status(&set.namespace().unwrap_or_default(), name, context).await?;

@@ -172,3 +172,32 @@ async fn request_with_newer_feature_waits_for_cluster_version() {
         assert_contains(&message, "needs cluster version 2");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn expired_request_and_standby_change_are_ready() {
+    let world = World::serving(1).await;
+    world.publish("first", "v1").await;
+
+    let mut standby = crate::world::request_spec("off");
+    standby.standby = Some("api-off".to_owned());
+    world.submit("standby", "ada", standby).await;
+    world.wait_state("standby", "PendingReview").await;
+    world.decide("standby", "bob", Decision::Approve).await;
+    assert_contains(&world.wait_reason("standby", "Standby").await, "activate api-off");
+
+    let mut expiring = crate::world::request_spec("v2");
+    expiring.expires_after = Some("2s".to_owned());
+    world.submit("brief", "ada", expiring).await;
+    world.wait_state("brief", "PendingReview").await;
+    world.decide("brief", "bob", Decision::Approve).await;
+    assert_contains(&world.wait_reason("brief", "Expired").await, "Expired at");
+    assert_eq!(world.read("api-version").await.expect("it can be read")["value"], "v1");
+
+    for (name, state) in [("standby", "Approved"), ("brief", "Published")] {
+        let status = world.request(name).await.status.unwrap_or_default();
+        assert_eq!(status.state.as_deref(), Some(state));
+        assert!(has_condition(&status.conditions, "Ready", "True"), "{status:?}");
+        assert_eq!(status.available_until.is_some(), name == "standby");
+        assert_eq!(status.expires_at.is_some(), name == "brief");
+    }
+}

@@ -8,6 +8,7 @@ mod governance;
 mod imports;
 mod inheritance;
 mod login;
+mod on_call;
 mod onboarding;
 mod other_namespaces;
 mod port_forward;

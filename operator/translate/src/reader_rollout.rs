@@ -49,6 +49,7 @@ pub fn convert(given: &ReaderRollout, path: &str) -> Result<ReaderRules, FieldEr
                 .collect(),
             namespaces: parse_descendants(&format!("{field}.namespaces"), &stage.namespaces, path)?,
             soak: parse_period(&format!("{field}.soak"), stage.soak.as_deref())?,
+            accepts_checks: stage.accept_checks,
             is_manual: stage.promote == Some(PromoteMode::Manual),
             health: HealthRules {
                 workloads: stage.workloads.iter().map(WorkloadRef::to_string).collect(),
@@ -80,6 +81,11 @@ fn check_selection(field: &str, stage: &ReaderStage, is_last: bool) -> Result<()
         (".workloads".to_owned(), "name the workloads whose pods to select")
     } else if ways == 0 && !has_workloads && !is_last {
         (String::new(), "it selects nobody; set workloads, readers or namespaces")
+    } else if stage.accept_checks && stage.namespaces.is_empty() {
+        (
+            ".acceptChecks".to_owned(),
+            "it applies to the checks of namespaces; name some",
+        )
     } else if let Some(index) = names_pods.filter(|_| !has_workloads) {
         (format!(".checks[{index}].query"), "$pods needs workloads in this stage")
     } else if BTreeSet::from_iter(&stage.workloads).len() < stage.workloads.len() {
@@ -143,6 +149,7 @@ mod tests {
             (json!({"readers": ["key:a"], "checks": check}), ".checks[0].query"),
             (json!({"namespaces": ["/teams"]}), ".namespaces[0]"),
             (json!({"namespaces": ["/teams-b/a"]}), ".namespaces[0]"),
+            (json!({"readers": ["key:a"], "acceptChecks": true}), ".acceptChecks"),
             (json!({}), ""),
         ] {
             let mut stage = stage;

@@ -1,9 +1,9 @@
-//! Parses, checks and describes the terms of a request (`undoWindow`, `autoUndo` and `publishAt`), which reviewers
+//! Parses, checks and describes the terms of a request (such as `undoWindow` and `publishAt`), which reviewers
 //! approve together with its values.
 
 use std::fmt::Display;
 
-use confman_api::ids::{Period, Timestamp};
+use confman_api::ids::{Period, StandbyName, Timestamp};
 use confman_api::namespace::Workflow;
 use confman_api::publish_request::Terms;
 use confman_crds::{ConfigNamespace, PublishMode, PublishRequest, PublishRequestSpec, PublishRequestStatus};
@@ -18,19 +18,23 @@ pub const FROZEN: &str = "Frozen";
 
 const UNDO_WINDOW_FIELD: &str = "spec.undoWindow";
 const PUBLISH_AT_FIELD: &str = "spec.publishAt";
+const AVAILABLE_FOR_FIELD: &str = "spec.availableFor";
 
 pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
     parse(&spec.terms())
 }
 
 /// Returns the terms that reviewers approve: those in the spec, with the undo window from the status if the spec has
-/// none.
+/// none, and with the defaults of a standby change.
 pub fn effective_terms(request: &PublishRequest) -> Result<Terms, FieldError> {
     let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
     let window = requested.undo_window.or(parse_period("status.undoWindow", reported)?);
+    let standby = requested.standby;
     Ok(Terms {
         undo_window: window.filter(|window| *window != Period::ZERO),
+        expires_after: requested.expires_after.or(standby.map(|_| Terms::DEFAULT_ACTIVATION)),
+        available_for: requested.available_for.or(standby.map(|_| Terms::DEFAULT_AVAILABILITY)),
         ..requested
     })
 }
@@ -41,10 +45,27 @@ pub(crate) fn parse(terms: &confman_crds::Terms) -> Result<Terms, FieldError> {
         let detail = "it needs an undo window; set spec.undoWindow to a period such as 1h, or remove autoUndo";
         return Err(FieldError::new("spec.autoUndo", detail));
     }
+    if terms.standby.is_some() && terms.publish_at.is_some() {
+        let detail = "a standby change waits for its activation; remove it";
+        return Err(FieldError::new(PUBLISH_AT_FIELD, detail));
+    }
+    if terms.standby.is_none() && terms.available_for.is_some() {
+        let detail = "it is for a standby change; set spec.standby, or remove it";
+        return Err(FieldError::new(AVAILABLE_FOR_FIELD, detail));
+    }
+    let standby = terms.standby.as_deref().map(StandbyName::parse).transpose();
     Ok(Terms {
         undo_window,
         auto_undo: terms.auto_undo,
         publish_at: parse_time(PUBLISH_AT_FIELD, terms.publish_at.as_deref())?,
+        urgent: terms.urgent,
+        expires_after: parse_lifetime("spec.expiresAfter", terms.expires_after.as_deref(), Terms::MAX_EXPIRY)?,
+        standby: in_field("spec.standby", standby)?,
+        available_for: parse_lifetime(
+            AVAILABLE_FOR_FIELD,
+            terms.available_for.as_deref(),
+            Terms::MAX_AVAILABILITY,
+        )?,
     })
 }
 
@@ -54,6 +75,19 @@ pub(crate) fn to_crd(terms: Terms) -> confman_crds::Terms {
         undo_window: terms.undo_window.map(|window| window.to_string()),
         auto_undo: terms.auto_undo,
         publish_at: terms.publish_at.map(|at| at.to_string()),
+        urgent: terms.urgent,
+        expires_after: terms.expires_after.map(|period| period.to_string()),
+        standby: terms.standby.map(String::from),
+        available_for: terms.available_for.map(|period| period.to_string()),
+    }
+}
+
+fn parse_lifetime(field: &str, text: Option<&str>, limit: Period) -> Result<Option<Period>, FieldError> {
+    match parse_period(field, text)? {
+        Some(period) if period == Period::ZERO || period > limit => {
+            Err(FieldError::new(field, format!("{period} given; give 1s to {limit}")))
+        }
+        period => Ok(period),
     }
 }
 
@@ -108,7 +142,7 @@ pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), Fi
 }
 
 /// Rejects an undo unless `status` shows a published request with an open, unused undo window. The nodes also check
-/// that no key has changed since.
+/// that no key has changed since. An expiring request stays undoable until it has been taken back.
 pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(), String> {
     const REVERT_HINT: &str = "request the old values with `kubectl confman revert`";
     let state = status.state.as_deref().unwrap_or("not accepted yet");
@@ -118,7 +152,9 @@ pub fn check_undoable(status: &PublishRequestStatus, now: Timestamp) -> Result<(
         _ if state != "Published" => format!("the request is {state}; only a published one can be undone"),
         (Some(undone), _) => format!("the request was undone already, by {}", undone.by),
         (None, None) => format!("the request has no undo window; {REVERT_HINT}"),
-        (None, Some(until)) if until < now => format!("its undo window ended at {until}; {REVERT_HINT}"),
+        (None, Some(until)) if until < now && status.expires_at.is_none() => {
+            format!("its undo window ended at {until}; {REVERT_HINT}")
+        }
         (None, Some(_)) => return Ok(()),
     })
 }
@@ -131,7 +167,15 @@ pub fn describe_undo(by: &impl Display, at: &impl Display, comment: Option<&str>
 /// Describes the terms, such as `undo window 1h`; `None` if none is set.
 pub fn describe(terms: Terms) -> Option<String> {
     let window = terms.undo_window.filter(|window| *window != Period::ZERO);
+    let expiry = match terms.available_for {
+        Some(_) => "each activation lasts up to",
+        None => "expires after",
+    };
     let parts = [
+        terms.urgent.then(|| "urgent".to_owned()),
+        terms.standby.map(|name| format!("standby change {name}")),
+        terms.available_for.map(|period| format!("available for {period}")),
+        terms.expires_after.map(|period| format!("{expiry} {period}")),
         terms.publish_at.map(|at| format!("scheduled for {at}")),
         window.map(|window| format!("undo window {window}")),
         terms
@@ -140,4 +184,56 @@ pub fn describe(terms: Terms) -> Option<String> {
     ];
     let parts: Vec<_> = parts.into_iter().flatten().collect();
     (!parts.is_empty()).then(|| parts.join(", "))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn request(mut spec: Value) -> PublishRequest {
+        spec["namespaceRef"] = json!({"name": "payments"});
+        PublishRequest::new("change", serde_json::from_value(spec).expect("a spec"))
+    }
+
+    #[test]
+    fn omitted_terms_are_neither_stored_nor_stamped() {
+        let plain = request(json!({}));
+        assert_eq!(json!(plain.spec), json!({"namespaceRef": {"name": "payments"}}));
+        assert!(effective_terms(&plain).expect("valid terms").is_empty());
+    }
+
+    #[test]
+    fn standby_defaults_are_approved_but_not_stamped() {
+        let standby = request(json!({"standby": "payments-off", "urgent": true}));
+        let stamped = from_request(&standby.spec).expect("valid terms");
+        assert_eq!(to_crd(stamped), standby.spec.terms());
+        let approved = effective_terms(&standby).expect("valid terms");
+        assert_eq!(parse(&to_crd(approved)).expect("valid terms"), approved);
+        assert_eq!(
+            describe(approved).as_deref(),
+            Some("urgent, standby change payments-off, available for 90d, each activation lasts up to 1h")
+        );
+    }
+
+    #[test]
+    fn invalid_temporary_terms_name_their_field() {
+        for (spec, field) in [
+            (json!({"expiresAfter": "0s"}), "spec.expiresAfter"),
+            (json!({"expiresAfter": "31d"}), "spec.expiresAfter"),
+            (json!({"standby": "Off"}), "spec.standby"),
+            (json!({"availableFor": "1d"}), "spec.availableFor"),
+            (json!({"standby": "off", "availableFor": "367d"}), "spec.availableFor"),
+            (
+                json!({"standby": "off", "publishAt": "2030-01-01T00:00:00Z"}),
+                "spec.publishAt",
+            ),
+        ] {
+            assert_eq!(
+                from_request(&request(spec).spec).expect_err("invalid terms").field,
+                field
+            );
+        }
+    }
 }

@@ -3,6 +3,7 @@
 mod admin_recovery;
 mod comments;
 mod pull_requests;
+mod temporary;
 mod undo;
 mod workflows;
 

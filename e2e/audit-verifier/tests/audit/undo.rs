@@ -19,6 +19,7 @@ fn export_with_undo() -> Vec<String> {
             undo_window: Some(Period::parse("1d1m").expect("a duration")),
             auto_undo: false,
             publish_at: Some(seconds(100)),
+            ..Terms::default()
         },
         ..spec("payments", "rate", "2")
     };

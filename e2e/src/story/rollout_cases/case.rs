@@ -33,6 +33,8 @@ pub(super) struct Case<'a> {
     pub(super) watcher: &'a Watcher,
     pub(super) prometheus: &'a Prometheus<'a>,
     started: Instant,
+    /// The limit of each wait.
+    timeout: Duration,
 }
 
 /// An approved `PublishRequest`.
@@ -61,6 +63,16 @@ impl<'a> Case<'a> {
             watcher,
             prometheus,
             started: Instant::now(),
+            timeout: STEP_TIMEOUT,
+        }
+    }
+
+    /// The same case, with another limit for each wait.
+    pub(super) fn with_timeout(&self, timeout: Duration) -> Self {
+        Self {
+            canary: self.canary.clone(),
+            timeout,
+            ..*self
         }
     }
 
@@ -108,9 +120,9 @@ impl<'a> Case<'a> {
             match check()? {
                 PollResult::Found(found) => return Ok(found),
                 PollResult::NotYet(status) => anyhow::ensure!(
-                    started.elapsed() < STEP_TIMEOUT,
+                    started.elapsed() < self.timeout,
                     "waited {} for {what}; last seen: {status}",
-                    format_duration(STEP_TIMEOUT)
+                    format_duration(self.timeout)
                 ),
             }
             std::thread::sleep(POLL_INTERVAL);

@@ -108,7 +108,7 @@ pub(super) fn inherited_values_are_undone(case: &Case<'_>) -> anyhow::Result<Str
     let spec = json!({"path": first_path, "rollout": rollout(FIRST_TEAM, LONG_SOAK)});
     let team = deploy_descendant(case, FIRST_TEAM, &spec, REPLICAS)?;
     deploy_descendant(case, OTHER_TEAM, &json!({"path": other_path}), 2)?;
-    let stage = json!({"name": "first", "namespaces": [first_path], "soak": "10s"});
+    let stage = json!({"name": "first", "namespaces": [first_path], "acceptChecks": true, "soak": "10s"});
     let spec = json!({"rollout": {"bake": "10s", "stages": [stage]}});
     case.apply_namespace(&spec)?;
     enable_auto_undo(case, spec)?;
@@ -205,10 +205,9 @@ fn await_canary(team: &Case<'_>, mode: &str, previous: Option<&str>) -> anyhow::
     Ok(canary)
 }
 
-/// Kills the leader's process with SIGKILL, so that it cannot hand over. The kubelet restarts it.
-fn kill_leader(case: &Case<'_>) -> anyhow::Result<()> {
-    let leader = await_leader(case.demo, None)?;
-    let pod = case.watcher.get("pod", &leader);
+/// Kills the process in the pod `leader` with SIGKILL, so that it cannot hand over. The kubelet restarts it.
+pub(super) fn kill_leader(case: &Case<'_>, leader: &str) -> anyhow::Result<()> {
+    let pod = case.watcher.get("pod", leader);
     let uid = pod["metadata"]["uid"].as_str().context("the leader has no pod")?;
     let ids = find_pids("/confman-node run", &format!("pod{uid}"))?;
     anyhow::ensure!(!ids.is_empty(), "no node runs in {leader}");
@@ -270,7 +269,7 @@ impl Scenario<'_> {
     ) -> anyhow::Result<Option<String>> {
         match self.victim {
             Victim::Nobody => Ok(None),
-            Victim::Leader => kill_leader(self.team).map(|()| None),
+            Victim::Leader => kill_leader(self.team, &await_leader(self.team.demo, None)?).map(|()| None),
             Victim::Operator => kill_operator(self.team.demo).map(|()| None),
             Victim::Canary => {
                 self.team.kubectl(&["delete", "pod", canary, "--wait=false"])?;

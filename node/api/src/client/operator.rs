@@ -99,6 +99,12 @@ impl OperatorClient {
         self.write(Method::POST, "/internal/v1/backup", &()).await
     }
 
+    /// Tells the responding node that a quorum is ready without it. If it is cut off, it closes its clients'
+    /// connections, and is unready for ten seconds or until it has caught up. Use with [`Self::for_endpoint`].
+    pub async fn leave_service(&self) -> Result<NodeStatus, ClientError> {
+        self.write(Method::POST, "/internal/v1/leave-service", &()).await
+    }
+
     /// Adds a stamp key that a current key has signed.
     pub async fn register_stamp_key(&self, body: &RegisterStampKey) -> Result<CommandResponse<Outcome>, ClientError> {
         self.write(Method::POST, "/internal/v1/stamp-keys", body).await

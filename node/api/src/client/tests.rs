@@ -29,6 +29,7 @@ use crate::namespaces::CreateNamespaceBody;
 use crate::publish_request::{OpenRequestBody, RollbackBody};
 use crate::readers::{Protocol, ReaderScope};
 use crate::routes::{Method, Port, ROUTES, Route, RouteId};
+use crate::temporary::ActivationBody;
 
 struct RecordedRequest {
     method: String,
@@ -159,10 +160,8 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
             let query = AuditQuery::default();
             drop(client.list_audit_events(&namespace, &query, newest, &first_page).await);
         }
-        RouteId::DismissApproval => {
-            let body = serde_json::from_value(serde_json::json!({"approver": "user:ada"})).expect("a body");
-            drop(client.dismiss_approval(&request, &body).await);
-        }
+        RouteId::DismissApproval => drop(client.dismiss_approval(&request, &dismissal_body()).await),
+        RouteId::ActivateStandby => drop(client.activate(&request, &ActivationBody::default()).await),
         RouteId::AddComment => {
             let (comment, key) = ("Why?".to_owned(), Some(key));
             drop(client.add_comment(&request, &CommentBody { comment, key }).await);
@@ -214,6 +213,10 @@ fn json(text: &str) -> Box<RawValue> {
 
 fn abort_body() -> crate::rollout::RolloutDecisionBody {
     serde_json::from_value(serde_json::json!({"action": "abort"})).expect("a body")
+}
+
+fn dismissal_body() -> crate::publish_request::DismissalBody {
+    serde_json::from_value(serde_json::json!({"approver": "user:ada"})).expect("a body")
 }
 
 fn rollback_body() -> RollbackBody {

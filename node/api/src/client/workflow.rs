@@ -12,6 +12,7 @@ use crate::comment::{CommentBody, CommentView};
 use crate::listing::{Page, Paging};
 use crate::parse::ParsedView;
 use crate::publish_request::{DecisionBody, DismissalBody, OpenRequestBody, PublishRequestView};
+use crate::temporary::ActivationBody;
 
 impl Client {
     /// Submits a publish request for one key: a new value, its draft, a deletion or a rollback.
@@ -103,6 +104,12 @@ impl Client {
         body: &DismissalBody,
     ) -> Result<PublishRequestView, ClientError> {
         let request = self.json_request(Method::POST, format!("/api/v1/publish-requests/{id}/dismiss"), body)?;
+        self.send_write(&request).await
+    }
+
+    /// Activates the standby change `id` or ends its activation, and returns the activation. Needs cluster version 4.
+    pub async fn activate(&self, id: &RequestId, body: &ActivationBody) -> Result<PublishRequestView, ClientError> {
+        let request = self.json_request(Method::POST, format!("/api/v1/publish-requests/{id}/activate"), body)?;
         self.send_write(&request).await
     }
 

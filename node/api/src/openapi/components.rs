@@ -53,6 +53,7 @@ use crate::rollout::{
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::search::SearchMatch;
 use crate::spring::{SpringEnvironment, SpringPropertySource};
+use crate::temporary::{ActivationBody, TemporaryView};
 use crate::watch::{
     ChangeSetEndView, ChangeView, ChangedRequest, ClosedReason, ClosedView, ReadyView, ResetReason, ResetView,
 };
@@ -190,6 +191,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ReaderView>()
         .schema_from::<Protocol>()
         .schema_from::<DismissalBody>()
+        .schema_from::<ActivationBody>()
+        .schema_from::<TemporaryView>()
         .schema_from::<OwnApprovalView>()
         .schema_from::<CommentBody>()
         .schema_from::<CommentView>()

@@ -156,19 +156,29 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
 }
 
 /// Returns whether `effect` changes the values of a protected namespace that is frozen now.
-pub(crate) fn is_frozen<V: StateView>(context: &Context<'_, V>, effect: Option<&Effect>) -> Result<bool, Rejection> {
+pub(crate) fn is_frozen<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    effect: Option<&Effect>,
+) -> Result<bool, Rejection> {
     let cluster = context.cluster()?;
-    Ok(effect.is_some_and(|effect| effect.longest_freeze(cluster, context.time).is_some()))
+    Ok(effect.is_some_and(|effect| request.freeze_below(effect, cluster, context.time).is_some()))
 }
 
-/// Rejects an `effect` that changes the values of a protected namespace that is frozen now.
+/// Rejects an `effect` that changes the values of a protected namespace that is frozen now, unless `request` passes
+/// that freeze.
 pub(crate) fn check_not_frozen<V: StateView>(
     context: &Context<'_, V>,
+    request: Option<&PublishRequest>,
     effect: Option<&Effect>,
     caller: &Caller,
 ) -> Result<(), Rejection> {
     let cluster = context.cluster()?;
-    let Some((view, hold)) = effect.and_then(|effect| effect.longest_freeze(cluster, context.time)) else {
+    let frozen = effect.and_then(|effect| match request {
+        Some(request) => request.freeze_below(effect, cluster, context.time),
+        None => effect.longest_freeze(cluster, context.time),
+    });
+    let Some((view, hold)) = frozen else {
         return Ok(());
     };
     let detail = if can_reveal_path(view, Some(caller)) {

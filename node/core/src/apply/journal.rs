@@ -111,6 +111,14 @@ impl AuditEventBuilder {
         self
     }
 
+    /// Says that only `size` keys of a change set are concerned. Call it after `for_request`.
+    pub(crate) fn limit_set(mut self, size: usize) -> Self {
+        if let Some(set_size) = self.workflow.as_mut().and_then(|it| it.set_size.as_mut()) {
+            *set_size = u32::try_from(size).unwrap_or(u32::MAX);
+        }
+        self
+    }
+
     /// Narrows the event to the key at `position` among those that its request changes. Call it after `for_request`.
     pub(crate) fn for_change(mut self, change: &RequestedChange<'_>, position: u32) -> Self {
         if let Some(workflow) = &mut self.workflow {

@@ -45,7 +45,12 @@ fn check_permission<V: StateView>(context: &Context<'_, V>, command: &Command) -
             review.check_publisher()?;
             review.check_not_held(context.time)?;
             let effect = effect_of_request(context, &review.request, &review.lineage, None)?;
-            Ok(check_not_frozen(context, effect.as_ref(), &review.reviewer)?)
+            Ok(check_not_frozen(
+                context,
+                Some(&review.request),
+                effect.as_ref(),
+                &review.reviewer,
+            )?)
         }
         Command::UndoRequest(command) => {
             let review = Review::load(context, command, Decision::Undo)?;

@@ -12,8 +12,8 @@ use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::proposal::Command;
-use crate::publish_request::StepKind;
-use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
+use crate::publish_request::{PublishRequest, RequestState, StepKind};
+use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout, waits_for_ancestor};
 use crate::state::{Change, StateView};
 
 /// Adds to `changes` what they mean for rollouts.
@@ -26,12 +26,21 @@ pub(super) fn stage_changes<V: StateView>(
     if cluster.is_none_or(|cluster| cluster.version < STAGED_READS_VERSION) {
         return Ok(());
     }
-    let mut source = None;
+    let (mut source, mut ended) = (None, None);
     for change in changes.iter_mut() {
         if let Change::PutNamespace(namespace) = change {
             follow_settings(context, namespace)?;
         } else if let Change::PutEntry(entry) = change {
             source.get_or_insert_with(|| entry.namespace.clone());
+        } else if let Change::PutRequest(request) = change
+            && request.terms.expires_after.is_some()
+            && request
+                .undone
+                .as_ref()
+                .is_some_and(|it| it.position == context.position)
+        {
+            source.get_or_insert_with(|| request.namespace.clone());
+            ended = Some(request.clone());
         }
     }
     // A command writes the keys of one namespace.
@@ -54,10 +63,18 @@ pub(super) fn stage_changes<V: StateView>(
             continue;
         };
         publish.add_to(context, &namespace.path, &mut rollout)?;
+        if let Some(request) = &ended {
+            end_held_values(context, request, &mut rollout)?;
+        }
+        publish.start_if_urgent(context, namespace, &mut rollout)?;
         let held = rollout.changes.iter().filter(|it| it.namespace == source);
         for (key, number) in held.flat_map(|it| &it.versions).filter(|(_, number)| **number > 0) {
-            let oldest = oldest_held.entry(key.clone()).or_insert(*number);
-            *oldest = (*oldest).min(*number);
+            let is_written = publish.change.versions.contains_key(key);
+            let held = is_written.then(|| context.view.version(&source, key, *number));
+            let held = held.transpose().map_err(ApplyError::Storage)?.flatten();
+            let number = held.and_then(|it| it.expiry).map_or(*number, |it| it.returns_to.max(1));
+            let oldest = oldest_held.entry(key.clone()).or_insert(number);
+            *oldest = (*oldest).min(number);
         }
         if namespace.active_rollout() != Some(&rollout) {
             updated.push(Change::PutNamespace(Box::new(ConfigNamespace {
@@ -68,6 +85,45 @@ pub(super) fn stage_changes<V: StateView>(
     }
     retain_held_versions(changes, &oldest_held);
     changes.extend(updated);
+    Ok(())
+}
+
+/// Ends the temporary values of `request` for the readers that still get them, because what replaced them is held back.
+fn end_held_values<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    rollout: &mut Rollout,
+) -> ApplyResult<(), V> {
+    let mut has_switched = false;
+    for held in rollout
+        .changes
+        .iter_mut()
+        .filter(|it| it.namespace == request.namespace)
+    {
+        for change in request.effective_changes() {
+            let published = change.published_version.unwrap_or(0);
+            let temporary = change.value.map_or(0, |_| published);
+            let replaces_it = |number: &&mut u64| **number == temporary;
+            let is_later = request
+                .steps
+                .last()
+                .is_some_and(|it| it.position.index < held.first_index);
+            if let Some(number) = held
+                .versions
+                .get_mut(change.key)
+                .filter(|it| is_later && replaces_it(it))
+            {
+                let permanent = context
+                    .view
+                    .permanent_version(&request.namespace, change.key, published);
+                let permanent = permanent.map_err(ApplyError::Storage)?.filter(|it| it.value.is_some());
+                (*number, has_switched) = (permanent.map_or(0, |it| it.number), true);
+            }
+        }
+    }
+    if has_switched {
+        rollout.mark_switched(context.position.index);
+    }
     Ok(())
 }
 
@@ -182,6 +238,7 @@ impl Publish {
                 versions: BTreeMap::new(),
                 finals: BTreeMap::new(),
                 is_undo: false,
+                is_urgent: false,
                 state: HeldState::Queued,
             },
             undoes: None,
@@ -197,10 +254,12 @@ impl Publish {
                     publish.change.finals.insert(entry.key.clone(), !entry.meta.is_final);
                 }
             } else if let Change::PutRequest(request) = row
-                && request.undone.as_ref().is_some_and(|it| it.position.index == index)
+                && request.state == RequestState::Published
             {
+                let is_undone = request.undone.as_ref().is_some_and(|it| it.position.index == index);
                 let published = request.steps.iter().find(|step| step.kind == StepKind::Published);
-                publish.undoes = published.map(|step| step.position.index);
+                publish.undoes = published.map(|step| step.position.index).filter(|_| is_undone);
+                publish.change.is_urgent = request.is_urgent() || (is_undone && request.terms.expires_after.is_some());
             }
         }
         Ok(publish)
@@ -262,6 +321,38 @@ impl Publish {
         Ok(())
     }
 
+    /// Starts an urgent change in its own namespace without waiting for the operator, unless the leader must first
+    /// validate it with the changes that are held back.
+    fn start_if_urgent<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        namespace: &ConfigNamespace,
+        rollout: &mut Rollout,
+    ) -> ApplyResult<(), V> {
+        let (index, source) = (context.position.index, &self.change.namespace);
+        let is_queued = rollout
+            .changes
+            .last()
+            .is_some_and(|it| it.index == index && it.is_urgent && !it.is_undo);
+        if !is_queued || namespace.path != *source {
+            return Ok(());
+        }
+        let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
+        let is_served = |it: &HeldChange| it.index == index || it.is_paused() || (is_baking && it.is_running());
+        let is_valid = !self.relates_keys || rollout.changes.iter().all(is_served);
+        let is_gated = waits_for_ancestor(iter_lineage(&context.lineage(source)?), source, (index, index)).is_some();
+        if let Some(rules) = namespace
+            .settings
+            .safeguards()
+            .rollout
+            .filter(|_| is_valid && !is_gated)
+        {
+            rollout.begin(&BTreeSet::from([index]), index);
+            rollout.enter_stage(&rules, 0, index, context.time);
+        }
+        Ok(())
+    }
+
     /// Forgets the undone change at `position`. The other running changes start over if they may depend on it.
     fn cancel(&self, rollout: &mut Rollout, position: usize, index: u64) {
         let undone = rollout.changes.remove(position);
@@ -270,7 +361,7 @@ impl Publish {
             rollout.switched_at = index;
             return;
         }
-        let is_live = rollout.changes.iter().all(HeldChange::is_running);
+        let is_live = rollout.changes.iter().all(|it| it.is_running() || it.is_paused());
         // No stage has tested a value that the undone change replaced.
         let reveals_value = rollout.changes.iter().take(position).any(|it| {
             it.is_running()

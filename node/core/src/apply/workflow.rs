@@ -1,6 +1,8 @@
 //! The life cycle of a publish request, shared by the command handlers: open, review, count approvals, publish, undo.
 
+pub(super) mod activation;
 pub(super) mod approval;
+mod composition;
 pub(super) mod decide;
 pub(super) mod opening;
 pub(super) mod publication;

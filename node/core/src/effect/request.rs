@@ -3,15 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Edit, Effect, KeyEffect};
+use super::{Edit, Effect, KeyEffect, ViewEffect};
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::CURRENT_RULES_VERSION;
 use crate::digest::Digest;
 use crate::entry::Origin;
-use crate::ids::ConfigKey;
+use crate::hold::Hold;
+use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::reviewer_subjects;
-use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequiredRule, Subject};
+use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequestedChange, RequiredRule, Subject};
 use crate::reviewers::is_submitted_by_machine;
 use crate::state::StateView;
 use crate::value::ConfigValue;
@@ -38,13 +39,36 @@ impl PublishRequest {
         Edit::Values(self.changes().map(|change| (change.key, change.value)).collect())
     }
 
-    /// The values that an undo restores; `None` for a key that the undo deletes.
+    /// The changes that an undo takes back. An expiring request leaves the keys alone that have been published since.
+    pub(crate) fn undoable_changes<V: StateView>(&self, view: &V) -> Result<Vec<RequestedChange<'_>>, V::Error> {
+        let mut changes = Vec::new();
+        for change in self.effective_changes() {
+            let is_replaced = self.awaits_expiry()
+                && view.entry(&self.namespace, change.key)?.map(|it| it.last_version) != change.published_version;
+            changes.extend((!is_replaced).then_some(change));
+        }
+        Ok(changes)
+    }
+
+    /// The values that an undo restores, which are never temporary ones; `None` for a key that the undo deletes.
     pub fn replaced_values<V: StateView>(&self, view: &V) -> Result<Vec<(&ConfigKey, Option<ConfigValue>)>, V::Error> {
-        let bases = self.effective_changes().map(|change| {
-            let base = view.version(&self.namespace, change.key, change.base_version)?;
+        let bases = self.undoable_changes(view)?.into_iter().map(|change| {
+            let base = view.permanent_version(&self.namespace, change.key, change.base_version)?;
             Ok((change.key, base.and_then(|base| base.value)))
         });
         bases.collect()
+    }
+
+    /// Among the protected views of `effect`, the one whose freeze holds this request back longest at `time`.
+    pub fn freeze_below<'e>(
+        &self,
+        effect: &'e Effect,
+        cluster: &ClusterRecord,
+        time: Timestamp,
+    ) -> Option<(&'e ViewEffect, Hold<'e>)> {
+        let views = effect.protected_views(cluster);
+        let frozen = views.filter_map(|it| Some((it, self.freeze(it.lineage(), &cluster.identity, time)?)));
+        frozen.max_by_key(|(_, hold)| (hold.until().is_none(), hold.until()))
     }
 
     /// Computes the effect of publishing this request now, or returns `None` if it cannot alter a view. `lineage` is

@@ -48,6 +48,9 @@ pub struct HeldChange {
     pub finals: BTreeMap<ConfigKey, bool>,
     /// True for an undo that needs no stages, only a check that the views stay valid with it.
     pub is_undo: bool,
+    /// True if it goes ahead of the others, and soaks only briefly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_urgent: bool,
     pub state: HeldState,
 }
 
@@ -56,6 +59,8 @@ pub struct HeldChange {
 pub enum HeldState {
     Queued,
     Running,
+    /// Its bake waits for the stages of an urgent change. Every application keeps it.
+    Paused,
     /// Failed or aborted, for this reason. No application gets it until someone asks for that.
     Failed(String),
 }
@@ -77,6 +82,8 @@ pub struct Attempt {
     /// Log index at which the selection last grew.
     pub selected_at: u64,
     pub is_for_everyone: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_urgent: bool,
     pub readers: BTreeSet<Principal>,
     pub namespaces: BTreeSet<NamespacePath>,
     pub pods: Vec<SelectedPod>,

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
+use crate::ids::Period;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::{PullRequestCheck, RequestSpec};
@@ -174,4 +175,19 @@ pub struct DismissApproval {
     pub approver: Principal,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub comment: Option<String>,
+}
+
+/// Activates a standby change, or ends its activation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ActivateStandby {
+    pub actor: Actor,
+    /// The standby change.
+    pub request_id: RequestId,
+    /// Default: the longest that was approved.
+    pub duration: Option<Period>,
+    pub is_end: bool,
+    pub comment: Option<String>,
+    /// The leader's schema validation result for the values to publish or restore.
+    pub verdict: Option<Verdict>,
 }

@@ -297,6 +297,14 @@ impl PublishRequest {
         }
     }
 
+    /// Bases the key at `index` on a later `version` than at submission.
+    pub(crate) fn set_base_version(&mut self, index: usize, version: u64) {
+        match self.key_states.get_mut(index) {
+            Some(state) => state.base_version = version,
+            None => self.base_version = version,
+        }
+    }
+
     /// Records that the key at `index` was published as `version`.
     pub(crate) fn set_published_version(&mut self, index: usize, version: u64, is_sensitive: bool) {
         self.is_sensitive |= is_sensitive;

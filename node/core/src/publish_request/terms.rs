@@ -2,8 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster_version::TEMPORARY_CHANGES_VERSION;
 use crate::digest::Digest;
-use crate::ids::{Period, Timestamp};
+use crate::ids::{Period, StandbyName, Timestamp};
 
 /// A request's undo and scheduling options. They are part of its digest, so reviewers approve them with the values.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,9 +20,37 @@ pub struct Terms {
     /// The earliest time to publish.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub publish_at: Option<Timestamp>,
+    /// Whether the change goes ahead of others in a rollout, and passes a freeze that its approvers could lift.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub urgent: bool,
+    /// How long after publication the leader takes the change back. For a standby change, the longest activation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expires_after: Option<Period>,
+    /// The name under which the approved change waits for a publisher to activate it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub standby: Option<StandbyName>,
+    /// How long after submission a standby change can be activated.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub available_for: Option<Period>,
 }
 
 impl Terms {
+    /// The longest that an urgent change soaks in a stage.
+    pub const URGENT_SOAK: Period = Period::from_secs(5);
+    /// The longest `expires_after`.
+    pub const MAX_EXPIRY: Period = Period::from_secs(30 * 86_400);
+    /// The longest `available_for`.
+    pub const MAX_AVAILABILITY: Period = Period::from_secs(366 * 86_400);
+    /// The default `expires_after` of a standby change.
+    pub const DEFAULT_ACTIVATION: Period = Period::from_secs(3600);
+    /// The default `available_for`.
+    pub const DEFAULT_AVAILABILITY: Period = Period::from_secs(90 * 86_400);
+
+    /// Whether one person may take the published change back, for some time.
+    pub const fn allows_undo(&self) -> bool {
+        self.undo_window.is_some() || self.expires_after.is_some()
+    }
+
     /// Returns whether no term is set, as in every request at cluster version 1.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
@@ -34,11 +63,19 @@ impl Terms {
             undo_window,
             auto_undo,
             publish_at,
+            urgent,
+            expires_after,
+            standby,
+            available_for,
         } = self;
         let features = [
             undo_window.map(|_| (2, "undoWindow")),
             auto_undo.then_some((2, "autoUndo")),
             publish_at.map(|_| (2, "publishAt")),
+            urgent.then_some((TEMPORARY_CHANGES_VERSION, "urgent")),
+            expires_after.map(|_| (TEMPORARY_CHANGES_VERSION, "expiresAfter")),
+            available_for.map(|_| (TEMPORARY_CHANGES_VERSION, "availableFor")),
+            standby.map(|_| (TEMPORARY_CHANGES_VERSION, "standby")),
         ];
         features.into_iter().flatten()
     }

@@ -11,7 +11,7 @@ use crate::principal::Principal;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct UndoRecord {
-    /// Who undid the request: its requester, a publisher or the operator.
+    /// Who undid the request: its requester, a publisher, the operator, or the nodes when it expired.
     pub by: Principal,
     /// Proposal time of the undo.
     pub at: Timestamp,
@@ -34,8 +34,9 @@ impl PublishRequest {
     }
 
     /// When the undo window ends, with its length capped at `longest`. `None` if the request has no window or is not
-    /// published.
+    /// published. An expiring request can be undone until it expires.
     pub fn undo_deadline(&self, longest: Period) -> Option<Timestamp> {
-        Some(self.terms.undo_window?.min(longest).end_from(self.published_at()?))
+        let window = self.terms.undo_window.map(|window| window.min(longest));
+        Some(self.terms.expires_after.or(window)?.end_from(self.published_at()?))
     }
 }

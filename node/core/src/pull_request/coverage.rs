@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{Manifest, ManifestChange, ManifestTerms};
 use crate::digest::Digest;
+use crate::entry::Version;
 use crate::ids::{ConfigKey, RequestId, Timestamp};
 use crate::namespace::ConfigNamespace;
 use crate::publish_request::{Operation, PublishRequest, RequestedChange, Terms};
@@ -54,7 +55,7 @@ impl Baseline {
         }
         let (mut changes, mut from_pull_request) = (BTreeMap::new(), BTreeMap::new());
         for change in request.effective_changes() {
-            let base = view.version(&request.namespace, change.key, change.base_version)?;
+            let base = before_temporary_changes(view, request, &change)?;
             let is_from_git = match base.as_ref().and_then(|base| base.request_id.as_ref()) {
                 Some(id) => is_from_pull_request(view, id, &mut from_pull_request)?,
                 None => false,
@@ -93,7 +94,8 @@ impl Baseline {
         }
         if self.normalize(manifest.terms).request != self.terms {
             return Err(
-                "undoWindow, autoUndo or publishAt differs between the request and the files on the branch".to_owned(),
+                "undoWindow, autoUndo or publishAt differs between the request and the files on the branch, or urgent, \
+                 expiresAfter, standby or availableFor".to_owned(),
             );
         }
         match self.changes.keys().find(|key| !self.values.contains_key(*key)) {
@@ -152,6 +154,29 @@ impl Baseline {
         }
         terms
     }
+}
+
+/// Loads the base of `change`, looking past temporary versions and those that ended one.
+fn before_temporary_changes<V: StateView>(
+    view: &V,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<Option<Version>, V::Error> {
+    let (namespace, key) = (&request.namespace, change.key);
+    let mut base = view.permanent_version(namespace, key, change.base_version)?;
+    while let Some(version) = &base {
+        let previous = view.version(namespace, key, version.number - 1)?;
+        let ended = previous.filter(|it| it.request_id == version.request_id);
+        let Some(expiry) = ended.and_then(|it| it.expiry) else {
+            break;
+        };
+        let earlier = view.version(namespace, key, expiry.returns_to)?;
+        if earlier.is_none() && expiry.returns_to > 0 {
+            break;
+        }
+        base = earlier;
+    }
+    Ok(base)
 }
 
 fn ineligible_reason(change: &RequestedChange<'_>) -> Option<String> {

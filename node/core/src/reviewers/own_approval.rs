@@ -90,7 +90,7 @@ pub fn is_waiting_for(
     match request.state {
         RequestState::Approved if request.is_admin_recovery() => may(Action::Govern),
         RequestState::Approved if count_approvals(request, lineage, identity).are_enough() => {
-            !request.is_held && may(Action::Publish)
+            !request.is_held && !request.is_standby() && may(Action::Publish)
         }
         RequestState::PendingReview | RequestState::Approved => {
             assess_approval(request, lineage, identity, login).would_count

@@ -38,11 +38,11 @@ impl HeldValues {
 }
 
 impl Rollout {
-    /// Describes the last good view plus the changes that `is_included`.
+    /// Describes the last good view plus the paused changes and those that `is_included`.
     pub fn held_values(&self, is_included: impl Fn(&HeldChange) -> bool) -> HeldValues {
         let mut held = HeldValues::default();
         for change in &self.changes {
-            let (path, is_included) = (&change.namespace, is_included(change));
+            let (path, is_included) = (&change.namespace, change.is_paused() || is_included(change));
             overlay(
                 held.versions.entry(path.clone()).or_default(),
                 &change.versions,

@@ -27,7 +27,7 @@ impl Rollout {
             let mut rest = self.changes.iter().enumerate().skip(at + 1);
             let (next, later) = rest.find(|(_, it)| it.namespace == earlier.namespace)?;
             let is_alike = std::mem::discriminant(&earlier.state) == std::mem::discriminant(&later.state);
-            (is_alike && !earlier.is_running()).then_some((at, next))
+            (is_alike && !earlier.is_running() && earlier.is_urgent == later.is_urgent).then_some((at, next))
         });
         let Some((at, next)) = pair else { return false };
         let earlier = self.changes.remove(at);
@@ -50,13 +50,25 @@ impl Rollout {
         self.mark_moved(index);
     }
 
-    /// Begins an attempt for `batch`, before its first stage.
+    /// Begins an attempt for `batch`, before its first stage. Of an attempt that it overtakes, urgent changes join it,
+    /// those that every reader has are paused, and the others are queued again.
     pub(crate) fn begin(&mut self, batch: &BTreeSet<u64>, index: u64) {
+        if let Some(overtaken) = self.attempt.take() {
+            for change in self.changes.iter_mut().filter(|it| it.is_running()) {
+                if overtaken.is_for_everyone {
+                    change.state = HeldState::Paused;
+                } else if !change.is_urgent {
+                    change.state = HeldState::Queued;
+                }
+            }
+            self.switched_at = index;
+        }
         for change in self.changes.iter_mut().filter(|it| batch.contains(&it.index)) {
             (change.state, change.is_undo) = (HeldState::Running, false);
         }
         self.attempt = Some(Attempt {
             id: index,
+            is_urgent: self.is_urgent(batch),
             ..Attempt::default()
         });
     }
@@ -75,6 +87,9 @@ impl Rollout {
             attempt.selected_at = index;
             attempt.is_for_everyone = rules.is_for_everyone(position);
         }
+        if stage.is_none() {
+            self.resume_paused();
+        }
         self.mark_moved(index);
     }
 
@@ -83,8 +98,24 @@ impl Rollout {
         for change in self.changes.iter_mut().filter(|it| it.is_running()) {
             change.state = state.clone();
         }
-        self.attempt = None;
+        let since = self.attempt.take().map(|it| it.since).unwrap_or_default();
+        self.attempt = self.resume_paused().then(|| Attempt {
+            id: index,
+            since,
+            selected_at: index,
+            is_for_everyone: true,
+            ..Attempt::default()
+        });
         self.mark_switched(index);
+    }
+
+    /// Lets the paused changes bake again, and returns whether there were any.
+    fn resume_paused(&mut self) -> bool {
+        let paused = self.changes.iter_mut().filter(|it| it.is_paused());
+        paused.fold(false, |_, change| {
+            change.state = HeldState::Running;
+            true
+        })
     }
 
     /// Adds `batch` to the last good view. Earlier changes lose the keys that it overwrites.

@@ -32,6 +32,9 @@ pub struct ReaderStageRules {
     /// Descendants that get the change.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub namespaces: BTreeSet<NamespacePath>,
+    /// Whether the checks of those descendants count against the change, as their pods do.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accepts_checks: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub soak: Option<Period>,
     /// Whether the stage waits for a publisher after its soak.
@@ -129,6 +132,7 @@ impl ReaderRules {
                 Some(before) if after.selects_more_than(before) => "selects more readers",
                 Some(before) if after.namespaces != before.namespaces => "has other namespaces",
                 Some(before) if before.is_manual && !after.is_manual => "no longer waits for promote",
+                Some(before) if before.accepts_checks && !after.accepts_checks => "no longer accepts checks",
                 Some(_) | None => continue,
             };
             let what = format!("stage {} of the rollout {what}", after.name);

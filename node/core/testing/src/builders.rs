@@ -150,6 +150,7 @@ pub fn version(name: &str, value: ConfigValue) -> Version {
         position: LogPosition { term: 1, index: 7 },
         is_sensitive: false,
         schema_revision: None,
+        expiry: None,
     }
 }
 

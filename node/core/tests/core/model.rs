@@ -7,6 +7,7 @@
 mod action;
 mod oracle;
 mod pull_requests;
+mod temporary;
 mod time;
 
 use std::collections::BTreeSet;

@@ -116,6 +116,7 @@ impl Oracle {
             | Command::UndoRequest(_)
             | Command::UndoRollout(_)
             | Command::UndoWrite(_)
+            | Command::ActivateStandby(_)
             | Command::MoveRollout(_)
             | Command::DecideRollout(_)
             | Command::VerifyPullRequests(_)

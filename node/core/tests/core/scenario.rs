@@ -8,8 +8,9 @@
 //! the expected result: the outcome with its audit events in brackets or `(unchanged)`, or `refused` and the reason.
 //!
 //! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID`, `status ID`,
-//! `setting PATH FIELD`, `needs PATH`, `obstacles PATH`, `inbox USER`, `would ID USER` and `deliveries` query the
-//! state. A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
+//! `setting PATH FIELD`, `needs PATH`, `obstacles PATH`, `inbox USER`, `would ID USER`, `expiry PATH KEY`,
+//! `failure ID` and `deliveries` query the state.
+//! A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
 //! `called=ID` names a request made over HTTP, `repeat=KEY` sets an idempotency key, `seconded` has ruth approve a
 //! loosening, and `#` starts a comment.
 //!
@@ -48,7 +49,8 @@ use confman_testing::forge::Branch;
 use confman_testing::world::{World, lineage};
 use step::Step;
 
-const QUERIES: [&str; 9] = [
+const QUERIES: [&str; 10] = [
+    "expiry",
     "live",
     "version",
     "draft",
@@ -275,6 +277,20 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
             let request = world.request(&id(name)).expect("the request exists");
             let note = request.steps.last().and_then(|step| step.comment.clone());
             note.unwrap_or_default()
+        }
+        ["expiry", namespace, name] => {
+            let expiry = world.live_version(namespace, name).and_then(|version| version.expiry);
+            expiry.map_or_else(
+                || "never".to_owned(),
+                |it| {
+                    let second = (it.at.as_millis() - seconds(0).as_millis()) / 1000;
+                    format!("at {second} to version {}", it.returns_to)
+                },
+            )
+        }
+        ["failure", name] => {
+            let request = world.request(&id(name)).expect("the request exists");
+            request.failure().unwrap_or("none").to_owned()
         }
         ["status", name] => git::describe_status(world, &world.request(&id(name)).expect("the request exists")),
         ["setting", at, field] => {

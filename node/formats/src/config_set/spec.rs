@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_core::ids::{ConfigKey, Period, Timestamp};
+use confman_core::ids::{ConfigKey, Period, StandbyName, Timestamp};
 use confman_core::publish_request::Terms;
 use confman_core::pull_request::{Manifest, ManifestTerms};
 use confman_core::value::{ConfigValue, ValueError};
@@ -132,10 +132,15 @@ impl<'a> Spec<'a> {
         let flag = |name| Ok(self.field(name, "true or false", Json::as_bool)?.unwrap_or_default());
         let period = |value: &Json| Period::parse(value.as_str()?).ok();
         let time = |value: &Json| Timestamp::parse(value.as_str()?).ok();
+        let label = |value: &Json| StandbyName::parse(value.as_str()?).ok();
         let request = Terms {
             undo_window: self.field("undoWindow", "a period such as 1h", period)?,
             auto_undo: flag("autoUndo")?,
             publish_at: self.field("publishAt", "a time such as 2030-01-31T09:00:00Z", time)?,
+            urgent: flag("urgent")?,
+            expires_after: self.field("expiresAfter", "a period such as 1h", period)?,
+            standby: self.field("standby", "a name such as payments-off", label)?,
+            available_for: self.field("availableFor", "a period such as 90d", period)?,
         };
         let prune = flag("prune")?;
         let terms = ManifestTerms { request, prune };

@@ -89,6 +89,8 @@ fn doubtful_or_invalid_manifest_is_refused_without_its_values() {
         ),
         (set("shop", "{prune: yes}"), "true or false"),
         (set("shop", "{undoWindow: hunter2}"), "a period"),
+        (set("shop", "{expiresAfter: hunter2}"), "a period"),
+        (set("shop", "{standby: hunter2-}"), "a name"),
         (values("{}") + "---\n" + &set("other", "{}"), "several ConfigSets"),
     ] {
         assert_renders(&[("a.yaml", &text)], &part.into());

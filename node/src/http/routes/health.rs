@@ -1,6 +1,6 @@
 //! Liveness and readiness probes, metrics, and the `OpenAPI` document.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
@@ -31,14 +31,7 @@ pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response
         Some("linearizable") => true,
         Some(_) => return Err(bad_parameter("level", "must be local or linearizable")),
     };
-    let initialised = app.reader.state().cluster().is_some();
-    let mut reason = not_ready_reason(&app.raft, initialised, app.started.elapsed());
-    if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
-        reason = Some("the disk of this node is stalled, and the other nodes continue without it");
-    }
-    if app.stopping.is_cancelled() {
-        reason = Some("this node is stopping");
-    }
+    let mut reason = local_not_ready_reason(app);
     if reason.is_none() && with_quorum {
         let read = tokio::time::timeout(LINEARIZABLE_TIMEOUT, app.reader.wait_for(Consistency::Linearizable));
         if !matches!(read.await, Ok(Ok(_))) {
@@ -49,6 +42,22 @@ pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response
         None => health_response(StatusCode::OK, "ready", None),
         Some(reason) => health_response(StatusCode::SERVICE_UNAVAILABLE, "not-ready", Some(reason)),
     }
+}
+
+/// Returns why this node should not receive requests, without asking another node.
+pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
+    let initialised = app.reader.state().cluster().is_some();
+    let mut reason = not_ready_reason(&app.raft, initialised, app.started.elapsed());
+    if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
+        reason = Some("the disk of this node is stalled, and the other nodes continue without it");
+    }
+    if app.cut_off_lease.is_active(app.reader.state_age(), Instant::now()) {
+        reason = Some("this node is cut off, and a quorum is ready elsewhere");
+    }
+    if app.stopping.is_cancelled() {
+        reason = Some("this node is stopping");
+    }
+    reason
 }
 
 fn health_response(status: StatusCode, status_text: &str, reason: Option<&str>) -> Result<Response<Body>, Problem> {

@@ -1,6 +1,8 @@
 //! The operator's API on the internal port. Most handlers only convert a request body to a command and its outcome to a
 //! response; the state machine makes the decisions.
 
+use std::time::Instant;
+
 use axum::body::Body;
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_api::internal::{
@@ -25,9 +27,10 @@ use confman_replication::write::{ProposeError, WriteResult};
 use http::{Response, StatusCode};
 use serde::Serialize;
 
-use super::{admin, projection, publish_requests, write};
+use super::{admin, health, projection, publish_requests, write};
 pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
+use crate::http::cut_off;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, bad_parameter, propose_problem, storage_problem};
 use crate::http::response::reply;
@@ -41,11 +44,20 @@ const REQUESTS_PREFIX: &str = "/internal/v1/publish-requests/";
 pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
     let cluster = app.reader.state().cluster();
     let id = cluster.map(|cluster| cluster.cluster_id.clone());
+    let is_cut_off = cut_off::is_cut_off(app.reader.state_age());
     reply::json(&NodeStatus {
+        is_current: !is_cut_off && health::local_not_ready_reason(app).is_none(),
+        is_cut_off,
         backup: app.backups.status(),
         sealing_key: app.validator().secrets().current_key_name(),
         ..node_status(&app.raft, id).await
     })
+}
+
+/// Renews the lease that keeps this node out of the client Service while it is cut off.
+pub(crate) async fn leave_service(app: &App) -> Result<Response<Body>, Problem> {
+    app.cut_off_lease.renew(app.reader.state_age(), Instant::now());
+    read_status(app).await
 }
 
 pub async fn initialise(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {

@@ -152,6 +152,7 @@ fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Public
         is_replaced: false,
         replaced_keys: 0,
         waits_for_ancestor: false,
+        is_urgent: request.as_ref().is_some_and(PublishRequest::is_urgent),
         time: Some(version.published_at),
         projected_keys: 0,
         withheld_keys: 0,

@@ -103,7 +103,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let actor = ctx.authenticated()?;
     let is_kubernetes_login = matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some());
     let (caller, position) = (actor.clone(), app.validator().applied_position());
-    let (request, refusals) = if request.state.is_final() && request.terms.undo_window.is_none() {
+    let (request, refusals) = if request.state.is_final() && !request.terms.allows_undo() {
         (request, None)
     } else {
         app.read_blocking(move |view| {

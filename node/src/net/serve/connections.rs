@@ -100,6 +100,22 @@ impl OverflowConnections {
     }
 }
 
+/// Closes the open connections of a port, which keeps accepting new ones. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Disconnector(Arc<Mutex<CancellationToken>>);
+
+impl Disconnector {
+    /// Returns a token that the next `disconnect_all` cancels. It is a child, so that polling it takes no shared lock.
+    pub(super) fn token(&self) -> CancellationToken {
+        self.0.lock().child_token()
+    }
+
+    pub(crate) fn disconnect_all(&self) {
+        let previous = std::mem::take(&mut *self.0.lock());
+        previous.cancel();
+    }
+}
+
 /// A handle to one connection's state, shared by its task and its requests. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Connection(Arc<Inner>);
@@ -110,7 +126,7 @@ struct Inner {
     peer: Peer,
     slot: Mutex<ConnectionSlot>,
     is_over_limit: bool,
-    /// Cancelled when the last watch has ended and no slot was free.
+    /// Cancelled when the last watch has ended and no slot was free, or when the port disconnects its clients.
     evicted: CancellationToken,
     requests_started: AtomicUsize,
     /// Number of requests whose responses have been sent.

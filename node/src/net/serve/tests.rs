@@ -38,6 +38,7 @@ fn listener(socket: TcpListener, tls: Option<Reloadable<ServerConfig>>, router: 
         limits: ConnectionLimits::default(),
         proxies: TrustedProxies::default(),
         windows: FlowControlWindows::WIDE,
+        disconnector: Disconnector::default(),
     }
 }
 

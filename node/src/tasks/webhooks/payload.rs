@@ -67,7 +67,14 @@ impl EventDetails {
         let key = audit_event.resource.key.as_ref().filter(|_| keys.is_none());
         let value_digest = change.and_then(|change| change.new_digest);
         let digest = workflow.map(|workflow| workflow.digest).or(value_digest);
-        let is_automatic = !is_comment && workflow.is_some() && audit_event.actor.principal == Principal::operator();
+        let terms = workflow.map(|workflow| workflow.terms).unwrap_or_default();
+        let is_by_leader = terms.expires_after.is_some() && audit_event.actor.principal == Principal::nodes();
+        let is_activation = terms.standby.is_some() && event == WebhookEvent::Published;
+        let is_by_operator = workflow.is_some() && audit_event.actor.principal == Principal::operator();
+        let is_automatic = !is_comment && (is_by_operator || is_by_leader || is_activation);
+        // The text after the colon is the publisher's own comment.
+        let cause = audit_event.comment.as_deref().filter(|_| is_automatic);
+        let cause = cause.and_then(|it| if is_activation { it.split(": ").next() } else { Some(it) });
         let pull = workflow.and_then(|workflow| workflow.pull_request.as_deref());
         let last_approval = pull.and_then(|pull| pull.approvals.last());
         let actor = last_approval.map_or(&audit_event.actor.principal, |approval| &approval.principal);
@@ -84,7 +91,7 @@ impl EventDetails {
             state: workflow.map(|workflow| workflow.state.to_string()),
             actor: actor.to_string(),
             digest: digest.map(|digest| digest.to_string()),
-            cause: audit_event.comment.clone().filter(|_| is_automatic),
+            cause: cause.map(str::to_owned),
             changes: Vec::new(),
             pull_requests: pull.into_iter().cloned().collect(),
         }
@@ -123,7 +130,11 @@ impl EventDetails {
 
     /// A fixed headline that contains no user input.
     fn title(&self) -> &'static str {
+        let is_by_leader = self.actor == Principal::nodes().to_string();
         match self.event {
+            WebhookEvent::Rejected if is_by_leader => "A standby or expiring change needs attention",
+            WebhookEvent::RolledBack if is_by_leader => "A change has expired",
+            WebhookEvent::Published if self.cause.is_some() => "A standby change was activated",
             WebhookEvent::Submitted => "A publish request waits for review",
             WebhookEvent::Approved if !self.pull_requests.is_empty() => {
                 "A publish request was approved in a pull request"

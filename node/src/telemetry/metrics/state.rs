@@ -1,18 +1,23 @@
 //! Object counts from the replicated state, limited to those that are cheap to compute.
 
 use confman_core::causes::with_causes;
-use confman_core::publish_request::RequestState;
+use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView};
 
 use super::ScrapeInputs;
 use super::register::{IntGauge, RegistryBuilder, set};
 
 /// Maximum number of open requests counted, to keep scrapes cheap.
 const MAX_COUNTED_REQUESTS: usize = 10_000;
+const MAX_LOADED_REQUESTS: usize = 1_000;
 
 pub(super) struct StateMetrics {
     namespaces: IntGauge,
     open_requests: IntGauge,
     api_keys: IntGauge,
+    overdue_expiries: IntGauge,
+    invalid_standby_changes: IntGauge,
 }
 
 impl StateMetrics {
@@ -24,6 +29,11 @@ impl StateMetrics {
                 "Publish requests pending review; counted up to 10000.",
             ),
             api_keys: builder.gauge("api_keys", "API keys loaded from files, excluding issued keys."),
+            overdue_expiries: builder.gauge("expiries_overdue", "Expired changes that have not been taken back."),
+            invalid_standby_changes: builder.gauge(
+                "standby_changes_invalid",
+                "Approved standby changes that cannot be activated.",
+            ),
         }
     }
 
@@ -35,5 +45,28 @@ impl StateMetrics {
             Ok(open) => set(&self.open_requests, open as u64),
             Err(error) => tracing::warn!(error = with_causes(&error), "open requests cannot be counted"),
         }
+        match state.read(count_stuck_requests) {
+            Ok([overdue, invalid]) => {
+                set(&self.overdue_expiries, overdue);
+                set(&self.invalid_standby_changes, invalid);
+            }
+            Err(error) => tracing::warn!(error = with_causes(&error), "temporary changes cannot be counted"),
+        }
     }
+}
+
+/// Counts the overdue expiries and the invalid standby changes.
+fn count_stuck_requests(view: &SnapshotView<'_>) -> Result<[u64; 2], ReadError> {
+    let lists = [
+        view.list_expiring_request_ids()?,
+        view.list_request_ids(RequestState::Approved)?,
+    ];
+    let (mut counts, now) = ([0; 2], crate::time::now());
+    for (count, ids) in counts.iter_mut().zip(lists) {
+        for id in ids.iter().take(MAX_LOADED_REQUESTS) {
+            let is_stuck = |it: PublishRequest| it.failure().is_some() || it.expires_at().is_some_and(|end| end < now);
+            *count += u64::from(view.request(id)?.is_some_and(is_stuck));
+        }
+    }
+    Ok(counts)
 }

@@ -146,7 +146,16 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
     if let Some(workflow) = &mut undoing.settings.governance.workflow {
         workflow.auto_undo = Some(true);
     }
+    let activate = confman_core::proposal::ActivateStandby {
+        actor: promote.actor.clone(),
+        request_id: confman_core::ids::RequestId::parse("pr-7").expect("an ID"),
+        duration: Some(confman_core::ids::Period::from_secs(1800)),
+        is_end: false,
+        comment: Some("payments time out".to_owned()),
+        verdict: None,
+    };
     vec![
+        ("activate-standby", Command::ActivateStandby(activate)),
         ("move-rollout", Command::MoveRollout(select)),
         ("decide-rollout", Command::DecideRollout(promote)),
         ("undo-write", Command::UndoWrite(undo)),

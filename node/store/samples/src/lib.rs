@@ -235,6 +235,7 @@ fn terms() -> Terms {
         undo_window: Some(Period::from_secs(5400)),
         auto_undo: true,
         publish_at: Some(time(9)),
+        ..Terms::default()
     }
 }
 
@@ -298,6 +299,7 @@ pub fn version(namespace: &str, name: &str, number: u64, value: &str) -> Version
         position: position(20 + number),
         is_sensitive: true,
         schema_revision: Some(12),
+        expiry: None,
     }
 }
 
@@ -343,6 +345,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         undone: None,
         inheritance: None,
         pull_request_check: None,
+        temporary: None,
         requirements: Requirements::default(),
     }
 }
@@ -653,6 +656,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         versions: [(key("limit"), 2)].into(),
         finals: [(key("region"), false)].into(),
         is_undo: false,
+        is_urgent: false,
         state,
     };
     let rollout = Rollout {

@@ -154,7 +154,7 @@ impl TryFrom<AuditWorkflowBody> for AuditWorkflow {
             contributors: decode_repeated(body.contributors)?,
             set_size: body.set_size,
             set_position: body.set_position,
-            terms: TermsBody::decode_terms(body.terms),
+            terms: TermsBody::decode_terms(body.terms)?,
             pull_request: decode_optional_json(body.pull_request.as_ref(), "event.workflow.pullRequest")?,
         })
     }

@@ -1,5 +1,6 @@
 //! Protobuf conversions for config values, entries and versions.
 
+use confman_core::entry::Expiry;
 use confman_core::entry::{ConfigEntry, EntryMeta, Version};
 use confman_core::value::{ConfigValue, Protection, ValueType};
 
@@ -114,6 +115,7 @@ impl Record for Version {
             position,
             is_sensitive,
             schema_revision,
+            expiry,
         } = self;
         VersionBody {
             namespace: namespace.to_string(),
@@ -128,6 +130,8 @@ impl Record for Version {
             position: Some((*position).into()),
             is_sensitive: *is_sensitive,
             schema_revision: *schema_revision,
+            expires_at: expiry.map(|it| it.at.as_millis()),
+            returns_to: expiry.map_or(0, |it| it.returns_to),
         }
     }
 
@@ -145,6 +149,10 @@ impl Record for Version {
             position: required(body.position, "version.position")?.into(),
             is_sensitive: body.is_sensitive,
             schema_revision: body.schema_revision,
+            expiry: body.expires_at.map(|at| Expiry {
+                at: decode_time(at),
+                returns_to: body.returns_to,
+            }),
         })
     }
 }

@@ -1,7 +1,7 @@
 //! Helpers that convert single protobuf fields to domain types, and assign numbers to enum variants.
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ClusterId, ConfigKey, IdError, LogPosition, NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{ClusterId, ConfigKey, IdError, LogPosition, NamespacePath, RequestId, StandbyName, Timestamp};
 
 use super::CodecError;
 use super::proto::PositionBody;
@@ -47,7 +47,7 @@ macro_rules! text_id {
         }
     )+};
 }
-text_id!(NamespacePath, ConfigKey, ClusterId, RequestId);
+text_id!(NamespacePath, ConfigKey, ClusterId, RequestId, StandbyName);
 
 pub(super) fn parse_id<T: TextId>(text: &str, field: &'static str) -> Result<T, CodecError> {
     map_field_error(T::parse_text(text), field)

@@ -34,19 +34,32 @@ impl TermsBody {
             undo_window,
             auto_undo,
             publish_at,
+            urgent,
+            expires_after,
+            standby,
+            available_for,
         } = terms;
         (!terms.is_empty()).then(|| Self {
             undo_window: undo_window.map(Period::as_secs),
             auto_undo,
             publish_at: publish_at.map(Timestamp::as_millis),
+            urgent,
+            expires_after: expires_after.map(Period::as_secs),
+            standby: standby.map(String::from),
+            available_for: available_for.map(Period::as_secs),
         })
     }
 
-    pub(super) fn decode_terms(body: Option<Self>) -> Terms {
-        body.map_or_else(Terms::default, |body| Terms {
+    pub(super) fn decode_terms(body: Option<Self>) -> Result<Terms, CodecError> {
+        let body = body.unwrap_or_default();
+        Ok(Terms {
             undo_window: body.undo_window.map(Period::from_secs),
             auto_undo: body.auto_undo,
             publish_at: body.publish_at.map(decode_time),
+            urgent: body.urgent,
+            expires_after: body.expires_after.map(Period::from_secs),
+            standby: parse_optional_id(body.standby.as_deref(), "terms.standby")?,
+            available_for: body.available_for.map(Period::from_secs),
         })
     }
 }
@@ -98,7 +111,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             to_version: body.to_version,
             draft: decode_optional_digest(body.draft.as_deref(), "spec.draft")?,
             more: decode_repeated(body.more)?,
-            terms: TermsBody::decode_terms(body.terms),
+            terms: TermsBody::decode_terms(body.terms)?,
             expected_revision: body.expected_revision,
         })
     }
@@ -267,6 +280,7 @@ impl Record for PublishRequest {
             inheritance,
             requirements,
             pull_request_check,
+            temporary,
         } = self;
         let (spec, governance) = match subject {
             Subject::Key(spec) => (Some(spec.into()), None),
@@ -297,6 +311,7 @@ impl Record for PublishRequest {
             undone: undone.as_ref().map(DocumentBody::from_value),
             inheritance: inheritance.as_ref().map(DocumentBody::from_value),
             requirements: (!requirements.is_empty()).then(|| DocumentBody::from_value(requirements)),
+            temporary: temporary.as_ref().map(DocumentBody::from_value),
             pull_request_check: pull_request_check.as_ref().map(DocumentBody::from_value),
         }
     }
@@ -327,11 +342,12 @@ impl Record for PublishRequest {
             is_sensitive: body.is_sensitive,
             waits_for_publisher: body.waits_for_publisher,
             key_states: decode_repeated(body.key_states)?,
-            terms: TermsBody::decode_terms(body.terms),
+            terms: TermsBody::decode_terms(body.terms)?,
             is_held: body.is_held,
             undone: decode_optional_json(body.undone.as_ref(), "request.undone")?,
             inheritance: decode_optional_json(body.inheritance.as_ref(), "request.inheritance")?,
             requirements: decode_optional_json(body.requirements.as_ref(), "request.requirements")?.unwrap_or_default(),
+            temporary: decode_optional_json(body.temporary.as_ref(), "request.temporary")?,
             pull_request_check: decode_optional_json(body.pull_request_check.as_ref(), "request.pullRequestCheck")?,
         })
     }

@@ -254,6 +254,11 @@ impl View<Overlay> {
         }
         self.put_index_row(keys::request_state_index_key(request.state, &request.id));
         self.index_request_in_subtrees(previous_state, request);
+        if request.awaits_expiry() {
+            self.put_index_row(keys::expiring_request_index_key(&request.id));
+        } else if before.is_some_and(|before| before.awaits_expiry()) {
+            self.delete_row(keys::expiring_request_index_key(&request.id));
+        }
         let open = keys::open_request_index_key(&request.namespace, &request.id);
         if request.state.is_final() {
             self.delete_row(open);

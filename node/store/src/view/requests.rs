@@ -43,8 +43,16 @@ impl SnapshotView<'_> {
 
     /// Returns the IDs of all requests in `state`, without loading the requests.
     pub fn list_request_ids(&self, state: RequestState) -> Result<Vec<RequestId>, ReadError> {
-        let prefix = keys::request_state_index_prefix(state);
-        let rows = self.0.list_row_keys(Family::State, &prefix, usize::MAX)?;
+        self.list_indexed_ids(&keys::request_state_index_prefix(state))
+    }
+
+    /// Returns the IDs of the published requests that have yet to expire.
+    pub fn list_expiring_request_ids(&self) -> Result<Vec<RequestId>, ReadError> {
+        self.list_indexed_ids(&keys::expiring_request_index_prefix())
+    }
+
+    fn list_indexed_ids(&self, prefix: &[u8]) -> Result<Vec<RequestId>, ReadError> {
+        let rows = self.0.list_row_keys(Family::State, prefix, usize::MAX)?;
         rows.iter()
             .map(|row| self.parse_request_id(&row[prefix.len()..]))
             .collect()

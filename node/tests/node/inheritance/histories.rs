@@ -1,6 +1,6 @@
 //! Randomised histories, run through the leader's validation and the real store. After each step, an independent oracle
-//! checks that every change to an effective value was approved under that namespace's rules, and that no view gained a
-//! schema violation.
+//! checks that every change to an effective value was approved under that namespace's rules, that no view gained a
+//! schema violation, and that every temporary value ends, is replaced, or has a recorded failure.
 //!
 //! `CONFMAN_INHERITANCE_SEEDS=5000` runs that many seeds; `CONFMAN_INHERITANCE_SEEDS=17..18` runs a range.
 
@@ -42,6 +42,10 @@ const REQUIRED_CASES: &[&str] = &[
     "only a descendant's schema encrypts a value",
     "exact undo restores a violation",
     "undo passes a freeze",
+    "urgent change passes a freeze",
+    "expiry changes a view",
+    "Activate takes effect",
+    "End takes effect",
     "undo is tried in a recreated namespace",
     "accepted after a concurrent step",
     "Publish takes effect",

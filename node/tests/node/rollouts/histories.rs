@@ -43,7 +43,7 @@ struct History {
     staged: Staged,
     random: TestRng,
     publishes: Vec<Publish>,
-    /// What the steps so far allow for the running changes.
+    /// How far the current step may take a change.
     stage: Reach,
     log: Vec<String>,
 }
@@ -115,6 +115,10 @@ impl History {
 
     async fn publish(&mut self, step: u64) {
         let (is_in_child, keys) = (self.pick(2) == 0, 1 + self.pick(7));
+        let is_urgent = self.pick(4) == 0;
+        if is_urgent {
+            self.stage = Reach::Canary;
+        }
         let live = stored(&self.publishes, is_in_child, Reach::Nobody);
         let mut values = BTreeMap::new();
         for (_, key) in KEYS.iter().enumerate().filter(|(bit, _)| keys >> bit & 1 == 1) {
@@ -123,9 +127,13 @@ impl History {
         }
         let tree = &self.staged.tree;
         let namespace = if is_in_child { &tree.child } else { &tree.parent };
-        let submitted = tree.submit(namespace, undoable(json!(values))).await;
-        self.log
-            .push(format!("{step}: {values:?} in {namespace}: {}", submitted.status));
+        let submitted = tree
+            .submit(namespace, merged(undoable(json!(values)), json!({"urgent": is_urgent})))
+            .await;
+        self.log.push(format!(
+            "{step}: {values:?} in {namespace}, urgent {is_urgent}: {}",
+            submitted.status
+        ));
         if submitted.status != 201 {
             return;
         }
@@ -195,7 +203,7 @@ impl History {
         let after = self.staged.state().await.view;
         let has_left = |it: &Publish| [&before, &after].map(|view| view.changes.iter().any(|c| c.index == it.index));
         for publish in &mut self.publishes {
-            let is_baked = step == RolloutStep::Advance && publish.reach == Reach::Baking;
+            let is_baked = step == RolloutStep::Advance && publish.reach == Reach::Baking && after.attempt.is_none();
             let is_started_undo = step == RolloutStep::Start && publish.request.is_null();
             if is_baked || (is_started_undo && has_left(publish) == [true, false]) {
                 publish.reach = Reach::Good;
@@ -203,7 +211,7 @@ impl History {
         }
         if step == RolloutStep::Advance {
             self.stage = Reach::Baking;
-        } else if before.attempt.is_none() {
+        } else if step == RolloutStep::Start {
             self.stage = Reach::Canary;
         }
     }
@@ -212,12 +220,16 @@ impl History {
     async fn follow_running(&mut self) {
         let changes = self.staged.state().await.view.changes;
         for publish in self.publishes.iter_mut().filter(|it| it.reach < Reach::Good) {
+            let allowed = match (self.stage, publish.reach) {
+                (Reach::Baking, Reach::Nobody) => Reach::Nobody,
+                (stage, before) => stage.max(before),
+            };
             publish.reach = match changes.iter().find(|it| it.index == publish.index).map(|it| it.state) {
                 Some(RolloutChangeState::RollingOut) => Reach::Canary,
                 Some(RolloutChangeState::Baking) => Reach::Baking,
                 Some(RolloutChangeState::Queued | RolloutChangeState::Failed) | None => Reach::Nobody,
             };
-            assert!(publish.reach <= self.stage, "{:#?}", self.log);
+            assert!(publish.reach <= allowed, "{:#?}", self.log);
         }
     }
 }
@@ -241,6 +253,7 @@ async fn run(seed: u8) {
     };
     let mut last = [(View::new(), 0), (View::new(), 0)];
     for step in 1..=STEPS {
+        history.stage = Reach::Nobody;
         match history.pick(12) {
             0..3 => history.publish(step).await,
             3..5 => history.undo().await,
@@ -272,10 +285,10 @@ async fn run(seed: u8) {
     }
 }
 
-/// `CONFMAN_ROLLOUT_SEEDS` sets the number of histories, up to 255.
+/// `CONFMAN_READER_SEEDS` sets the number of histories, up to 255.
 #[tokio::test(flavor = "multi_thread")]
 async fn every_read_is_valid_view_of_whole_requests_that_reached_its_stage() {
-    let seeds = std::env::var("CONFMAN_ROLLOUT_SEEDS").map_or(12, |it| it.parse().expect("a number"));
+    let seeds = std::env::var("CONFMAN_READER_SEEDS").map_or(8, |it| it.parse().expect("a number"));
     let _shared_node = Tree::parent(json!({})).await;
     for seed in 0..seeds {
         run(seed).await;

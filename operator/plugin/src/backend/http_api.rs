@@ -13,10 +13,9 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::warnings;
-use crate::request::inbox;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
-use crate::request::print_effective_changes;
 use crate::request::view::status_message;
+use crate::request::{inbox, print_effective_changes, waiting};
 use crate::text::{comma_separated, sanitize};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -55,7 +54,7 @@ pub(crate) async fn report_submission(
     print_effective_changes(&inheritance::effective_lines(&request));
     warnings::print_all(&warnings::from_response(&request.warnings));
     with_progress(wait.timeout, "", async |progress| {
-        while wait.wait.is_some() && !request.state.is_final() {
+        while wait.wait.is_some() && !request.state.is_final() && !is_on_standby(&request) {
             progress.update(sanitize(&status_message(&request)));
             tokio::time::sleep(POLL_INTERVAL).await;
             match get_request(nodes, request.id.as_str()).await {
@@ -68,6 +67,10 @@ pub(crate) async fn report_submission(
     })
     .await?;
     print_outcome(options, &request, None)
+}
+
+fn is_on_standby(request: &PublishRequestView) -> bool {
+    request.state == RequestState::Approved && request.standby.is_some()
 }
 
 /// Prints the request's status. Returns it as an error instead if the request ended unpublished or was undone,
@@ -104,7 +107,11 @@ pub(crate) async fn send_decision(
         // Only the response to a GET says what the request still waits for.
         decided = get_request(nodes, id.as_str()).await.unwrap_or(decided);
     }
-    print_outcome(options, &decided, Some(decision))
+    print_outcome(options, &decided, Some(decision))?;
+    if decided.state == RequestState::Published && decision != Decision::Undo {
+        waiting::print(&Box::pin(waiting::for_readers(nodes, &decided.namespace, Some(id.as_str()))).await);
+    }
+    Ok(())
 }
 
 /// Returns the ID of the one open request on which the caller can make `decision`. Fails if there are none or several.

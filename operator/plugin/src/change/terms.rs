@@ -1,6 +1,6 @@
-//! Command-line options for a request's terms: its undo window, automatic undo and schedule.
+//! Command-line options for a request's terms: its undo window, schedule, urgency, expiry and standby name.
 
-use confman_api::ids::{Period, Timestamp};
+use confman_api::ids::{Period, StandbyName, Timestamp};
 use confman_api::publish_request::Terms;
 use serde_json::{Value, json};
 
@@ -14,9 +14,22 @@ pub(crate) struct TermOptions {
     /// Undo the change automatically if its rollout or watch fails within the undo window.
     #[arg(long)]
     pub(crate) auto_undo: bool,
-    /// Publish no earlier than this time, such as 2027-03-01T06:00:00Z. Default: once approved.
+    /// Publish no earlier than this time, such as 2027-03-01T06:00:00Z, or this long from now, such as 1h. Default: once approved.
     #[arg(long, value_name = "TIME", value_parser = parse_future_time)]
     pub(crate) publish_at: Option<Timestamp>,
+    /// Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that you and the approvers could
+    /// lift.
+    #[arg(long)]
+    pub(crate) urgent: bool,
+    /// Take the change back this long after publishing, such as 1h. With --standby, the longest activation.
+    #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
+    pub(crate) expires_after: Option<Period>,
+    /// Publish nothing on approval; any publisher can then activate the change under this name.
+    #[arg(long, value_name = "NAME", value_parser = StandbyName::parse, conflicts_with = "publish_at")]
+    pub(crate) standby: Option<StandbyName>,
+    /// How long after submission the standby change can be activated. Default: 90d.
+    #[arg(long, value_name = "DURATION", value_parser = Period::parse, requires = "standby")]
+    pub(crate) available_for: Option<Period>,
 }
 
 impl TermOptions {
@@ -25,6 +38,15 @@ impl TermOptions {
         spec["undoWindow"] = json!(self.undo_window);
         spec["autoUndo"] = json!(self.auto_undo);
         spec["publishAt"] = json!(self.publish_at);
+        spec["urgent"] = json!(self.urgent);
+        spec["expiresAfter"] = json!(self.expires_after);
+        spec["standby"] = json!(self.standby);
+        spec["availableFor"] = json!(self.available_for);
+    }
+
+    /// Returns whether the change is scheduled or on standby, so that what is live now cannot make it unnecessary.
+    pub(crate) const fn is_for_later(self) -> bool {
+        self.publish_at.is_some() || self.standby.is_some()
     }
 }
 
@@ -34,6 +56,10 @@ impl From<TermOptions> for Terms {
             undo_window: options.undo_window,
             auto_undo: options.auto_undo,
             publish_at: options.publish_at,
+            urgent: options.urgent,
+            expires_after: options.expires_after,
+            standby: options.standby,
+            available_for: options.available_for,
         }
     }
 }
@@ -44,6 +70,10 @@ impl From<Terms> for TermOptions {
             undo_window: terms.undo_window,
             auto_undo: terms.auto_undo,
             publish_at: terms.publish_at,
+            urgent: terms.urgent,
+            expires_after: terms.expires_after,
+            standby: terms.standby,
+            available_for: terms.available_for,
         }
     }
 }
@@ -52,9 +82,33 @@ pub(crate) fn now() -> Timestamp {
     Timestamp::from_millis(jiff::Timestamp::now().as_millisecond())
 }
 
-fn parse_future_time(text: &str) -> Result<Timestamp, String> {
-    match Timestamp::parse(text).map_err(|error| error.to_string())? {
-        time if time <= now() => Err("it is in the past; give a later time".to_owned()),
-        time => Ok(time),
+/// Parses a time, or a duration from now.
+pub(crate) fn parse_future_time(text: &str) -> Result<Timestamp, String> {
+    parse_time_after(text, now())
+}
+
+fn parse_time_after(text: &str, start: Timestamp) -> Result<Timestamp, String> {
+    let relative = Period::parse(text).map(|period| period.end_from(start));
+    match relative.or_else(|_| Timestamp::parse(text)) {
+        Ok(time) if time > start => Ok(time),
+        Ok(_) => Err("it is in the past; give a later time".to_owned()),
+        Err(_) => Err("give a time like 2027-03-01T06:00:00Z, or a duration like 90m".to_owned()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_is_absolute_or_relative_and_in_the_future() {
+        let start = Timestamp::parse("2026-01-02T03:00:00Z").expect("a time");
+        let parse = |text: &str| parse_time_after(text, start).map(|time| time.to_string());
+        for text in ["1h30m", "90m", "2026-01-02T05:30:00+01:00"] {
+            assert_eq!(parse(text).as_deref(), Ok("2026-01-02T04:30:00.000Z"), "{text}");
+        }
+        for text in ["", "0s", "-1h", "1", "tomorrow", "2026-01-02T03:00:00Z"] {
+            assert!(parse(text).is_err(), "{text}");
+        }
     }
 }

@@ -96,6 +96,29 @@ mod tests {
     }
 
     #[test]
+    fn on_call_flags_reject_contradictions() {
+        for (line, is_valid) in [
+            ("submit a/b 1 --urgent --expires-after 1h --publish-at 1h", true),
+            ("submit a/b 1 --standby off --available-for 30d", true),
+            ("submit a/b 1 --standby Off", false),
+            ("submit a/b 1 --standby off --publish-at 1h", false),
+            ("submit a/b 1 --available-for 30d", false),
+            ("activate", true),
+            ("activate off --for 30m -m why --in a", true),
+            ("activate off --end", true),
+            ("activate --end", false),
+            ("activate off --end --for 30m", false),
+            ("freeze a --until 2h -m sale", true),
+            ("freeze a --until 2020-01-01T00:00:00Z", false),
+            ("unfreeze a", true),
+            ("unfreeze", false),
+        ] {
+            let parsed = Args::try_parse_from(format!("kubectl-confman {line}").split(' '));
+            assert_eq!(parsed.is_ok(), is_valid, "{line}");
+        }
+    }
+
+    #[test]
     fn suggestions_repeat_global_options_except_credentials() {
         let repeated = |line: &[&str]| {
             let line = ["kubectl-confman"].iter().chain(line);

@@ -30,7 +30,7 @@ use crate::request::difference::status_effective_lines;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
-    DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, verify_digest,
+    DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, verify_digest, waiting,
 };
 
 /// Arguments that select a request and confirm a decision on it.
@@ -239,7 +239,9 @@ async fn submit_decision(
         outcome::review_outcome(current, &user.name, decision, steps_before)
     })
     .await?;
-    connection.print(&outcome.object, || outcome.message.clone() + "\n")
+    connection.print(&outcome.object, || outcome.message.clone() + "\n")?;
+    waiting::print(&Box::pin(waiting::for_object(connection, &outcome.object)).await);
+    Ok(())
 }
 
 fn recorded_step_count(object: &PublishRequest) -> usize {

@@ -70,9 +70,14 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
     let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
+    let temporary = view.own_values().filter_map(|value| {
+        let (key, end) = (&value.key, value.expires_at?);
+        Some(format!("# Expires at {end}; `submit` the value to keep it: {key}\n"))
+    });
     let notes: Vec<_> = hidden_keys
         .iter()
         .map(|key| format!("# Not shown, sensitive or binary: {key}\n"))
+        .chain(temporary)
         .collect();
     Ok(format!(
         "# The own values of {}, as YAML 1.2. Removing a key deletes it; an empty file cancels.\n{}{yaml}",

@@ -18,7 +18,7 @@ use crate::request::approvals::ApprovalDetails;
 use crate::request::outcome::{published_message, was_already_live};
 use crate::request::{
     admin_clause, delivery, format_approvals, hold_reason, is_undoable, outdated_message, requester, select,
-    stalled_message, state, state_name,
+    stalled_message, standby, state, state_name, waiting,
 };
 use crate::text::sanitize;
 
@@ -42,7 +42,11 @@ struct Explanation {
 
 pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
     let object = select::find_open_request(connection, args.name.as_deref(), "is open", |_, _| true).await?;
-    let explanation = build_explanation(&object);
+    let mut explanation = build_explanation(&object);
+    let waits = Box::pin(waiting::for_object(connection, &object)).await;
+    explanation
+        .facts
+        .extend(waits.iter().map(String::as_str).map(waiting::to_line));
     connection.print(&explanation, || render(&explanation))
 }
 
@@ -53,6 +57,19 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
     let (why, next) = match (state(object), stalled) {
         (Some(PendingReview), _) => explain_pending(object, &status),
         (Some(Approved), _) if outdated_message(&status).is_some() => explain_pending(object, &status),
+        (Some(Approved), problem) if let Some(standby_name) = standby::approved_name(object) => match problem {
+            Some(why) => (
+                format!("{name} cannot be activated: {why}."),
+                "Submit it again.".to_owned(),
+            ),
+            None => (
+                format!("{name} is approved, and on standby."),
+                format!(
+                    "Any publisher: {} activate {standby_name}",
+                    prefix_for_other_user(object)
+                ),
+            ),
+        },
         (Some(Approved), _) if let Some(reason) = hold_reason(&status) => (
             format!("{name} is {reason}."),
             format!(
@@ -78,7 +95,11 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
                 )
             };
             (
-                format!("{}.", published_message(object, &status)),
+                format!(
+                    "{}{}.",
+                    published_message(object, &status),
+                    standby::expiry_clause(crate::request::outcome::expires_at(object))
+                ),
                 until.map(undo).unwrap_or_default(),
             )
         }

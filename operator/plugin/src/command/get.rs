@@ -59,6 +59,9 @@ async fn print_location(options: &Options, nodes: &NodeConnection, location: &Co
     if output.is_wide() || output.is_machine_readable() {
         return output.print(&value, || format_table(std::slice::from_ref(&value)));
     }
+    if let Some(end) = value.expires_at {
+        print_notice(&format!("note: this value is temporary; it expires at {end}"));
+    }
     write_value(&value)
 }
 
@@ -105,7 +108,9 @@ fn write_value(value: &EffectiveValueView) -> Result<(), Failure> {
 }
 
 fn format_table(values: &[EffectiveValueView]) -> String {
-    let mut table = Table::new(&["KEY", "VALUE", "TYPE", "VERSION", "FROM", "PUBLISHED"]);
+    let mut headings = vec!["KEY", "VALUE", "TYPE", "VERSION", "FROM", "PUBLISHED"];
+    headings.extend(values.iter().find_map(|value| value.expires_at).map(|_| "EXPIRES"));
+    let mut table = Table::new(&headings);
     for value in values {
         table.add_row([
             value.key.as_str().into(),
@@ -114,6 +119,7 @@ fn format_table(values: &[EffectiveValueView]) -> String {
             value.version.to_string().into(),
             value.origin.as_str().into(),
             Cell::styled(value.published_at.to_string(), DIM),
+            Cell::optional(value.expires_at),
         ]);
     }
     table.to_string()

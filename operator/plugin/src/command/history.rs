@@ -148,6 +148,8 @@ fn format_table(
 ) -> String {
     let links_of = |version: &VersionView| links.get(version.request_id.as_ref()?);
     let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "REQUESTED BY", "APPROVED BY"];
+    let has_expiry = versions.iter().any(|version| version.expires_at.is_some());
+    headings.extend(has_expiry.then_some("EXPIRES"));
     headings.extend(wide.then_some(["REQUEST", "DIGEST"]).into_iter().flatten());
     headings.extend(versions.iter().find_map(links_of).map(|_| "PULL REQUESTS"));
     let mut table = Table::new(&headings);
@@ -174,6 +176,7 @@ fn format_table(
             Cell::optional(requester),
             approvers.join(", ").into(),
         ];
+        row.extend(has_expiry.then(|| Cell::optional(version.expires_at)));
         if wide {
             row.extend([Cell::optional(request), Cell::optional(version.digest)]);
         }

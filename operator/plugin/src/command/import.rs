@@ -174,8 +174,9 @@ async fn plan_changes(
     let live = |key: &ConfigKey| view.own_value(key).map(parse_live_value).transpose();
     let mut changes = Changes::new();
     for (key, entry) in &imported.entries {
-        if !live(key)?.is_some_and(|live| is_unchanged(&live, entry)) {
-            changes.insert(key.clone(), Some(entry.value.clone()));
+        let same = live(key)?.filter(|live| is_unchanged(live, entry));
+        if same.is_none() || !view.own_value(key).is_some_and(|own| args.change_set.may_skip(own)) {
+            changes.insert(key.clone(), Some(same.unwrap_or_else(|| entry.value.clone())));
         }
     }
     let unchanged = imported.entries.len() - changes.len();

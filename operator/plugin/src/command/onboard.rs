@@ -33,6 +33,7 @@ mod undo;
 mod write;
 
 pub(crate) use self::input::{Onboard, projection_name};
+pub(super) use self::write::is_applied_by_gitops;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;

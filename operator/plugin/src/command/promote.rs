@@ -60,7 +60,8 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
         let value = Some(parse_value(source.value.get(), source.value_type)?);
         let current = target.map(|it| parse_value(it.value.get(), it.value_type));
         let is_sensitive = source.sensitive || target.is_some_and(|target| target.sensitive);
-        if !(is_sensitive && crosses_clusters) && value == current.transpose()? {
+        let may_skip = target.is_some_and(|live| args.change_set.may_skip(live));
+        if may_skip && !(is_sensitive && crosses_clusters) && value == current.transpose()? {
             continue;
         }
         if is_sensitive {

@@ -1,14 +1,19 @@
-//! `status`: shows cluster health, config namespaces and open requests.
+//! `status`: shows cluster health, config namespaces, open requests, queued and temporary changes, and standby changes.
+
+use std::collections::BTreeSet;
 
 use confman_api::client::ClientError;
 use confman_api::cluster::ClusterStatusView;
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use futures::future::join_all;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
+use crate::change::terms;
+use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
@@ -16,8 +21,10 @@ use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
-use crate::request::is_final;
+use crate::request::standby::approved_name;
 use crate::request::view::format_object_table;
+use crate::request::{format_target, is_final, waiting};
+use crate::standby::{self, Standby};
 use crate::text::{format_bytes, sanitize};
 
 #[derive(Serialize)]
@@ -26,6 +33,21 @@ struct StatusReport {
     clusters: Vec<ClusterReport>,
     namespaces: Vec<ConfigNamespace>,
     open_requests: Vec<PublishRequest>,
+    #[serde(flatten)]
+    changes: ChangeReport,
+}
+
+/// The approved changes that wait for no reviewer, but are not settled.
+#[derive(Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ChangeReport {
+    /// What each published change waits for.
+    waiting: Vec<String>,
+    /// When each temporary change ends.
+    expiring: Vec<String>,
+    standby: Vec<Standby>,
+    /// The objects of the standby changes that the nodes did not list.
+    standby_requests: Vec<PublishRequest>,
 }
 
 #[derive(Serialize)]
@@ -55,7 +77,8 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         clusters.push(ClusterReport { object, nodes, note });
     }
     let mut open_requests = connection.list::<PublishRequest>().await?;
-    open_requests.retain(|request| !is_final(request));
+    let changes = Box::pin(collect_changes(connection, &clusters, &namespaces, &open_requests)).await;
+    open_requests.retain(|request| !is_final(request) && approved_name(request).is_none());
     if clusters.is_empty() && namespaces.is_empty() {
         return Err(FailureKind::NotFound.with_message(format!(
             "namespace {} has neither a ConfmanCluster nor a ConfigNamespace.\n{}",
@@ -67,8 +90,52 @@ pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
         clusters,
         namespaces,
         open_requests,
+        changes,
     };
     connection.print(&status, || render_report(&status, Timestamp::now()))
+}
+
+/// Asks the nodes that answer, and takes the rest from the objects.
+async fn collect_changes(
+    connection: &Connection,
+    clusters: &[ClusterReport],
+    namespaces: &[ConfigNamespace],
+    requests: &[PublishRequest],
+) -> ChangeReport {
+    let mut report = ChangeReport::default();
+    for ClusterReport { object, .. } in clusters {
+        let Ok(nodes) = Box::pin(NodeConnection::for_cluster(connection, object, None)).await else {
+            continue;
+        };
+        let Ok(listed) = Box::pin(standby::list_with_details(&nodes, None)).await else {
+            continue;
+        };
+        report.standby.extend(listed);
+        let own = namespaces.iter().filter(|it| refers_to(it, object));
+        let paths: Vec<_> = own.filter_map(|it| NamespacePath::parse(&it.spec.path).ok()).collect();
+        let waits = join_all(paths.iter().map(|path| waiting::for_readers(&nodes, path, None))).await;
+        // Namespaces that inherit one rollout report the same changes.
+        report
+            .waiting
+            .extend(waits.into_iter().flatten().collect::<BTreeSet<_>>());
+    }
+    for namespace in namespaces {
+        let waits = waiting::for_namespace(namespace, requests, &report.waiting);
+        report.waiting.extend(waits);
+    }
+    for request in requests {
+        if let Some(end) = crate::request::outcome::expires_at(request).filter(|end| *end > terms::now()) {
+            let target = format_target(&request.spec.namespace_ref.name, &request.spec);
+            report
+                .expiring
+                .push(format!("{} changes {target} until {end}", request.name_any()));
+        }
+        let is_listed = |it: &Standby| request.metadata.uid.as_deref() == Some(it.id.as_str());
+        if approved_name(request).is_some() && !report.standby.iter().any(is_listed) {
+            report.standby_requests.push(request.clone());
+        }
+    }
+    report
 }
 
 /// Fetches the nodes' status, which only root admins may read. The error is a note to display with the rest of the
@@ -104,6 +171,25 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
         [] => "No request is open.\n".to_owned(),
         open => format_object_table(open, now),
     });
+    let changes = &status.changes;
+    for (heading, notes) in [
+        ("Published, but not everywhere yet:", &changes.waiting),
+        ("Temporary:", &changes.expiring),
+    ] {
+        if !notes.is_empty() {
+            let lines: Vec<_> = notes.iter().map(String::as_str).map(waiting::to_line).collect();
+            parts.push(format!("{WARNING}{heading}{WARNING:#}\n  {}\n", lines.join("\n  ")));
+        }
+    }
+    if !changes.standby.is_empty() {
+        parts.push(standby::format_table(&changes.standby));
+    }
+    if !changes.standby_requests.is_empty() {
+        parts.push(format!(
+            "On standby:\n{}",
+            format_object_table(&changes.standby_requests, now)
+        ));
+    }
     parts.join("\n")
 }
 
@@ -229,6 +315,7 @@ mod tests {
             }],
             namespaces: vec![namespace, loosened],
             open_requests: vec![request],
+            changes: ChangeReport::default(),
         };
         let text = render_report(&status, "2026-01-02T05:04:05Z".parse().expect("a time"));
         insta::assert_snapshot!(anstream::adapter::strip_str(&text).to_string());

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use confman_api::change_set::KeyChangeBody;
+use confman_api::effective::EffectiveValueView;
 use confman_api::publish_request::OpenRequestBody;
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
@@ -54,6 +55,11 @@ pub(crate) struct ChangeSetArgs {
 }
 
 impl ChangeSetArgs {
+    /// Returns whether a key that already has the requested value, as `live`, can be left out of the request.
+    pub(super) fn may_skip(&self, live: &EffectiveValueView) -> bool {
+        !self.terms.is_for_later() && live.expires_at.is_none()
+    }
+
     pub(super) fn to_request_args(&self, default_reason: Option<&str>) -> RequestArgs {
         RequestArgs {
             reason: self.reason.as_deref().or(default_reason).map(str::to_owned),
@@ -129,7 +135,9 @@ pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wai
             outcome::watch_until(connection, &name, &advice, wait.timeout, delivery::delivery_outcome).await?
         }
         Some(WaitUntil::Published) if is_open => {
-            outcome::wait_for_request(connection, &name, wait.timeout, outcome::final_outcome).await?
+            let inspect =
+                |it: &PublishRequest| outcome::final_outcome(it).or_else(|| outcome::standby_message(it).map(Ok));
+            outcome::wait_for_request(connection, &name, wait.timeout, inspect).await?
         }
         Some(WaitUntil::Published) | None => accepted,
     };

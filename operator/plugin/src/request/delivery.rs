@@ -40,6 +40,7 @@ pub(crate) fn delivery_outcome(object: &PublishRequest) -> WaitStep {
             (published, status)
         }
         (Some(ended), _) => return ControlFlow::Break(ended),
+        (None, _) if let Some(message) = outcome::standby_message(object) => return ControlFlow::Break(Ok(message)),
         (None, _) => return ControlFlow::Continue(outcome::progress_message(object)),
     };
     // The operator writes the condition together with the state, so a missing one will not appear later.

@@ -102,7 +102,9 @@ fn may_await(request: &PublishRequest, user: &KubernetesUser) -> bool {
     let is_requester = user.is_same_user(requester(request));
     match state(request) {
         Some(RequestState::PendingReview) => is_eligible && !is_requester,
-        Some(RequestState::Approved) => hold_reason(status).is_none() && (is_eligible || is_requester),
+        Some(RequestState::Approved) if request.spec.standby.is_none() => {
+            hold_reason(status).is_none() && (is_eligible || is_requester)
+        }
         Some(_) | None => false,
     }
 }

@@ -5,7 +5,10 @@ use std::ops::ControlFlow;
 use std::time::Duration;
 
 use confman_api::causes::with_causes;
+use confman_api::ids::Period;
+use confman_api::ids::Timestamp;
 use confman_api::internal::RequestState::{Approved, PendingReview, Published, Rejected, Superseded, Withdrawn};
+use confman_crds::RecordedStep;
 use confman_crds::{PublishRequest, PublishRequestStatus, RefusedReview, Review};
 use futures::StreamExt as _;
 use jiff::SignedDuration;
@@ -18,7 +21,8 @@ use crate::output::Progress;
 use crate::output::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
 use crate::request::approvals::ApprovalDetails;
 use crate::request::{
-    format_approvals, hold_reason, is_undoable, pending_message, stalled_message, state, state_name, undo_summary,
+    format_approvals, hold_reason, is_undoable, pending_message, stalled_message, standby, state, state_name,
+    undo_summary,
 };
 use crate::text::sanitize;
 
@@ -201,6 +205,7 @@ fn recorded_review_outcome(
     match (state(object), decision) {
         (Some(Rejected), Decision::Reject) => Some(Ok(format!("{name}: rejected"))),
         (Some(Withdrawn), Decision::Withdraw) => Some(Ok(format!("{name}: withdrawn"))),
+        (Some(Approved), _) if let Some(message) = standby_message(object) => Some(Ok(message)),
         (Some(Approved), _) if let Some(reason) = hold_reason(status) => Some(Ok(format!("{name}: {reason}"))),
         (Some(Approved), _) => Some(Ok(format!(
             "{name}: approved. A publisher can publish it: {} publish {name}",
@@ -217,13 +222,34 @@ pub(crate) fn final_outcome(object: &PublishRequest) -> Option<Result<String, Fa
     let name = object.name_any();
     match (state(object), stalled_message(status)) {
         (Some(Published), None) => {
-            let summary = published_message(object, status) + &undo_hint(object, status);
+            let summary = published_message(object, status)
+                + &standby::expiry_clause(expires_at(object))
+                + &undo_hint(object, status);
             Some(Ok(ApprovalDetails::from_status(status).append_to(summary)))
         }
         (_, Some(why)) => Some(Err(FailureKind::Rejected.with_message(format!("{name}: {why}")))),
         (Some(Superseded), None) => Some(Ok(format!("{name}: this change was already published"))),
         (_, None) => None,
     }
+}
+
+/// Returns the step in which `object` published its values, unless they were live already or have been taken back.
+pub(crate) fn live_publication(object: &PublishRequest) -> Option<&RecordedStep> {
+    let status = object.status.as_ref()?;
+    let step = status.recorded.iter().find(|step| step.step == "Published");
+    step.filter(|_| status.undone.is_none() && !was_already_live(status))
+}
+
+/// Returns when the published values of `object` are taken back.
+pub(crate) fn expires_at(object: &PublishRequest) -> Option<Timestamp> {
+    let period = Period::parse(object.spec.expires_after.as_deref()?).ok()?;
+    Some(period.end_from(Timestamp::parse(&live_publication(object)?.time).ok()?))
+}
+
+/// Says how to activate `object`, if it is an approved standby change.
+pub(crate) fn standby_message(object: &PublishRequest) -> Option<String> {
+    let (name, prefix) = (standby::approved_name(object)?, prefix_for_other_user(object));
+    Some(standby::available_message(&object.name_any(), name, &prefix))
 }
 
 fn undo_hint(object: &PublishRequest, status: &PublishRequestStatus) -> String {

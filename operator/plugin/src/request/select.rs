@@ -9,7 +9,7 @@ use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::request::inbox::Inbox;
-use crate::request::{is_final, is_undoable, state};
+use crate::request::{is_final, is_undoable, standby, state};
 
 /// Returns the request called `name`, or without a name the only request whose undo window is open.
 pub(crate) async fn find_undoable_request(
@@ -26,7 +26,7 @@ pub(crate) async fn find_undoable_request(
 }
 
 /// Returns the request called `name`, or without a name the only open request that satisfies `predicate`. `description`
-/// describes the predicate in error messages, such as "is open".
+/// describes the predicate in error messages, such as "is open". An approved standby change must be named.
 pub(crate) async fn find_open_request(
     connection: &Connection,
     name: Option<&str>,
@@ -38,7 +38,8 @@ pub(crate) async fn find_open_request(
     }
     let user = KubernetesUser::current(connection).await?;
     let mut requests = connection.list::<PublishRequest>().await?;
-    requests.retain(|request| !is_final(request) && predicate(request, &user));
+    requests
+        .retain(|request| !is_final(request) && standby::approved_name(request).is_none() && predicate(request, &user));
     exactly_one(connection, requests, description, &list_advice())
 }
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::internal::RequestState;
-use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
+use confman_api::publish_request::{PublishRequestItem, PublishRequestView, Terms};
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
 use confman_translate::{request_spec, terms};
 use jiff::Timestamp;
@@ -20,7 +20,9 @@ use crate::output::{warnings, write};
 use crate::request::approvals::ApprovalDetails;
 use crate::request::details::{self, Comments};
 use crate::request::difference::{RequestDiff, format_impact};
-use crate::request::{self, approvers_clause, format_approvals, format_fields, format_target, request_age, requester};
+use crate::request::{
+    self, approvers_clause, format_approvals, format_fields, format_target, request_age, requester, standby,
+};
 use crate::text::{comma_separated, excerpt};
 
 /// The review screen of one request. Fields that are empty or `None` are not shown.
@@ -38,7 +40,7 @@ pub(crate) struct RequestView {
     /// co-authors, while the nodes know all contributors.
     co_authors: (&'static str, String),
     reason: Option<String>,
-    terms: Option<String>,
+    terms: Terms,
     approvals: String,
     approval_details: ApprovalDetails,
     impact: Option<String>,
@@ -68,7 +70,7 @@ impl RequestView {
             requester: format!("{}, {} ago", requester(object), request_age(object, now)),
             co_authors: ("On behalf of", spec.on_behalf_of.join(", ")),
             reason: spec.reason.clone(),
-            terms: terms::effective_terms(object).ok().and_then(terms::describe),
+            terms: terms::effective_terms(object).unwrap_or_default(),
             approvals: format_approvals(&status) + &approvers_clause(&status.eligible_approvers, status.needs_admin),
             approval_details: ApprovalDetails::from_status(&status),
             impact: None,
@@ -104,7 +106,7 @@ impl RequestView {
             requester: request.requested_by.to_string(),
             co_authors: ("Contributors", comma_separated(others)),
             reason: request.reason.clone(),
-            terms: terms::describe(request.terms()),
+            terms: request.terms(),
             approvals: response_approvals(request, ""),
             approval_details: ApprovalDetails::from_response(request),
             impact: review.and_then(|review| review.impact.as_ref()).map(format_impact),
@@ -127,7 +129,7 @@ impl RequestView {
             ("Requested by", self.requester),
             self.co_authors,
             ("Reason", self.reason.unwrap_or_default()),
-            ("Terms", self.terms.unwrap_or_default()),
+            ("Terms", terms::describe(self.terms).unwrap_or_default()),
             ("Pull requests", self.approval_details.pull_requests.join("\n")),
             ("Approvals", self.approvals),
             ("Still needs", self.approval_details.missing.join("\n")),
@@ -135,8 +137,33 @@ impl RequestView {
             ("Digest", self.digest),
         ]);
         // Warnings follow the diff, which may be long, so that they appear next to the prompt.
-        fields + "\n" + &self.diff.render() + &warnings::render(&self.warnings)
+        fields
+            + "\n"
+            + &self.diff.render()
+            + &warnings::render(&self.warnings)
+            + &warnings::render(&consequences(self.terms))
     }
+}
+
+/// Spells out what an approval allows beyond publishing the values once.
+fn consequences(terms: Terms) -> Vec<String> {
+    let urgent = "urgent: it goes ahead of other changes, soaks only briefly, and may pass a freeze";
+    let limit = terms
+        .expires_after
+        .map(|longest| format!(", for up to {longest} each time"));
+    let temporary = match terms.standby {
+        Some(_) => Some(format!(
+            "standby: any publisher can activate it alone, repeatedly{}",
+            limit.unwrap_or_default()
+        )),
+        None => terms
+            .expires_after
+            .map(|period| format!("temporary: it is taken back {period} after it is published")),
+    };
+    temporary
+        .into_iter()
+        .chain(terms.urgent.then(|| urgent.to_owned()))
+        .collect()
 }
 
 /// Prints the review screen of a Kubernetes object, and returns whether its diff was truncated. The details that
@@ -266,9 +293,13 @@ fn status_line(request: &PublishRequestView) -> String {
     let undo = request
         .undo_until
         .map(|until| format!("; it can be undone until {until}"));
-    let undo = undo.unwrap_or_default();
+    let end = request.temporary.as_ref().and_then(|it| it.expires_at);
+    let undo = standby::expiry_clause(end) + &undo.unwrap_or_default();
     match (request.state, request.published_version) {
         (RequestState::PendingReview, _) => format!("{id}: {}", response_approvals(request, " approvals")),
+        (RequestState::Approved, _) if let Some(name) = request.standby => {
+            standby::available_message(id.as_str(), name.as_str(), &KUBECTL_CONFMAN.to_string())
+        }
         (RequestState::Approved, _) if let Some(reason) = response_hold_reason(request) => {
             format!("{id}: approved; {reason}")
         }

@@ -35,7 +35,7 @@ use crate::uid_map::Forget as _;
 use crate::{secret, stamp_keys};
 
 /// Time limit for querying a node. It is short, because a node serves its status from memory.
-const NODE_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+pub(super) const NODE_QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Reads the state of `cluster` from Kubernetes and from its nodes. An unreachable node is recorded in the result
 /// rather than returned as an error.
@@ -276,7 +276,7 @@ async fn fetch_node_statuses(observed: &Observed, context: &Context) -> Result<V
     Ok(statuses)
 }
 
-async fn fetch_node_status(client: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
+pub(super) async fn fetch_node_status(client: &OperatorClient, node: &NodeAddress) -> Option<NodeStatus> {
     let node_client = client.for_endpoint(node.internal_url()).ok()?;
     let response = tokio::time::timeout(NODE_QUERY_TIMEOUT, node_client.get_status()).await;
     match response {

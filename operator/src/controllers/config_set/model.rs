@@ -6,7 +6,7 @@ use std::sync::Arc;
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
 use confman_api::projection::CompareResponse;
-use confman_crds::{ConfigSet, PublishRequest};
+use confman_crds::{ConfigSet, PublishRequest, Terms};
 use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -41,6 +41,13 @@ impl Observed {
         let (keys, key) = (self.keys.as_ref().ok(), ConfigKey::parse(key).ok());
         keys.zip(key).is_some_and(|(keys, key)| keys.contains(&key))
     }
+
+    /// Whether both the spec and its last edit ask for values that expire or wait on standby.
+    pub(super) fn is_temporary(&self) -> bool {
+        let ends = |terms: Terms| terms.expires_after.is_some() || terms.standby.is_some();
+        let spec = &self.set.spec;
+        ends(spec.terms()) && spec.edit.as_ref().is_some_and(|edit| ends(edit.terms()))
+    }
 }
 
 /// How far the latest edit of a `ConfigSet` has progressed.
@@ -52,6 +59,8 @@ pub(super) enum EditState {
     Stall(Cause),
     /// The live values equal the spec.
     Live,
+    /// The edit was published for a limited time, which is over.
+    Expired,
     /// The edit was published, and these keys have changed since.
     Drifted(Vec<String>),
     /// The edit would prune these keys, which another `ConfigSet` lists.

@@ -1,6 +1,9 @@
 //! The plan step: decides whether the latest edit needs a request, and which requests to withdraw or delete.
 
+use std::collections::BTreeSet;
+
 use confman_api::projection::CompareResponse;
+use confman_crds::PublishRequest;
 use kube::ResourceExt;
 
 use super::model::{EditState, Observed, Plan, RequestRef, is_final, is_published, stored_state};
@@ -68,8 +71,11 @@ fn edit_state(observed: &Observed) -> EditState {
     // someone without read access could guess values and watch `Ready` to confirm them.
     let was_accepted = observed.current_request.as_ref().and_then(stored_state).is_some()
         || (status.request == desired.metadata.name && status.request_state.is_some());
-    if differing.is_empty() && (was_live || was_accepted) {
+    // A temporary edit needs its request even if its values are live, such as during an activation.
+    if differing.is_empty() && (was_live || (was_accepted && !observed.is_temporary())) {
         EditState::Live
+    } else if was_live && has_expired(observed) {
+        EditState::Expired
     } else if was_live {
         EditState::Drifted(differing)
     } else if !conflicting_prunes.is_empty() {
@@ -83,10 +89,99 @@ fn edit_state(observed: &Observed) -> EditState {
     }
 }
 
-/// Returns the keys whose live value differs from the spec, including unlisted ones if the set prunes.
+/// Whether the published edit was temporary and its time is over. Its request is not cleaned up before then.
+fn has_expired(observed: &Observed) -> bool {
+    let is_over = |request: &PublishRequest| {
+        let end = request.status.as_ref().and_then(|status| status.expires_at.as_deref());
+        let end = end.and_then(|end| end.parse::<jiff::Timestamp>().ok());
+        end.is_some_and(|end| end <= observed.now)
+    };
+    observed.is_temporary() && observed.current_request.as_ref().is_none_or(is_over)
+}
+
+/// Returns the keys whose value differs from the spec, including unlisted ones if the set prunes. Unless the set is
+/// temporary itself, a temporary value counts as the one that it returns to.
 fn differing_keys(observed: &Observed, comparison: &CompareResponse) -> Vec<String> {
     // A key that another set lists has moved to that set, and is not pruned.
     let is_pruned = |key: &str| observed.set.spec.prune && !observed.keys_of_other_sets.contains_key(key);
-    let keys = comparison.differing.iter().map(ToString::to_string);
+    let mut differing: BTreeSet<_> = comparison.differing.iter().collect();
+    if !observed.is_temporary() {
+        for (key, returns_to_spec) in &comparison.temporary {
+            if *returns_to_spec {
+                differing.remove(key);
+            } else {
+                differing.insert(key);
+            }
+        }
+    }
+    let keys = differing.into_iter().map(ToString::to_string);
     keys.filter(|key| observed.has_key(key) || is_pruned(key)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use confman_api::ids::ConfigKey;
+    use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::controllers::config_set::status::compute_status;
+    use crate::runtime::conditions;
+
+    /// Returns a set that lists the key `a` with `terms`, and whose request has `status`.
+    fn observed(mut terms: Value, status: &Value, comparison: Value) -> Observed {
+        terms["namespaceRef"] = json!({"name": "payments"});
+        let request = json!({"metadata": {"name": "edit-1"}, "spec": terms, "status": status});
+        let request: PublishRequest = serde_json::from_value(request).expect("a request");
+        let mut set = json!({"metadata": {"name": "shop"}, "spec": terms});
+        terms["requestedBy"] = json!({"username": "ada", "nonce": "n1"});
+        set["spec"]["edit"] = terms;
+        Observed {
+            set: serde_json::from_value(set).expect("a set"),
+            keys: Ok([ConfigKey::parse("a").expect("a key")].into()),
+            desired_request: Some(request.clone()),
+            current_request: Some(request),
+            previous_request: None,
+            earlier_requests: Vec::new(),
+            comparison: Ok(serde_json::from_value(comparison).expect("a comparison")),
+            keys_of_other_sets: BTreeMap::new(),
+            now: jiff::Timestamp::UNIX_EPOCH,
+        }
+    }
+
+    #[test]
+    fn temporary_value_counts_as_the_one_it_returns_to() {
+        let state =
+            |request: &str, comparison: Value| edit_state(&observed(json!({}), &json!({"state": request}), comparison));
+        let returning = json!({"differing": ["a"], "temporary": {"a": true}});
+        assert_eq!(state("Published", returning), EditState::Live);
+        // An edit that makes a temporary value permanent keeps its request.
+        let leaving = json!({"differing": [], "temporary": {"a": false}});
+        assert_eq!(state("PendingReview", leaving), EditState::Requested);
+    }
+
+    #[test]
+    fn activated_standby_edit_is_ready_and_keeps_its_request() {
+        let ready = json!({"type": "Ready", "status": "True", "reason": "Standby", "message": "",
+            "lastTransitionTime": "1970-01-01T00:00:00Z"});
+        let request = json!({"state": "Approved", "conditions": [ready]});
+        let active = json!({"differing": [], "temporary": {"a": false}});
+        let seen = observed(json!({"standby": "off"}), &request, active);
+        let planned = plan(&seen);
+        assert!(planned.withdraw.is_empty(), "{planned:?}");
+        let status = compute_status(&seen, &planned, Vec::new(), &Time(seen.now));
+        assert!(conditions::is_true(&status.conditions, "Ready"), "{status:?}");
+        assert_eq!(status.published_edit, None);
+    }
+
+    #[test]
+    fn expired_edit_has_drifted_only_if_the_spec_is_permanent() {
+        let request = json!({"state": "Published", "expiresAt": "1970-01-01T00:00:00Z"});
+        let mut seen = observed(json!({"expiresAfter": "1h"}), &request, json!({"differing": ["a"]}));
+        assert_eq!(edit_state(&seen), EditState::Expired);
+        seen.set.spec.expires_after = None;
+        assert_eq!(edit_state(&seen), EditState::Drifted(vec!["a".to_owned()]));
+    }
 }

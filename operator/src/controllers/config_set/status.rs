@@ -1,4 +1,5 @@
-//! The status step for a `ConfigSet`. `Ready` is true only while the live values equal the spec.
+//! The status step for a `ConfigSet`. `Ready` is true while the live values equal the spec, apart from temporary ones,
+//! and while the last edit is on standby or has expired.
 
 use std::collections::BTreeSet;
 
@@ -59,11 +60,11 @@ pub(super) fn compute_status(
         let differing = observed.comparison.iter().flat_map(|comparison| &comparison.differing);
         let differing: BTreeSet<_> = differing
             .map(ConfigKey::as_str)
-            .filter(|_| *edit_state != EditState::Live)
+            .filter(|_| !matches!(edit_state, EditState::Live | EditState::Expired))
             .collect();
         next.drifted_keys.retain(|key| differing.contains(key.as_str()));
     }
-    if matches!(edit_state, EditState::Live | EditState::Drifted(_)) {
+    if matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
         next.published_edit = set.spec.edit.as_ref().map(|edit| edit.requested_by.nonce.clone());
     }
     if let EditState::Drifted(keys) = edit_state {
@@ -110,7 +111,19 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
     match (edit_state, &observed.current_request) {
         (EditState::Wait(cause), _) => cause.reconciling(),
         (EditState::Stall(cause), _) => cause.stalled(),
-        (EditState::Live, _) => Reason::Published.with("the live values equal the spec").ready(),
+        (EditState::Live | EditState::Expired, Some(current))
+            if let Some(failed) =
+                find_condition(current, "Stalled").filter(|stalled| stalled.reason == Reason::ExpiryFailed) =>
+        {
+            let message = format!("request {request}: {}", failed.message);
+            Reason::ExpiryFailed.with(message).stalled()
+        }
+        (EditState::Live, _) => Reason::Published.with(live_message(observed)).ready(),
+        (EditState::Expired, _) => {
+            let message =
+                format!("Expired: the time of request {request} is over. To publish it again, {resubmit_hint}");
+            Reason::Expired.with(message).ready()
+        }
         (EditState::PruneConflict(keys), _) => {
             let keys = format_key_list(keys.iter().cloned());
             let message = format!(
@@ -157,6 +170,18 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
     }
 }
 
+fn live_message(observed: &Observed) -> String {
+    let temporary = observed.comparison.iter().flat_map(|it| it.temporary.keys());
+    let keys = format_key_list(temporary.map(ToString::to_string));
+    if keys.is_empty() {
+        "the live values equal the spec".to_owned()
+    } else if observed.is_temporary() {
+        format!("the live values equal the spec until these expire: {keys}")
+    } else {
+        format!("the live values equal the spec again once these expire: {keys}")
+    }
+}
+
 fn drifted_conditions(cause: &Cause) -> Vec<ConditionSpec> {
     let mut desired = Reason::Drifted.with(&cause.message).stalled();
     desired.push(cause.condition("Drifted", "True"));
@@ -178,6 +203,13 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
             .chain(violations);
         let message = message.collect::<Vec<_>>().join("; ");
         return Some(Cause::from_code(&stalled.reason, message).stalled());
+    }
+    if let Some(standby) = find_condition(request, "Ready").filter(|ready| ready.reason == Reason::Standby) {
+        let cause = Reason::Standby.with(describe(standby));
+        return Some(vec![
+            cause.condition("Ready", "True"),
+            cause.condition("Approved", "True"),
+        ]);
     }
     let Some(approved) = approved else {
         return find_condition(request, "Reconciling")

@@ -28,6 +28,8 @@ pub(crate) struct InheritedReport {
     pub(crate) message: String,
     /// Whether its pods have failed because of the change.
     pub(crate) failed_pods: bool,
+    /// Whether its pods or its checks have.
+    pub(crate) is_blamed: bool,
 }
 
 /// Lists the cached descendants of `ancestor` that have a rollout or a watch.
@@ -80,10 +82,11 @@ impl Descendant {
     pub(crate) fn report(&self, revision: i64) -> Option<InheritedReport> {
         let origin = ValueOrigin::Own;
         let report = change_report(&self.status, PublishedChange { revision, origin })?;
-        let mut failed = self.status.rollouts.iter().flat_map(|it| &it.failed);
-        let watch = self.status.watch_progress.as_ref();
-        let failed_pods = failed.any(|it| it.revision == revision && it.failed_pods)
-            || watch.is_some_and(|it| it.change_blamed && it.failed_pods && it.failed.contains(&revision));
+        let failed = self.status.rollouts.iter().flat_map(|it| &it.failed);
+        let watch = self.status.watch_progress.iter();
+        let watch = watch.filter(|it| it.change_blamed && it.failed.contains(&revision));
+        let failed = failed.filter(|it| it.revision == revision).map(|it| it.failed_pods);
+        let of_pods: Vec<_> = failed.chain(watch.map(|it| it.failed_pods)).collect();
         Some(InheritedReport {
             path: self.path.clone(),
             reason: report.reason,
@@ -94,7 +97,8 @@ impl Descendant {
                 .next()
                 .unwrap_or_default()
                 .to_owned(),
-            failed_pods,
+            failed_pods: of_pods.contains(&true),
+            is_blamed: !of_pods.is_empty(),
         })
     }
 }

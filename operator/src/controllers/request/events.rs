@@ -94,6 +94,9 @@ fn pull_request_event(pull: &PullRequestStatus) -> EventSpec {
 }
 
 fn undo_event(Undone { by, time: _, comment }: &Undone) -> EventSpec {
+    if *by == Principal::nodes().to_string() {
+        return EventSpec::normal("Expired", "Expire".to_owned(), comment.clone().unwrap_or_default());
+    }
     let why = comment.as_ref().map(|comment| format!(": {comment}"));
     let note = format!("undone by {by}{}", why.unwrap_or_default());
     EventSpec::warning(UNDONE, format!("Undo by {by}"), note)

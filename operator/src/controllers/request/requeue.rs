@@ -16,10 +16,19 @@ pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 /// Poll interval for a request without verified pull requests. The change stream omits checks that verify none.
 const UNVERIFIED_REQUEUE_INTERVAL: Duration = Duration::from_secs(30);
+/// Poll interval for an available standby change and an overdue expiry, whose failures the leader finds on a timer.
+const TEMPORARY_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 
 /// Returns the delay until the request should be reconciled again, or `None` once it can no longer change.
 pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
     let delay_before = |end: Timestamp| Some(delay_until(end, now)?.min(RESYNC_INTERVAL));
+    let expiry = view.temporary.as_ref().and_then(|temporary| temporary.expires_at);
+    if let Some(end) = expiry.filter(|_| view.undone.is_none()) {
+        return delay_before(end).or(Some(TEMPORARY_REQUEUE_INTERVAL));
+    }
+    if view.standby.is_some() && view.state == RequestState::Approved {
+        return Some(TEMPORARY_REQUEUE_INTERVAL);
+    }
     if view.state.is_final() {
         // Keep polling during the undo window, in case the change stream misses an undo made over HTTP.
         return view.undo_until.filter(|_| view.undone.is_none()).and_then(delay_before);

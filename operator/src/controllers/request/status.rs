@@ -144,6 +144,9 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     status.published_version = request.published_version.map(saturating_i64);
     status.undo_window = request.undo_window.map(|window| window.to_string());
     status.undo_until = request.undo_until.map(|until| until.to_string());
+    let temporary = request.temporary.as_ref();
+    status.expires_at = temporary.and_then(|it| it.expires_at).map(|end| end.to_string());
+    status.available_until = temporary.and_then(|it| it.available_until).map(|end| end.to_string());
     status.undone = request.undone.as_ref().map(|undone| Undone {
         by: undone.by.to_string(),
         time: undone.at.to_string(),
@@ -191,6 +194,10 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
         let actor = last_step.map(|step| step.actor.to_string()).unwrap_or_default();
         format!("{prefix} {actor}{}", comment.unwrap_or_default())
     };
+    if let Some(mut desired) = temporary_conditions(request) {
+        desired.push(accepted);
+        return desired;
+    }
     let mut desired = match request.state {
         RequestState::PendingReview | RequestState::Approved => {
             return vec![accepted, approved_condition(request)];
@@ -228,6 +235,40 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
     desired
 }
 
+/// Returns the conditions of an approved standby change or a published expiring request. `None` for any other request,
+/// and for one that was undone before its time.
+fn temporary_conditions(request: &PublishRequestView) -> Option<Vec<ConditionSpec>> {
+    let temporary = request.temporary.as_ref()?;
+    if let Some(name) = temporary.standby.filter(|_| request.state == RequestState::Approved) {
+        if let Some(failure) = &temporary.failure {
+            return Some(Reason::StandbyInvalid.with(failure).stalled());
+        }
+        let (until, longest) = (temporary.available_until?, temporary.duration);
+        let freeze = request.review.as_ref().and_then(|review| review.waiting.as_ref());
+        let freeze = freeze.map(|it| format!("; {}", it.message)).unwrap_or_default();
+        let cause = Reason::Standby.with(format!(
+            "until {until}, a publisher can activate it for up to {longest} with `kubectl confman activate {name}`{freeze}"
+        ));
+        return Some(vec![
+            cause.condition("Ready", "True"),
+            cause.condition("Approved", "True"),
+        ]);
+    }
+    let end = temporary.expires_at?;
+    Some(match (&request.undone, &temporary.failure) {
+        (Some(undone), _) if undone.by == Principal::nodes() => {
+            let message = format!("Expired at {end}; its values are no longer live");
+            Reason::Expired.with(message).ready()
+        }
+        (Some(_), _) => return None,
+        (None, Some(failure)) => Reason::ExpiryFailed.with(failure).stalled(),
+        (None, None) => {
+            let message = format!("{}; expires at {end}", published_message(request));
+            published_reason(request).with(message).ready()
+        }
+    })
+}
+
 fn needs_admin(request: &PublishRequestView) -> bool {
     !request.state.is_final() && request.review.as_ref().is_some_and(|review| review.needs_admin)
 }
@@ -235,6 +276,10 @@ fn needs_admin(request: &PublishRequestView) -> bool {
 /// Returns why approving this open request would publish nothing, if it is outdated.
 fn outdated_message(request: &PublishRequestView) -> Option<String> {
     let review = request.review.as_ref()?;
+    if request.standby.is_some() {
+        // A standby change rests on values rather than versions, and activations create versions.
+        return review.outdated.clone();
+    }
     if let Some(last) = review.last_version.filter(|last| *last != request.base_version) {
         return Some(format!(
             "version {last} was published since, and this request is based on version {}: approving it publishes nothing",

@@ -1,4 +1,4 @@
-//! Lets an undo overtake the unproven changes of a projection, and gives those their turn afterwards. A change that an
+//! Lets an undo or an urgent change overtake the unproven changes of a projection, and gives those their turn afterwards. A change that an
 //! ancestor's rollout releases late gets its turn in the same way.
 
 use confman_api::projection::Publication;
@@ -25,7 +25,8 @@ fn is_unproven(status: &RolloutStatus, publication: &Publication) -> bool {
 fn overtakes(status: &RolloutStatus, all: &[Publication], publication: &Publication) -> bool {
     let is_its_change = |it: &Publication| !it.is_undo && it.request_id == publication.request_id;
     let undoes_good_change = publication.is_undo && !all.iter().any(|it| is_its_change(it) && is_unproven(status, it));
-    undoes_good_change
+    let is_void = publication.is_undo || publication.is_undone || has_failed(status, publication);
+    (undoes_good_change || (publication.is_urgent && !is_void))
         && is_unproven(status, publication)
         && !publication.is_replaced
         && !publication.waits_for_ancestor

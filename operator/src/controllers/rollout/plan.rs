@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use confman_api::ids::Period;
-use confman_api::projection::Projection as Files;
+use confman_api::projection::{Projection as Files, Publication};
+use confman_api::publish_request::Terms;
 use confman_crds::{DeliveryState, GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
 
 use super::facts::{Actions, Facts};
@@ -17,7 +18,7 @@ use super::target::{self, last_good_content};
 use super::{contents, failed};
 use crate::controllers::config_map::DENIAL_REASONS;
 use crate::reason::{Cause, Reason};
-use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase};
+use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase, saturating_i64};
 
 /// Limit on the soak of a new change that is rolled out together with an undo, so that later stages get the undo soon.
 const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
@@ -79,6 +80,12 @@ fn plan_stages(
         let newer = History::between(&observed.publications, stage.revision, status.revision);
         is_behind(stage) && newer.undoes_earlier_change()
     };
+    let is_urgent = |it: &Publication| it.is_urgent && status.changes.contains(&saturating_i64(it.index));
+    let urgent_soak = observed
+        .publications
+        .iter()
+        .any(is_urgent)
+        .then_some(Terms::URGENT_SOAK);
     let mut stages = status.stages.clone();
     let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
     let (mut earlier_have_passed, mut signal) = (true, HealthSignal::Healthy);
@@ -89,13 +96,14 @@ fn plan_stages(
         // An undo does not wait for earlier stages to pass, unless a new change comes with it.
         let is_undone = status.digest == last_good.digest
             || (is_undo_only && (has_undone_change(stage_status) || !is_behind(stage_status)));
+        let soak_with_undo = shortens_soak.then_some(if is_undo_only { Period::ZERO } else { MAX_SOAK_WITH_UNDO });
         let target = StageTarget {
             digest: &status.digest,
             revision: status.revision,
             retries: status.retries,
             last_good: &last_good,
             is_due: !is_halted && (earlier_have_passed || is_undone),
-            max_soak: shortens_soak.then_some(if is_undo_only { Period::ZERO } else { MAX_SOAK_WITH_UNDO }),
+            max_soak: urgent_soak.into_iter().chain(soak_with_undo).min(),
             earlier_health: signal,
             unprojected_changes: &unprojected_changes,
             write_failure: contents::plan_config_map_write(observed, &spec.config_map, &observed.live_content).err(),

@@ -144,8 +144,10 @@ fn switch_to_published_content(
     let is_withdrawn = |index: &i64| {
         *index > last_good_revision(status) && !since_last_good.iter().any(|it| saturating_i64(it.index) == *index)
     };
+    let is_overtaking = |it: &Publication| it.is_urgent && !status.changes.contains(&saturating_i64(it.index));
     let is_abandoned = status.changes.iter().any(is_withdrawn)
         || has_undo
+        || since_last_good.changes().any(is_overtaking)
         || since_last_good.iter().any(is_replaced)
         || !contents.contains_key(&status.digest);
     let phase = phase(status);

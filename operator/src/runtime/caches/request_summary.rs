@@ -102,6 +102,8 @@ pub struct StatusSummary {
     undo_until: Option<String>,
     #[serde(default, skip_serializing)]
     undone: Option<IgnoredAny>,
+    #[serde(default, skip_serializing)]
+    expires_at: Option<IgnoredAny>,
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -137,9 +139,10 @@ impl RequestSummary {
     }
 
     /// Whether the undo window is open. Until it closes the object must not be deleted, because an undo through
-    /// Kubernetes is written to the object.
+    /// Kubernetes is written to the object. The window of an expiring request stays open until it is taken back.
     pub fn is_undoable(&self, now: jiff::Timestamp) -> bool {
-        self.undo_until().is_some_and(|until| now <= until)
+        self.undo_until()
+            .is_some_and(|until| now <= until || self.status.expires_at.is_some())
     }
 
     /// Parses the cached JSON into the full object. `None` if it was not cached or is unparsable.

@@ -40,6 +40,7 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
         }
         RouteId::MoveLeader => drop(client.transfer_leader(&TransferBody { to: None }).await),
         RouteId::BeginBackup => drop(client.begin_backup().await),
+        RouteId::LeaveService => drop(client.leave_service().await),
         RouteId::RegisterStampKey => drop(client.register_stamp_key(&RegisterStampKey { key: signed() }).await),
         RouteId::RetireStampKey => drop(client.retire_stamp_key(&retirement()).await),
         RouteId::StampKeys => drop(client.list_stamp_keys().await),

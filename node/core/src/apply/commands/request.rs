@@ -1,5 +1,6 @@
 //! Handlers for the commands on publish requests.
 
+pub(super) mod activate_standby;
 pub(super) mod add_comment;
 pub(super) mod approve_request;
 pub(super) mod dismiss_approval;

@@ -89,6 +89,7 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
         inheritance: None,
         requirements: Requirements::default(),
         pull_request_check: None,
+        temporary: None,
     };
     if request.is_admin_recovery() {
         (request.required_approvals, request.state, request.is_held) = (0, RequestState::Approved, true);

@@ -2,7 +2,7 @@
 //! published, unless it waits for a publisher, a schedule or a freeze.
 
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyResult, Context, Lineage};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::inheritance::is_frozen;
 use crate::apply::journal::Journal;
 use crate::effect::Effect;
@@ -11,7 +11,7 @@ use crate::publish_request::{PublishRequest, RequestState};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 
-use super::decide::{ApprovalTally, tally_approvals};
+use super::decide::{ApprovalTally, supersede_approved, tally_approvals};
 use super::publication::{Publication, Publisher, publish_request};
 
 /// A request whose base is unchanged, after its new approvals were added and counted.
@@ -51,9 +51,12 @@ pub(crate) fn advance_request<V: StateView>(
         verdict,
         effect,
     } = approved;
-    let is_ready = tally.approvals.are_enough() && !tally.waits_for_publisher;
-    let hold = request.hold(lineage, context.time);
-    request.is_held = is_ready && (hold.is_some() || is_frozen(context, effect)?);
+    let is_ready = tally.approvals.are_enough() && !tally.waits_for_publisher && !request.is_standby();
+    let hold = request.current_hold(lineage, &context.cluster()?.identity, context.time);
+    request.is_held = is_ready && (hold.is_some() || is_frozen(context, &request, effect)?);
+    if tally.approvals.are_enough() && request.is_standby() {
+        replace_namesakes(context, &mut journal, &request, lineage)?;
+    }
     if is_ready && !request.is_held {
         let approvers = tally.approvals.approvers;
         let publisher = approvers.last().unwrap_or(&request.requested_by).clone();
@@ -69,4 +72,26 @@ pub(crate) fn advance_request<V: StateView>(
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// Closes the other available standby changes of the namespace that have the name of `standby`.
+fn replace_namesakes<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    standby: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<(), V> {
+    let open = context.view.open_requests_in(&standby.namespace);
+    for id in open
+        .map_err(ApplyError::Storage)?
+        .iter()
+        .filter(|id| **id != standby.id)
+    {
+        let mut other = context.load_request(id)?;
+        if other.state == RequestState::Approved && other.terms.standby == standby.terms.standby {
+            let note = format!("replaced by request {}", standby.id);
+            supersede_approved(context, journal, &mut other, lineage, note)?;
+        }
+    }
+    Ok(())
 }

@@ -18,6 +18,7 @@ use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
+use super::composition::{composes_with_later_versions, find_changed_base};
 use super::review::Review;
 
 pub(crate) struct ApprovalTally {
@@ -132,12 +133,14 @@ fn stale_base_reason<V: StateView>(
 ) -> ApplyResult<Option<String>, V> {
     let base = request.base_version;
     match &request.subject {
+        Subject::Key(_) if request.is_standby() => Ok(find_changed_base(context, request)?
+            .map(|key| format!("{key} has another value than the one that its reviewers saw"))),
         Subject::Key(spec) => {
             for change in request.changes() {
                 let (key, base) = (change.key, change.base_version);
                 check_key_is_not_namespace(context, &request.namespace, key)?;
                 let last = context.last_version(&request.namespace, key)?;
-                if last != base {
+                if last != base && !composes_with_later_versions(context, request, &change, last)? {
                     let of_key = if request.is_change_set() {
                         format!(" of {key}")
                     } else {

@@ -14,7 +14,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict, rules_for_key};
 use crate::audit::AuditAction;
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use crate::cluster_version::{EFFECTIVE_VIEWS_VERSION, TEMPORARY_CHANGES_VERSION};
 use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
 use crate::entry::{Version, VersionHead};
@@ -33,6 +33,7 @@ use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
+use super::composition::{keys_of_open_requests, permanent_digest};
 use super::decide::{check_rule_count, find_revision_mismatch};
 use super::publish::check_not_final;
 use super::spec::check_key_count;
@@ -98,6 +99,9 @@ pub(crate) fn open_request<V: StateView>(
         }
         keys.push(key);
     }
+    if context.cluster()?.version >= TEMPORARY_CHANGES_VERSION {
+        reconsider_unchanged_keys(context, &submission, &mut keys)?;
+    }
     let initial_state = determine_initial_state(context, &submission, &keys)?;
     // Only a pending request can publish anything, so only it needs a current verdict. For the others, the verdict just
     // marks which keys are secret.
@@ -107,11 +111,47 @@ pub(crate) fn open_request<V: StateView>(
     };
     let Submission { caller, lineage, .. } = submission;
     let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
+    if request.is_standby() {
+        let bases = request
+            .keys()
+            .map(|key| permanent_digest(context, &request.namespace, key));
+        let bases = bases.collect::<Result<_, _>>()?;
+        request.temporary.get_or_insert_default().bases = bases;
+    }
     if let Some(effect) = &effect {
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
     store_request(context, caller, lineage, request)
+}
+
+/// Corrects which keys count as unchanged, since the value that is live now may not be the one that the request replaces.
+fn reconsider_unchanged_keys<V: StateView>(
+    context: &Context<'_, V>,
+    submission: &Submission<'_>,
+    keys: &mut [ProposedChange],
+) -> ApplyResult<(), V> {
+    let (namespace, terms) = (submission.namespace, submission.spec.terms);
+    let views = submission.verdict.and_then(|verdict| verdict.views.as_ref());
+    let relates_keys = views.is_some_and(|views| !views.read.cross_key_schemas.is_empty());
+    // An edit of a `ConfigSet` lists all of its keys, and must not end a temporary change of one that it leaves alone.
+    let keeps_temporary = submission.object.is_some() && submission.spec.is_change_set() && !relates_keys;
+    for key in keys.iter_mut() {
+        let last = context.view.version(namespace, &key.change.key, key.state.base_version);
+        if last.map_err(ApplyError::Storage)?.is_some_and(|it| it.expiry.is_some()) {
+            let digest = key.value().map(ConfigValue::digest);
+            key.state.is_unchanged =
+                keeps_temporary && permanent_digest(context, namespace, &key.change.key)? == digest;
+        }
+    }
+    let is_scheduled = terms.publish_at.is_some_and(|time| time > context.time);
+    let is_all_changed = terms.standby.is_some() || (is_scheduled && changed_keys(keys).next().is_none());
+    let contested = is_scheduled.then(|| keys_of_open_requests(context, namespace));
+    let contested = contested.transpose()?.unwrap_or_default();
+    for key in keys {
+        key.state.is_unchanged &= !is_all_changed && !contested.contains(&key.change.key);
+    }
+    Ok(())
 }
 
 /// The requester and the users in `onBehalfOf`, none of whom may approve.
@@ -213,8 +253,11 @@ fn determine_initial_state<V: StateView>(
     if let Some(earlier) = find_earlier_application(context, submission)? {
         return Ok(InitialState::AlreadyApplied(Box::new(earlier)));
     }
+    let terms = submission.spec.terms;
+    let is_for_later = terms.standby.is_some() || terms.publish_at.is_some();
+    let may_lack_key = is_for_later && cluster_version >= TEMPORARY_CHANGES_VERSION;
     for key in changed_keys(keys) {
-        if key.change.operation == Operation::Delete && key.live.is_none() {
+        if key.change.operation == Operation::Delete && key.live.is_none() && !may_lack_key {
             Err(Rejection::KeyNotFound {
                 namespace: submission.namespace.clone(),
                 key: key.change.key.clone(),
@@ -319,7 +362,13 @@ fn build_request<V: StateView>(
     let mut states: Vec<KeyState> = keys.into_iter().map(with_sensitivity).collect();
     let (state, closing_step) = resolve_initial_state(initial_state, &mut states);
     let (requester, cluster) = (caller.principal(), context.cluster()?);
-    let first = submission_step(context, &cluster.identity, caller, spec.reason.as_deref());
+    let mut first = submission_step(context, &cluster.identity, caller, spec.reason.as_deref());
+    if spec.terms.urgent {
+        // The requester counts among those who could lift a freeze.
+        first
+            .groups
+            .extend(granting_groups(&caller.actor, Action::Govern, lineage));
+    }
     let required_approvals = required_approval_count(lineage, is_by_person(&cluster.identity, &first));
     let closing_step = closing_step.map(|(kind, note)| new_step(context, kind, requester, Some(&note)));
     let mut request = PublishRequest {
@@ -347,6 +396,7 @@ fn build_request<V: StateView>(
         inheritance: None,
         requirements: Requirements::default(),
         pull_request_check: None,
+        temporary: None,
     };
     request.set_key_states(states);
     let has_secrets = request.effective_changes().any(|change| change.is_masked());

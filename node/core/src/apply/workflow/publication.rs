@@ -1,8 +1,10 @@
 //! Publishes an approved request: a new version of each key, or a governance change.
 
+use std::collections::BTreeMap;
+
 use crate::access::Action;
 use crate::apply::caller::Caller;
-use crate::apply::context::{ApplyResult, Context, Lineage, granting_groups, invalid_field};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field};
 use crate::apply::governance::change::GovernanceAudit;
 use crate::apply::governance::enact;
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -11,7 +13,10 @@ use crate::apply::validation::{
     ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
 };
 use crate::audit::{AuditAction, AuditChange};
+use crate::cluster_version::TEMPORARY_CHANGES_VERSION;
 use crate::effect::Effect;
+use crate::entry::Origin;
+use crate::ids::ConfigKey;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{
@@ -36,7 +41,7 @@ pub(crate) enum Publisher<'a> {
 }
 
 impl<'a> Publisher<'a> {
-    fn principal(self) -> &'a Principal {
+    pub(super) fn principal(self) -> &'a Principal {
         match self {
             Self::LastApprover(principal) => principal,
             Self::Manual(caller, _) => caller.principal(),
@@ -101,6 +106,7 @@ fn publish_keys<V: StateView>(
         verdict,
         effect,
     } = publication;
+    rebase(context, request)?;
     let namespace = &request.namespace;
     check_key_count(lineage, request.effective_changes().count())?;
     let target = ValidationTarget::for_request(context, request, lineage, effect)?;
@@ -127,6 +133,7 @@ fn publish_keys<V: StateView>(
             request_id: Some(&request.id),
             approvers: approvers.clone(),
             is_sensitive,
+            expires_after: request.terms.expires_after,
         };
         let version = publish_version(context, journal, lineage, new)?;
         versions.push((version.number, is_sensitive));
@@ -138,8 +145,8 @@ fn publish_keys<V: StateView>(
     if let Some(effect) = effect {
         // Record the inherited values that this request replaces. An undo is allowed only if it reveals the same values
         // again.
-        let inheritance = request.inheritance.get_or_insert_default();
-        inheritance.inherited.clone_from(effect.inherited());
+        let inherited = replaced_inherited_values(context, request, effect)?;
+        request.inheritance.get_or_insert_default().inherited = inherited;
     }
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
@@ -153,6 +160,56 @@ fn publish_keys<V: StateView>(
     }
     journal.index_for_descendants(effect);
     journal.enqueue_webhooks(context, lineage, webhook_event(request.operation()))
+}
+
+/// Records the versions that `request` really replaces. Temporary or scheduled changes may have come between.
+fn rebase<V: StateView>(context: &Context<'_, V>, request: &mut PublishRequest) -> ApplyResult<(), V> {
+    if context.cluster()?.version < TEMPORARY_CHANGES_VERSION {
+        return Ok(());
+    }
+    let last = request
+        .changes()
+        .map(|change| context.last_version(&request.namespace, change.key));
+    for (index, version) in last.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate() {
+        request.set_base_version(index, version);
+    }
+    Ok(())
+}
+
+/// Returns the inherited values that `request` replaces. Where it replaces a temporary value, they are those that the
+/// temporary one replaced: what is inherited now has been hidden, and may not be reviewed.
+fn replaced_inherited_values<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    effect: &Effect,
+) -> ApplyResult<BTreeMap<ConfigKey, Origin>, V> {
+    let mut inherited = effect.inherited().clone();
+    if context.cluster()?.version < TEMPORARY_CHANGES_VERSION {
+        return Ok(inherited);
+    }
+    let mut earlier_requests = BTreeMap::new();
+    for change in request.effective_changes() {
+        let base = context
+            .view
+            .version(&request.namespace, change.key, change.base_version);
+        let temporary = base
+            .map_err(ApplyError::Storage)?
+            .filter(|it| it.expiry.is_some() && it.value.is_some());
+        let Some(id) = temporary.and_then(|it| it.request_id) else {
+            continue;
+        };
+        if !earlier_requests.contains_key(&id) {
+            earlier_requests.insert(id.clone(), context.load_request(&id)?.inheritance);
+        }
+        let recorded = earlier_requests
+            .get(&id)
+            .into_iter()
+            .flatten()
+            .find_map(|it| it.inherited.get(change.key));
+        inherited.remove(change.key);
+        inherited.extend(recorded.map(|origin| (change.key.clone(), origin.clone())));
+    }
+    Ok(inherited)
 }
 
 fn webhook_event(operation: Operation) -> WebhookEvent {

@@ -4,8 +4,8 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::Journal;
 use crate::apply::validation::schema_revision;
 use crate::digest::Digest;
-use crate::entry::{ConfigEntry, EntryMeta, Version, VersionHead};
-use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::entry::{ConfigEntry, EntryMeta, Expiry, Version, VersionHead};
+use crate::ids::{ConfigKey, NamespacePath, Period, RequestId};
 use crate::namespace::{HistoryRetention, effective_retention, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
@@ -27,6 +27,7 @@ pub(crate) struct NewVersion<'a> {
     pub(crate) request_id: Option<&'a RequestId>,
     pub(crate) approvers: Vec<Principal>,
     pub(crate) is_sensitive: bool,
+    pub(crate) expires_after: Option<Period>,
 }
 
 /// Writes the version and makes it live. Version numbers increase by one and are never reused.
@@ -45,6 +46,12 @@ pub(crate) fn publish_version<V: StateView>(
             entry.rotation_noted,
         )
     });
+    let retention = effective_retention(iter_lineage(lineage));
+    let needs_previous = new.expires_after.is_some() || retention.is_some();
+    let previous = needs_previous.then(|| context.view.version(new.namespace, new.key, last));
+    let previous = previous.transpose().map_err(ApplyError::Storage)?.flatten();
+    let returns_to = previous.map(|it| context.view.returns_to(&it)).transpose();
+    let returns_to = returns_to.map_err(ApplyError::Storage)?.flatten().unwrap_or(last);
     let version = Version {
         namespace: new.namespace.clone(),
         key: new.key.clone(),
@@ -58,6 +65,10 @@ pub(crate) fn publish_version<V: StateView>(
         position: context.position,
         is_sensitive: new.is_sensitive,
         schema_revision: schema_revision(lineage),
+        expiry: new.expires_after.map(|period| Expiry {
+            at: period.end_from(context.time),
+            returns_to,
+        }),
     };
     let mut entry = ConfigEntry {
         namespace: version.namespace.clone(),
@@ -70,8 +81,8 @@ pub(crate) fn publish_version<V: StateView>(
     };
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
-    if let Some(retention) = effective_retention(iter_lineage(lineage)) {
-        prune_versions(context, journal, &mut entry, retention)?;
+    if let Some(retention) = retention {
+        prune_versions(context, journal, &mut entry, retention, returns_to)?;
     }
     journal.put(Change::PutEntry(entry));
     journal.put(Change::PutContentRevision {
@@ -82,16 +93,18 @@ pub(crate) fn publish_version<V: StateView>(
     Ok(head)
 }
 
-/// Prunes unpinned versions that exceed both the count and the age limit, oldest first. The new version and the one
-/// before it always stay.
+/// Prunes unpinned versions that exceed both the count and the age limit, oldest first. Those from `returns_to` on, which
+/// an undo or an expiry restores, always stay.
 fn prune_versions<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     entry: &mut ConfigEntry,
     retention: HistoryRetention,
+    returns_to: u64,
 ) -> ApplyResult<(), V> {
     let retained_count = u64::from(retention.versions.max(HistoryRetention::MIN_VERSIONS));
     let newest_prunable = entry.last_version.saturating_sub(retained_count);
+    let newest_prunable = newest_prunable.min(returns_to.saturating_sub(1));
     let end = newest_prunable.min(entry.oldest_version.saturating_add(MAX_PRUNED_VERSIONS - 1));
     let cutoff = context.time.as_millis() - i64::from(retention.days) * MS_PER_DAY;
     while entry.oldest_version <= end {

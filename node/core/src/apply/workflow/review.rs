@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use crate::access::Action;
 use crate::apply::caller::{Caller, can_channel_manage, check_channel};
+use crate::apply::context::invalid_field;
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, authorize, check_digest_matches, check_length, check_stamp_field,
     granting_groups, invalid_stamp,
@@ -26,7 +27,7 @@ use crate::reviewers::{
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
 
-use super::terms::check_not_held;
+use super::terms::reject_hold;
 
 /// A review and the request that it refers to, loaded and matched by `Review::load`.
 pub(crate) struct Review<'a> {
@@ -137,7 +138,11 @@ impl<'a> Review<'a> {
     /// Rejects publishing values during a freeze or before `publishAt`.
     pub(crate) fn check_not_held(&self, now: Timestamp) -> Result<(), Rejection> {
         match self.request.subject {
-            Subject::Key(_) => check_not_held(self.request.terms.publish_at, &self.lineage, now),
+            Subject::Key(_) if self.request.is_standby() => Err(invalid_field(
+                "standby",
+                "a standby change is not published, but activated: kubectl confman activate NAME",
+            )),
+            Subject::Key(_) => reject_hold(self.request.current_hold(&self.lineage, self.identity, now)),
             Subject::Governance(_) if self.request.is_admin_recovery() => Err(Rejection::Frozen {
                 detail: "only the nodes publish a recovery of root admins, once its delay has passed".to_owned(),
             }),

@@ -20,12 +20,19 @@ pub(crate) fn with_defaults(requested: Terms, lineage: &Lineage, has_secrets: bo
     Terms {
         undo_window,
         auto_undo: requested.auto_undo || (automatic.is_some() && undo_window.is_some() && !has_secrets),
+        expires_after: requested
+            .expires_after
+            .or(requested.standby.map(|_| Terms::DEFAULT_ACTIVATION)),
+        available_for: requested
+            .available_for
+            .or(requested.standby.map(|_| Terms::DEFAULT_AVAILABILITY)),
         ..requested
     }
 }
 
 /// Rejects terms that the workflow or rollout of the first namespace of `lineage` cannot honour.
 pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Result<(), Rejection> {
+    check_temporary_terms(terms)?;
     let workflow = effective_workflow(iter_lineage(lineage));
     let longest = workflow.effective_max_undo_window();
     if let Some(window) = terms.undo_window.filter(|window| *window > longest) {
@@ -62,15 +69,33 @@ fn check_window_outlasts_soak(window: Period, lineage: &Lineage) -> Result<(), R
     }
 }
 
-/// Rejects publishing during a freeze or before `publish_at`.
-pub(crate) fn check_not_held(
-    publish_at: Option<Timestamp>,
-    lineage: &Lineage,
-    now: Timestamp,
-) -> Result<(), Rejection> {
-    Hold::find(publish_at, lineage, now).map_or(Ok(()), |hold| {
+/// Rejects publishing during a freeze or before `publishAt`.
+pub(crate) fn reject_hold(hold: Option<Hold<'_>>) -> Result<(), Rejection> {
+    hold.map_or(Ok(()), |hold| {
         Err(Rejection::Frozen {
             detail: hold.to_string(),
         })
     })
+}
+
+fn check_temporary_terms(terms: Terms) -> Result<(), Rejection> {
+    for (field, period, longest) in [
+        ("expiresAfter", terms.expires_after, Terms::MAX_EXPIRY),
+        ("availableFor", terms.available_for, Terms::MAX_AVAILABILITY),
+    ] {
+        if let Some(period) = period.filter(|it| *it == Period::ZERO || *it > longest) {
+            return Err(invalid_field(field, format!("{period} given; give 1s to {longest}")));
+        }
+    }
+    match (terms.standby, terms.publish_at, terms.available_for) {
+        (Some(_), Some(_), _) => Err(invalid_field(
+            "publishAt",
+            "a standby change waits for its activation; remove it",
+        )),
+        (None, _, Some(_)) => Err(invalid_field(
+            "availableFor",
+            "it is for a standby change; set standby, or remove it",
+        )),
+        _ => Ok(()),
+    }
 }

@@ -16,8 +16,9 @@ use crate::apply::validation::{
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::{CURRENT_RULES_VERSION, EFFECTIVE_VIEWS_VERSION};
 use crate::effect::{Edit, Effect};
-use crate::ids::{NamespacePath, Timestamp};
-use crate::namespace::{effective_workflow, iter_lineage, schema_lineage};
+use crate::entry::Version;
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::namespace::{effective_workflow, inheritance_chain, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestedChange, UndoRecord};
@@ -34,8 +35,9 @@ const REVERT_HINT: &str = "submit a revert for review instead";
 pub(crate) struct UndoInput<'a> {
     pub(crate) request: PublishRequest,
     pub(crate) lineage: &'a Lineage,
-    /// The caller and the groups that authorize them; `None` for the operator.
+    /// The caller and the groups that authorize them; `None` for the operator, and for an expiry.
     pub(crate) caller: Option<(&'a Caller, BTreeSet<Principal>)>,
+    pub(crate) is_expiry: bool,
     pub(crate) comment: Option<&'a str>,
     pub(crate) verdict: Option<&'a Verdict>,
 }
@@ -69,6 +71,17 @@ pub(crate) fn check_undo_available<V: StateView>(
         Err(undo_unavailable(format!(
             "its undo window ended when {namespace} was deleted; {REVERT_HINT}"
         )))?;
+    }
+    if let Some(end) = request.expires_at() {
+        let is_replaced = request
+            .undoable_changes(context.view)
+            .map_err(ApplyError::Storage)?
+            .is_empty();
+        return if is_replaced {
+            Err(undo_unavailable("all of its keys have been published since"))?
+        } else {
+            Ok(end)
+        };
     }
     // Cap the window by the current workflow: as for approvals, the stricter of the old and the current policy applies.
     let end = request.undo_deadline(effective_workflow(iter_lineage(lineage)).effective_max_undo_window());
@@ -105,13 +118,21 @@ pub(crate) fn check_undo_effect<V: StateView>(
         return Ok(None);
     };
     let reject = |cause: String| Err(undo_unavailable(format!("{cause}; {REVERT_HINT}")));
-    let mut deleted = bases.iter().filter(|(_, value)| value.is_none());
-    if let Some((key, _)) = deleted.find(|(key, _)| request.inherits_other_value(key, &effect)) {
-        reject(format!(
-            "{key} would inherit another value than the one that the request replaced"
-        ))?;
+    for (key, _) in bases
+        .iter()
+        .filter(|(key, value)| value.is_none() && request.inherits_other_value(key, &effect))
+    {
+        if !(request.awaits_expiry() && is_inherited_value_approved(context, lineage, &effect, key)?) {
+            reject(format!(
+                "{key} would inherit another value than the one that the request replaced"
+            ))?;
+        }
     }
     final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
+    if request.awaits_expiry() {
+        // Nobody has approved the temporary values for longer, whatever rules have come since.
+        return Ok(Some(effect));
+    }
     let cluster = context.cluster()?;
     let required = request.required_approvals_for(&effect, cluster);
     if required > request.required_approvals {
@@ -155,13 +176,43 @@ pub(crate) fn check_undo_effect<V: StateView>(
     Ok(Some(effect))
 }
 
+/// Returns whether the value that the first namespace of `lineage` inherits for `key`, or its deletion, got as many
+/// approvals as the views of `effect` require, and no approver rule covers it. It may have been written while a temporary
+/// value hid it.
+fn is_inherited_value_approved<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    effect: &Effect,
+    key: &ConfigKey,
+) -> ApplyResult<bool, V> {
+    let (workflow, cluster) = (effective_workflow(iter_lineage(lineage)), context.cluster()?);
+    if effect.all_rules(cluster).any(|it| it.rule.matches(key)) {
+        return Ok(false);
+    }
+    let own = workflow.min_approvers * u8::from(workflow.require_approval);
+    let required = usize::from(own.max(effect.required_approvals(cluster)));
+    for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
+        let last = context
+            .view
+            .version(&ancestor.path, key, context.last_version(&ancestor.path, key)?);
+        match last.map_err(ApplyError::Storage)? {
+            Some(version) if version.approvers.len() < required => return Ok(false),
+            Some(version) if version.value.is_some() => break,
+            Some(_) | None => {}
+        }
+    }
+    Ok(true)
+}
+
 /// Restores all keys atomically in this log entry. Neither a freeze nor warnings block an undo.
 pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput<'_>) -> ApplyResult<StateUpdate, V> {
     let (request, lineage) = (&undo.request, undo.lineage);
-    let principal = undo
-        .caller
-        .as_ref()
-        .map_or_else(Principal::operator, |(caller, _)| caller.principal().clone());
+    let principal = undo.caller.as_ref().map(|(caller, _)| caller.principal().clone());
+    let principal = principal.unwrap_or_else(if undo.is_expiry {
+        Principal::nodes
+    } else {
+        Principal::operator
+    });
     if request.undone.as_ref().is_some_and(|undone| undone.by == principal) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(undo.request))));
     }
@@ -181,11 +232,15 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     if let Some((caller, groups)) = &undo.caller {
         event = event.caller(caller, groups.clone());
     }
-    let event = event.for_request(request).comment(undo.comment);
+    let changes = request.undoable_changes(context.view).map_err(ApplyError::Storage)?;
+    let event = event
+        .for_request(request)
+        .limit_set(changes.len())
+        .comment(undo.comment);
     let mut journal = Journal::new(context);
     // Before cluster version 3, an exact restore may store a secret in plain text, so keep allowing that there.
     let allows_plain = is_exact && effect.is_none();
-    for (position, requested) in (1..).zip(request.effective_changes()) {
+    for (position, requested) in (1..).zip(changes) {
         let change = restore_key(context, &mut journal, &undo, &requested, &principal, allows_plain)?;
         journal.record_event(event.clone().for_change(&requested, position).change(change));
     }
@@ -213,6 +268,15 @@ fn is_exact_restore<V: StateView>(
     lineage: &Lineage,
     effect: Option<&Effect>,
 ) -> ApplyResult<bool, V> {
+    for change in request.effective_changes() {
+        let base = context
+            .view
+            .version(&request.namespace, change.key, change.base_version);
+        if base.map_err(ApplyError::Storage)?.is_some_and(|it| it.expiry.is_some()) {
+            // It restores an older state than the one that the request replaced.
+            return Ok(false);
+        }
+    }
     let published = request.steps.last().map_or(0, |step| step.position.index);
     let mut providers = BTreeSet::from([&request.namespace]);
     let mut last_schema = schema_lineage(iter_lineage(lineage)).map(|owner| owner.revision).max();
@@ -229,8 +293,24 @@ fn is_exact_restore<V: StateView>(
     Ok(last_schema < Some(published))
 }
 
-/// Republishes the version of one key that the request replaced. Retention always keeps that version, since it is the
-/// second newest.
+/// Loads what an undo restores of a key that was at version `base`: that version, or the one that a temporary version
+/// returns to. Retention always keeps it. `None` if the key did not exist.
+pub(crate) fn load_restored_version<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    base: u64,
+) -> ApplyResult<Option<Version>, V> {
+    let load = |number| (number > 0).then(|| load_retained_version(context, namespace, key, number));
+    let found = load(base).transpose()?;
+    let returns_to = found.as_ref().map(|it| context.view.returns_to(it)).transpose();
+    match returns_to.map_err(ApplyError::Storage)?.flatten() {
+        Some(number) => load(number).transpose(),
+        None => Ok(found),
+    }
+}
+
+/// Republishes the version of one key that the request replaced.
 fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
@@ -240,10 +320,8 @@ fn restore_key<V: StateView>(
     allows_plain: bool,
 ) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
-    let (value, was_sensitive) = match requested.base_version {
-        0 => (None, false),
-        number => load_retained_version(context, namespace, key, number).map(|base| (base.value, base.is_sensitive))?,
-    };
+    let restored = load_restored_version(context, namespace, key, requested.base_version)?;
+    let (value, was_sensitive) = restored.map_or((None, false), |it| (it.value, it.is_sensitive));
     let rules = rules_for_key(undo.verdict, key);
     if let Some(value) = &value {
         check_key_is_not_namespace(context, namespace, key)?;
@@ -263,6 +341,7 @@ fn restore_key<V: StateView>(
         request_id: Some(&undo.request.id),
         approvers: published.approvers,
         is_sensitive: was_sensitive || rules.is_masked(),
+        expires_after: None,
     };
     let version = publish_version(context, journal, undo.lineage, new)?;
     Ok(AuditChange::from_versions(live.as_ref(), &version))

@@ -195,6 +195,7 @@ impl SystemUnderTest {
                         undo_window: undo.map(|_| Period::from_secs(UNDO_SECONDS)),
                         auto_undo: undo == Some(true),
                         publish_at: scheduled.then(|| seconds(PUBLISH_AT)),
+                        ..Terms::default()
                     },
                     ..spec("/payments", "rate", &self.ids.len().to_string())
                 },

@@ -14,7 +14,7 @@ use confman_core::proposal::{
     AddComment, AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, IssueApiKey, OpenRequest,
     Precondition, PutDraft, PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity, UpdateEntryMetadata,
 };
-use confman_core::publish_request::{Operation, RequestSpec};
+use confman_core::publish_request::{Operation, PublishRequest, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::state::StateView as _;
 use confman_core::verdict::{ReadSet, Verdict};
@@ -283,8 +283,37 @@ impl Step<'_> {
             let effect = request.compute_effect(&world.state, &lineage(&world.state, &request.namespace));
             return Some(verdict_on_views(world, effect));
         }
+        if self.has("restoring") {
+            return Some(self.verdict_on_undo(world, &request));
+        }
         let key = request.key()?.clone();
         self.verdict(world, &request.namespace, &key)
+    }
+
+    /// The verdict for the option `restoring`: the leader has validated the values that an undo of `request` restores,
+    /// and found `violations=N`.
+    fn verdict_on_undo(&self, world: &World, request: &PublishRequest) -> Verdict {
+        let lineage = lineage(&world.state, &request.namespace);
+        let values = request
+            .replaced_values(&world.state)
+            .expect("memory is always readable");
+        let edit = Edit::Values(values.iter().map(|(key, value)| (*key, value.as_ref())).collect());
+        let owners = schema_lineage(lineage.iter().map(AsRef::as_ref));
+        Verdict {
+            namespaces: owners.map(|owner| (owner.path.clone(), owner.revision)).collect(),
+            violations: self.violations(request.key().expect("a single key")),
+            ..verdict_on_views(world, Effect::compute(&world.state, &lineage, &edit))
+        }
+    }
+
+    fn violations(&self, key: &ConfigKey) -> Vec<Violation> {
+        let violation = |number: u64| Violation {
+            pointer: format!("/{key}"),
+            keyword: "maximum".to_owned(),
+            message: format!("violation {number}"),
+            choices: BTreeMap::new(),
+        };
+        (0..self.number("violations").unwrap_or(0)).map(violation).collect()
     }
 
     /// Builds a verdict from the options:
@@ -306,12 +335,6 @@ impl Step<'_> {
         let live = world.live_version(namespace.as_str(), key.as_str());
         let content = world.state.content_revision(namespace);
         let content = content.expect("memory is always readable") + u64::from(outdated == Some("content"));
-        let violation = |number: u64| Violation {
-            pointer: format!("/{key}"),
-            keyword: "maximum".to_owned(),
-            message: format!("violation {number}"),
-            choices: BTreeMap::new(),
-        };
         let warning = |number: u64| Warning::new(Warning::TYPE_CHANGED, key, format!("warning {number}"));
         Some(Verdict {
             namespaces,
@@ -322,7 +345,7 @@ impl Step<'_> {
                 sensitive: self.has("sensitive"),
                 ..KeyRules::default()
             },
-            violations: (0..self.number("violations").unwrap_or(0)).map(violation).collect(),
+            violations: self.violations(key),
             key_rules: BTreeMap::new(),
             warnings: self.number("warned").map(|count| (0..count).map(warning).collect()),
             views: None,

@@ -7,7 +7,7 @@ use confman_core::cluster::{ClusterGovernance, StampKey};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::identity::Identity;
-use confman_core::ids::{NamespacePath, Period, Timestamp};
+use confman_core::ids::{NamespacePath, Period, StandbyName, Timestamp};
 use confman_core::namespace::OmittedFields;
 use confman_core::namespace::{
     Channels, Claim, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SOAK_LABEL,
@@ -15,8 +15,9 @@ use confman_core::namespace::{
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, Precondition, PublishHeld, PutEntry,
-    RaiseClusterVersion, RecoverAdmins, RegisterStampKey, ReleaseNamespace, RetireStampKey, SubmitRequest, UndoRollout,
+    ActivateStandby, Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, Precondition,
+    PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins, RegisterStampKey, ReleaseNamespace, RetireStampKey,
+    SubmitRequest, UndoRollout,
 };
 use confman_core::publish_request::{Decision, Terms};
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
@@ -81,12 +82,18 @@ impl<'a> Step<'a> {
         self.option(name).map(|text| Period::parse(text).expect("a duration"))
     }
 
-    /// `undo=1h auto-undo publish-at=SECONDS`
+    /// `undo=1h auto-undo publish-at=SECONDS urgent expires=1h standby=NAME available=7d`
     pub(super) fn terms(&self) -> Terms {
         Terms {
             undo_window: self.period("undo"),
             auto_undo: self.has("auto-undo"),
             publish_at: self.time("publish-at"),
+            urgent: self.has("urgent"),
+            expires_after: self.period("expires"),
+            standby: self
+                .option("standby")
+                .map(|name| StandbyName::parse(name).expect("a name")),
+            available_for: self.period("available"),
         }
     }
 
@@ -219,6 +226,14 @@ impl<'a> Step<'a> {
             "triggers" => Command::PublishHeld(PublishHeld {
                 refusal: self.option("refusal").map(str::to_owned),
                 request_id: request_id(self.target),
+                verdict: self.request_verdict(world),
+            }),
+            "activates" | "ends" => Command::ActivateStandby(ActivateStandby {
+                actor: caller(self.who),
+                request_id: request_id(self.target),
+                duration: self.period("for"),
+                is_end: verb == "ends",
+                comment: None,
                 verdict: self.request_verdict(world),
             }),
             "fails" => Command::UndoRollout(UndoRollout {

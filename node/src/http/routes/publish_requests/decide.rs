@@ -3,11 +3,13 @@
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, DismissalBody};
+use confman_api::temporary::ActivationBody;
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{
-    AuthenticatedReview, Command, DismissApproval, Review, ReviewRequest, WithdrawCause, WithdrawRequest,
+    ActivateStandby, AuthenticatedReview, Command, DismissApproval, Review, ReviewRequest, WithdrawCause,
+    WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
@@ -71,6 +73,33 @@ pub(crate) async fn dismiss(app: &App, ctx: &RequestContext, body: Body) -> Resu
         approver,
         comment,
     });
+    propose_and_show(app, ctx, incoming, command).await
+}
+
+pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let (request, incoming) = begin_write(app, ctx, body).await?;
+    body::expect_json(ctx.headers())?;
+    let ActivationBody { duration, end, comment } = body::parse_request(&incoming.bytes)?;
+    if end && duration.is_some() {
+        return Err(Problem::new(ProblemType::InvalidBody, "give either for or end").field("for"));
+    }
+    let command = Command::ActivateStandby(ActivateStandby {
+        actor: incoming.actor.clone(),
+        request_id: request.id,
+        duration,
+        is_end: end,
+        comment,
+        verdict: None,
+    });
+    propose_and_show(app, ctx, incoming, command).await
+}
+
+async fn propose_and_show(
+    app: &App,
+    ctx: &RequestContext,
+    incoming: write::IncomingWrite,
+    command: Command,
+) -> Result<Response<Body>, Problem> {
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));

@@ -48,7 +48,15 @@ pub(super) fn review_view(
         eligible_subjects(request, &lineage, identity)
     };
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
-    if !(request.is_change_set() && request.state.is_final()) {
+    let outdated = outdated_reason(view, request, effect)?;
+    if outdated.is_none() && !request.state.is_final() {
+        // Versions that the request composes with do not count: clients compare this with `baseVersion`.
+        last_version = request
+            .changes()
+            .next()
+            .filter(|_| !request.is_change_set())
+            .map(|it| it.base_version);
+    } else if !(request.is_change_set() && request.state.is_final()) {
         for change in request.changes() {
             let last = view
                 .entry(&request.namespace, change.key)?
@@ -102,7 +110,7 @@ pub(super) fn review_view(
         approvals_counted: counted.approvers,
         eligible_approvers,
         outdated_keys,
-        outdated: outdated_reason(view, request, effect)?,
+        outdated,
         conflicts: Vec::new(),
         impact: None,
         effective: inherited.map(|key_diff| key_diff.to_view(&request.namespace)).collect(),
@@ -120,14 +128,27 @@ pub(super) fn waiting_view(
     may_read: MayRead<'_>,
 ) -> Result<Option<WaitingView>, ReadError> {
     let (lineage, cluster) = (lineage(view.namespaces(), &request.namespace), view.cluster()?);
-    let hold = request.hold(&lineage, now()).filter(|_| !request.state.is_final());
+    let open = cluster.as_ref().filter(|_| !request.state.is_final());
+    let hold = open.and_then(|cluster| request.current_hold(&lineage, &cluster.identity, now()));
     let descendant_freeze = effect
         .zip(cluster.as_deref())
         .and_then(|(effect, cluster)| blocking_freeze(request, effect, cluster, may_read));
     Ok(match hold {
+        Some(Hold::Frozen(path, _)) if request.terms.urgent => hold.map(WaitingView::from_hold).map(|it| WaitingView {
+            message: format!("{}. {}", it.message, describe_freeze_passage(path)),
+            ..it
+        }),
         Some(Hold::Frozen(..)) => hold.map(WaitingView::from_hold),
         Some(Hold::Scheduled(_)) | None => descendant_freeze.or(hold.map(WaitingView::from_hold)),
     })
+}
+
+fn describe_freeze_passage(frozen: &NamespacePath) -> String {
+    let above = frozen
+        .parent()
+        .map(|parent| format!(", one of them an admin of {parent},"));
+    let above = above.unwrap_or_default();
+    format!("It passes once two admins of {frozen}{above} have requested or approved it")
 }
 
 /// Returns up to one page of the keys that changed after the revision that an open request expects.
@@ -169,7 +190,8 @@ fn blocking_freeze(
     cluster: &ClusterRecord,
     may_read: MayRead<'_>,
 ) -> Option<WaitingView> {
-    let (view, hold) = effect.longest_freeze(cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
+    let (view, hold) =
+        request.freeze_below(effect, cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
     let waiting = WaitingView::from_hold(hold);
     Some(if *view.path() == request.namespace || may_read(view.path()) {
         waiting

@@ -47,7 +47,6 @@ pub(super) fn load(
         content_revision = content_revision.max(state.content_revision(&layer.path)?);
     }
     let stages = owner.settings.safeguards().rollout.unwrap_or_default().stages;
-    let can_start = |batch| rollout.attempt.is_none() || rollout.has_only_undos(batch);
     Ok(Some(RolloutState {
         enabled_at: rollout.enabled_at.unwrap_or(0),
         // The rows may be newer than `rollout`, and a change that it lacks would count as delivered.
@@ -55,7 +54,7 @@ pub(super) fn load(
         can_start: rollout
             .batches(iter_lineage(&lineage), false)
             .first()
-            .is_some_and(can_start),
+            .is_some_and(|batch| rollout.can_start(batch)),
         undos,
         view: RolloutView {
             namespace: path.clone(),
@@ -81,6 +80,10 @@ fn change_view(
     let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.stage.is_none());
     let (change_state, message) = match &change.state {
         HeldState::Running if is_baking => (RolloutChangeState::Baking, None),
+        HeldState::Paused => (
+            RolloutChangeState::Baking,
+            Some("its bake waits for an urgent change".to_owned()),
+        ),
         HeldState::Running => (RolloutChangeState::RollingOut, None),
         HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
         HeldState::Queued => {
@@ -88,7 +91,9 @@ fn change_view(
             let ancestor = waits_for_ancestor(iter_lineage(lineage), &change.namespace, range);
             let message = ancestor.map(|(path, held)| match held.state {
                 HeldState::Failed(_) => format!("it has failed in the rollout of {path}"),
-                HeldState::Queued | HeldState::Running => format!("it waits for the rollout of {path}"),
+                HeldState::Queued | HeldState::Running | HeldState::Paused => {
+                    format!("it waits for the rollout of {path}")
+                }
             });
             (RolloutChangeState::Queued, message)
         }
@@ -141,6 +146,7 @@ fn attempt_view(attempt: &Attempt, records: &[ReaderRecord]) -> AttemptView {
         ends_at: attempt.ends_at,
         has_soaked: attempt.has_soaked,
         is_for_everyone: attempt.is_for_everyone,
+        is_urgent: attempt.is_urgent,
         readers: attempt.readers.iter().map(ToString::to_string).collect(),
         namespaces: attempt.namespaces.iter().cloned().collect(),
         pods: pods.collect(),

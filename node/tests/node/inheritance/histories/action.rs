@@ -30,9 +30,13 @@ pub(super) enum Action {
     Approve(String, Person),
     Reject(String),
     Publish(String),
-    /// The scheduler's proposal to publish, which may arrive at any time.
+    /// The scheduler's proposal to publish, expire or recheck a request, which may arrive at any time.
     PublishDue(String),
     Undo(String),
+    /// Activates a standby change for some time.
+    Activate(String, Person, Seconds),
+    /// Ends the last activation of a standby change.
+    End(String),
     SetFinal(Path, Key, bool),
     /// Creates the namespace, or replaces its governance.
     Govern(Path, Value),
@@ -49,7 +53,17 @@ pub(super) struct Submission {
     pub(super) edits: Vec<(Key, Edit)>,
     pub(super) undo_window: Option<Seconds>,
     pub(super) publish_at: Option<Seconds>,
+    pub(super) terms: Terms,
     pub(super) basis: Basis,
+}
+
+/// The terms that need cluster version 4.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Terms {
+    pub(super) is_urgent: bool,
+    /// For a standby change, the longest activation.
+    pub(super) expires_after: Option<Seconds>,
+    pub(super) is_standby: bool,
 }
 
 #[derive(Clone, Copy, Debug)]

@@ -3,6 +3,7 @@
 
 mod episodes;
 mod settings;
+mod temporary;
 
 use std::fmt::Write as _;
 use std::rc::Rc;
@@ -20,6 +21,8 @@ use super::oracle::{Counts, Oracle, Step, check_proposal, has_state, request_id}
 use super::replica::Replica;
 
 const EPISODES: usize = 90;
+/// Activations and expiries add steps, so that fewer episodes take as long.
+const EPISODES_AT_VERSION_4: usize = 85;
 const MINUTE: Seconds = 60;
 
 pub(super) struct Generator {
@@ -76,12 +79,14 @@ impl Generator {
         };
         generator.build_tree();
         generator.can_interrupt = true;
-        for _ in 0..EPISODES {
+        let episodes = if version == 4 { EPISODES_AT_VERSION_4 } else { EPISODES };
+        for _ in 0..episodes {
             if generator.chance(25) {
                 generator.key = generator.pick(&KEYS);
             }
             generator.episode();
         }
+        generator.expire_all();
         std::mem::take(&mut generator.oracle.counts)
     }
 

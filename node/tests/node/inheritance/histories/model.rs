@@ -1,7 +1,7 @@
 //! A reference model of namespaces, keys and the documented inheritance rules, independent of the product's
 //! implementation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use serde_json::Value;
@@ -154,6 +154,17 @@ impl State {
     pub(super) fn is_frozen(&self, path: Path, now: Seconds) -> bool {
         let mut freezes = self.ancestry(path).filter_map(|(_, namespace)| namespace.freeze);
         freezes.any(|(from, until)| (from..until).contains(&now))
+    }
+
+    /// Whether `people` could lift every freeze of `path`: each takes two admins, one of them an admin of the parent.
+    pub(super) fn could_lift_freezes(&self, people: &BTreeSet<Person>, path: Path, now: Seconds) -> bool {
+        let admins = |of: Path| people.iter().filter(|person| self.is_admin(person, of)).count();
+        self.ancestry(path).all(|(above, namespace)| {
+            let is_frozen = namespace
+                .freeze
+                .is_some_and(|(from, until)| (from..until).contains(&now));
+            !is_frozen || (admins(above) >= 2 && admins(self.parent(above)) >= 1)
+        })
     }
 
     pub(super) fn is_admin(&self, person: Person, path: Path) -> bool {

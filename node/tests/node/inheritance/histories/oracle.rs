@@ -10,7 +10,7 @@ use confman_core::state::Change;
 
 pub(super) use self::schemas::check_proposal;
 use self::schemas::{check_schemas, check_stored_secrets};
-use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission};
+use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission, Terms};
 use super::model::{EffectiveValue, KEYS, Key, PATHS, Path, Seconds, State, is_within};
 
 pub(super) type Counts = BTreeMap<String, u32>;
@@ -25,9 +25,11 @@ macro_rules! ensure {
     }};
 }
 
-// Declared after the macro so that the module can use it.
+// Declared after the macro so that the modules can use it.
 mod schemas;
+mod temporary;
 
+#[derive(Clone)]
 pub(super) struct TrackedRequest {
     pub(super) namespace: Path,
     pub(super) subject: RequestContent,
@@ -39,6 +41,26 @@ pub(super) struct TrackedRequest {
     is_undone: bool,
 }
 
+impl TrackedRequest {
+    pub(super) fn terms(&self) -> Terms {
+        if let RequestContent::Values(submission, _) = &self.subject {
+            submission.terms
+        } else {
+            Terms::default()
+        }
+    }
+
+    fn expires_at(&self) -> Option<Seconds> {
+        Some(self.published.as_ref()?.at + self.terms().expires_after?)
+    }
+
+    fn passes_freezes(&self, step: &Step<'_>, view: Path) -> bool {
+        let people = self.approvers.iter().copied().chain([self.requester]).collect();
+        self.terms().is_urgent && step.before.could_lift_freezes(&people, view, step.now)
+    }
+}
+
+#[derive(Clone)]
 pub(super) enum RequestContent {
     Values(Submission, BTreeMap<Key, Option<i64>>),
     Final(Key, bool),
@@ -46,11 +68,24 @@ pub(super) enum RequestContent {
     Deletion,
 }
 
+#[derive(Clone)]
 pub(super) struct Publication {
     at: Seconds,
     pub(super) before: Rc<State>,
     pub(super) after: Rc<State>,
+    /// For each key that had a temporary value, the last state in which it had none.
+    permanent: BTreeMap<Key, Rc<State>>,
 }
+
+/// How a version came about.
+#[derive(Clone, Copy)]
+struct Write {
+    approvals: usize,
+    /// Whether an expiring request published it or was taken back by it.
+    is_by_temporary_request: bool,
+}
+
+type Writes = BTreeMap<(Path, Key, u64), Write>;
 
 /// An accepted command, with the states before and after it.
 pub(super) struct Step<'a> {
@@ -108,6 +143,9 @@ pub(super) struct Oracle {
     pub(super) counts: Counts,
     versions: BTreeMap<(Path, Key, u64), Option<i64>>,
     drafts: BTreeMap<(Path, Key), i64>,
+    writes: Writes,
+    /// For each temporary value in effect, its request and the last state in which the key had none.
+    temporary: BTreeMap<(Path, Key), (String, Rc<State>)>,
 }
 
 impl Oracle {
@@ -117,7 +155,14 @@ impl Oracle {
 
     pub(super) fn check(&mut self, step: &Step<'_>) -> CheckResult {
         self.record_review(step);
+        self.record_activation(step)?;
+        let activation = || &self.requests[&request_id(step.outcome).expect("an activation")];
         let authority = match step.action {
+            Action::Activate(..) => Authority::Request(activation()),
+            Action::End(_) => Authority::Undo(activation()),
+            Action::PublishDue(id) if self.requests[id].expires_at().is_some_and(|end| end <= step.now) => {
+                Authority::Undo(&self.requests[id])
+            }
             Action::Write(path, ..) => Authority::DirectWrite(path),
             Action::RollBack(path, ..) => Authority::InstantRollback(path),
             Action::Approve(id, _) | Action::Publish(id) | Action::PublishDue(id) => {
@@ -133,19 +178,20 @@ impl Oracle {
         };
         let mut cases = BTreeSet::new();
         for difference in differences(step) {
-            check_difference(step, authority, &difference, &mut cases)
+            check_difference(step, authority, &difference, &self.writes, &mut cases)
                 .map_err(|error| format!("{error}: {difference:?}"))?;
         }
         check_schemas(step, authority, &mut cases)?;
         check_stored_secrets(step, &mut cases)?;
         if let Authority::Request(request) = authority {
-            check_basis(step, request)?;
+            check_basis(step, request, &self.writes)?;
         }
         for case in cases {
             self.count(case);
         }
         self.record_result(step);
-        Ok(())
+        self.record_writes(step);
+        self.check_expiry(step)
     }
 
     fn record_review(&mut self, step: &Step<'_>) {
@@ -170,10 +216,16 @@ impl Oracle {
         if let Some(request) = self.requests.get_mut(&id) {
             request.is_undone |= matches!(step.action, Action::Undo(_));
             if request.published.is_none() && has_state(step.outcome, RequestState::Published) {
+                let own = self
+                    .temporary
+                    .iter()
+                    .filter(|((path, _), _)| *path == request.namespace);
+                let permanent = own.map(|((_, key), (_, state))| (*key, Rc::clone(state))).collect();
                 request.published = Some(Publication {
                     at: step.now,
                     before: Rc::clone(step.before),
                     after: Rc::clone(step.after),
+                    permanent,
                 });
             }
         } else if let Some((namespace, requester, subject)) = self.request_for_action(step.action) {
@@ -209,6 +261,7 @@ impl Oracle {
                 edits: vec![(key, Edit::ToVersion(*version))],
                 undo_window: None,
                 publish_at: None,
+                terms: Terms::default(),
                 basis: Basis::None,
             })),
             Action::SetFinal(path, key, is_final) => Some((path, DEFAULT_ACTOR, RequestContent::Final(key, *is_final))),
@@ -223,6 +276,8 @@ impl Oracle {
             | Action::Reject(_)
             | Action::Publish(_)
             | Action::PublishDue(_)
+            | Action::Activate(..)
+            | Action::End(_)
             | Action::Undo(_) => None,
         }
     }
@@ -268,6 +323,7 @@ fn check_difference(
     step: &Step<'_>,
     authority: Authority<'_>,
     difference: &Difference,
+    writes: &Writes,
     cases: &mut BTreeSet<String>,
 ) -> CheckResult {
     let (kind, namespace) = match authority {
@@ -275,15 +331,18 @@ fn check_difference(
         Authority::DirectWrite(path) => ("direct write", path),
         Authority::InstantRollback(path) => ("instant rollback", path),
         Authority::Request(request) => (request_kind(request), request.namespace),
+        Authority::Undo(request) if matches!(step.action, Action::PublishDue(_)) => ("expiry", request.namespace),
         Authority::Undo(request) => ("undo", request.namespace),
     };
+    // Nobody approved a temporary value for longer, so no rule that has come since keeps it in place.
+    let ends_temporary = matches!(authority, Authority::Undo(request) if request.expires_at().is_some());
     let overrides_own_value = difference.view != namespace
         && difference.comes_from(namespace)
         && difference
             .before
             .is_some_and(|effective| effective.origin == difference.view)
         && step.after.entry(difference.view, difference.key).value.is_some();
-    if overrides_own_value {
+    if overrides_own_value && !ends_temporary {
         let is_approved = matches!(authority, Authority::Request(request) if has_admin_approvals(step.before, request));
         ensure!(is_approved, "a final value overrides another without the admins");
         cases.insert(format!("{kind} overrides a descendant as final"));
@@ -303,8 +362,14 @@ fn check_difference(
         cases.insert(format!("{kind} changes {protection} reviewed view"));
     }
     if is_bound && is_frozen {
-        ensure!(matches!(authority, Authority::Undo(_)), "the view is frozen");
-        cases.insert("undo passes a freeze".to_owned());
+        let is_urgent =
+            matches!(authority, Authority::Request(request) if request.passes_freezes(step, difference.view));
+        ensure!(
+            is_urgent || matches!(authority, Authority::Undo(_)),
+            "the view is frozen"
+        );
+        let change = if is_urgent { "urgent change" } else { kind };
+        cases.insert(format!("{change} passes a freeze"));
     }
     let needs_review = is_bound && policy.requires_approval;
     match authority {
@@ -325,6 +390,7 @@ fn check_difference(
         }
         Authority::Request(request) => {
             ensure!(request.published.is_none(), "the request was published before");
+            ensure!(!request.terms().is_standby, "nobody activated the standby change");
             let needed = if is_own || needs_review {
                 policy.min_approvers
             } else {
@@ -334,11 +400,19 @@ fn check_difference(
             check_reviewed_result(step, request, difference, cases)?;
         }
         Authority::Undo(request) => {
-            if needs_review && !is_own {
+            if needs_review && !is_own && !ends_temporary {
                 check_approvals(step.before, request, policy.min_approvers)?;
             }
             let longest = if is_bound { policy.max_undo_window } else { Seconds::MAX };
-            check_undo(step, request, difference, longest)?;
+            let needed = if needs_review { policy.min_approvers } else { 0 };
+            let is_approved = difference.after.is_none_or(|it| {
+                let version = step.before.entry(it.origin, difference.key).version;
+                writes
+                    .get(&(it.origin, difference.key, version))
+                    .map_or(0, |write| write.approvals)
+                    >= needed
+            });
+            check_undo(step, request, difference, longest, is_approved)?;
         }
     }
     Ok(())
@@ -434,15 +508,20 @@ fn check_undo(
     request: &TrackedRequest,
     difference: &Difference,
     longest_window: Seconds,
+    is_new_value_approved: bool,
 ) -> CheckResult {
     let (RequestContent::Values(submission, values), Some(published)) = (&request.subject, &request.published) else {
         return Err("the request has published no value".to_owned());
     };
-    let (namespace, earlier) = (request.namespace, &published.before);
+    let (namespace, permanent) = (request.namespace, published.permanent.get(difference.key));
+    let (earlier, is_temporary) = (permanent.unwrap_or(&published.before), request.expires_at().is_some());
     ensure!(!request.is_undone, "it was undone before");
     ensure!(values.contains_key(difference.key), "the request does not name the key");
     let window = submission.undo_window.unwrap_or(0).min(longest_window);
-    ensure!(step.now < published.at + window, "the undo window of {window}s is over");
+    ensure!(
+        is_temporary || step.now < published.at + window,
+        "the undo window of {window}s is over"
+    );
     let created_at = |state: &State| state.namespaces[namespace].created_at;
     ensure!(
         created_at(earlier) == created_at(step.before),
@@ -457,13 +536,19 @@ fn check_undo(
         return Ok(());
     }
     let own = earlier.entry(namespace, difference.key).value;
+    // An ancestor's value may change while a temporary one hides it. It then needs the view's approvals itself.
+    let was_hidden = own.is_none() && !difference.comes_from(namespace) && (is_temporary || permanent.is_some());
+    if was_hidden && is_new_value_approved {
+        return Ok(());
+    }
     let replaced = own.or_else(|| earlier.inherited_value(namespace, difference.key));
     ensure!(replaced == difference.new_value(), "the request replaced {replaced:?}");
     Ok(())
 }
 
-/// Checks that a revert or restore is published only on top of the state that it was computed from.
-fn check_basis(step: &Step<'_>, request: &TrackedRequest) -> CheckResult {
+/// Checks that a revert or restore is published only on top of the state that it was computed from. Temporary
+/// changes may have come between.
+fn check_basis(step: &Step<'_>, request: &TrackedRequest, writes: &Writes) -> CheckResult {
     let RequestContent::Values(submission, _) = &request.subject else {
         return Ok(());
     };
@@ -475,8 +560,12 @@ fn check_basis(step: &Step<'_>, request: &TrackedRequest) -> CheckResult {
         Basis::Revert(versions) => {
             for (key, version) in versions {
                 let last = step.before.entry(request.namespace, key).version;
+                let is_temporary = |number: u64| {
+                    let write = writes.get(&(request.namespace, *key, number));
+                    write.is_some_and(|it| it.is_by_temporary_request)
+                };
                 ensure!(
-                    last == *version,
+                    last >= *version && (*version + 1..=last).all(is_temporary),
                     "a revert of version {version} of {key} replaced {last}"
                 );
             }

@@ -201,6 +201,15 @@ impl Replica {
             Action::Publish(id) => json!({"publishApproved": review(id, DEFAULT_ACTOR)}),
             Action::PublishDue(id) => json!({"publishHeld": {"requestId": id}}),
             Action::Undo(id) => json!({"undoRequest": review(id, DEFAULT_ACTOR)}),
+            Action::Activate(id, by, period) => json!({"activateStandby": {
+                "actor": actor(by),
+                "requestId": id,
+                "duration": format!("{period}s"),
+                "isEnd": false,
+            }}),
+            Action::End(id) => {
+                json!({"activateStandby": {"actor": actor(DEFAULT_ACTOR), "requestId": id, "isEnd": true}})
+            }
             Action::SetFinal(path, key, is_final) => {
                 json!({"describeEntry": key_command(path, key, json!({"meta": {"final": is_final}, "expected": "any"}))})
             }
@@ -238,6 +247,9 @@ impl Replica {
         spec["terms"] = json!({
             "undoWindow": submission.undo_window.map(|window| format!("{window}s")),
             "publishAt": submission.publish_at.map(timestamp),
+            "urgent": submission.terms.is_urgent,
+            "expiresAfter": submission.terms.expires_after.map(|period| format!("{period}s")),
+            "standby": submission.terms.is_standby.then(|| format!("switch-{}", self.index)),
         });
         if let Basis::Restore(_, revision) = submission.basis {
             spec["expectedRevision"] = json!(revision);

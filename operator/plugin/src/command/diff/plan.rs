@@ -20,6 +20,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use crate::change::terms::TermOptions;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
@@ -225,7 +226,8 @@ async fn dry_run(
 }
 
 /// Dry-runs the change set on the nodes. Deletions of missing keys are dropped first, because a Kubernetes object may
-/// contain them but an HTTP request may not. Returns `None` if no change remains.
+/// contain them but an HTTP request may not, unless it is scheduled or on standby.
+/// Returns `None` if no change remains.
 async fn dry_run_on_nodes(
     nodes: &NodeConnection,
     path: NamespacePath,
@@ -233,7 +235,7 @@ async fn dry_run_on_nodes(
 ) -> Result<Option<PublishRequestView>, ClientError> {
     let mut changes: Vec<_> = spec.changes().collect();
     let is_deletion = |change: &KeyChange| change.operation == Operation::Delete;
-    if changes.iter().any(is_deletion) {
+    if !TermOptions::from(spec.terms).is_for_later() && changes.iter().any(is_deletion) {
         let live =
             collect_pages(async |paging| nodes.client.list_keys(&path, &KeyFilter::default(), &paging).await).await?;
         let live: BTreeSet<_> = live.into_iter().map(|item| item.key).collect();

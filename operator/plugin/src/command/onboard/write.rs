@@ -98,7 +98,7 @@ pub(super) fn manifest(object: &(impl Resource + Serialize)) -> Value {
     manifest
 }
 
-pub(super) fn is_applied_by_gitops(object: &impl Resource) -> bool {
+pub(crate) fn is_applied_by_gitops(object: &impl Resource) -> bool {
     let is_marked = |name: &&str| object.labels().contains_key(*name) || object.annotations().contains_key(*name);
     let entries = object.meta().managed_fields.iter().flatten();
     let mut managers = entries.filter_map(|entry| entry.manager.as_deref());

@@ -86,6 +86,8 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
         members: Vec::new(),
         backup: BackupStatus::default(),
         sealing_key: None,
+        is_current: false,
+        is_cut_off: false,
     }
 }
 

@@ -88,6 +88,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         waits_for_publisher: false,
         inheritance: None,
         pull_request_check: None,
+        temporary: None,
         requirements: confman_api::publish_request::Requirements::default(),
     });
     let request = request.expect("a view");
@@ -514,4 +515,50 @@ fn rejection_is_relayed_before_approval_and_publish() {
     let planned = describe_plan(&observed(&reviews, submitted_view(RequestState::PendingReview, &[])));
     let positions = ["Reject", "Approve", "Publish"].map(|decision| planned.find(decision).expect("it is relayed"));
     assert!(positions.is_sorted(), "{planned}");
+}
+
+/// Returns `view` with the state of a standby change or an expiring request.
+fn with_temporary(mut view: RequestLookup, temporary: Value) -> RequestLookup {
+    if let RequestLookup::Found(request) = &mut view {
+        request.temporary = serde_json::from_value(temporary).expect("a temporary state");
+        request.standby = request.temporary.as_ref().and_then(|it| it.standby);
+    }
+    view
+}
+
+#[test]
+fn standby_change_is_ready_until_it_is_invalid() {
+    let described = |failure: Option<&str>| {
+        let mut view = submitted_view(RequestState::Approved, &[(StepKind::Approved, "bob")]);
+        review_of(&mut view).last_version = Some(2);
+        let temporary =
+            json!({"duration": "1h", "standby": "off", "availableUntil": "1970-04-01T00:00:00Z", "failure": failure});
+        describe_status(&observed(&[], with_temporary(view, temporary)))
+    };
+    let available = described(None);
+    assert!(available.contains("Ready=True Standby"), "{available}");
+    let invalid = described(Some("the schema forbids it"));
+    assert!(
+        invalid.contains("Stalled=True StandbyInvalid: the schema forbids it"),
+        "{invalid}"
+    );
+}
+
+#[test]
+fn expiry_is_an_error_only_if_it_fails() {
+    let mut temporary = json!({"duration": "1m", "expiresAt": "1970-01-01T00:01:00Z"});
+    let mut view = with_temporary(undoable_view(Some("bob")), temporary.clone());
+    let early = describe_status(&observed(&[], view.clone()));
+    assert!(early.contains("Stalled=True Undone"), "{early}");
+    if let RequestLookup::Found(request) = &mut view {
+        request.undone.as_mut().expect("an undo").by = Principal::nodes();
+    }
+    let expired = describe_status(&observed(&[], view));
+    assert!(expired.contains("Ready=True Expired: Expired at"), "{expired}");
+    temporary["failure"] = json!("the schema forbids it");
+    let overdue = describe_status(&observed(&[], with_temporary(undoable_view(None), temporary)));
+    assert!(
+        overdue.contains("Stalled=True ExpiryFailed: the schema forbids it"),
+        "{overdue}"
+    );
 }

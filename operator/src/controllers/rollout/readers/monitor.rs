@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use confman_api::ids::Period;
+use confman_api::ids::{NamespacePath, Period};
 use confman_api::principal::PrincipalKind;
-use confman_api::rollout::{AttemptView, RolloutReaderView, RolloutStep};
+use confman_api::publish_request::Terms;
+use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutStep};
 use confman_api::safeguards::{DEFAULT_BAKE, DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK};
 use confman_crds::{DeliveryState, ReaderProgress, WatchProgress};
 
@@ -180,8 +181,8 @@ impl Monitor<'_, '_> {
         (signal, judged)
     }
 
-    /// A selected descendant must pass its own stages. Only a failure of its pods counts against the change: its checks
-    /// are not this namespace's.
+    /// A selected descendant must pass its own stages. A failure of its pods counts against the change; one of its checks
+    /// does only if a stage accepts them.
     fn assess_canaries(&mut self) -> (HealthSignal, Option<HealthFailure>) {
         let (mut signal, mut failures) = (HealthSignal::Healthy, Vec::new());
         let stages = &self.members.observed.rules.stages;
@@ -200,10 +201,14 @@ impl Monitor<'_, '_> {
             };
             let message = format!("{}: {}", report.path, report.message);
             if report.reason == DeliveryReason::RolloutFailed {
+                let selects = |it: &NamespacePath| report.path == *it || report.path.is_below(it);
+                let accepts = stages
+                    .iter()
+                    .any(|it| it.accepts_checks && it.namespaces.iter().any(selects));
+                let counts = report.failed_pods || (accepts && report.is_blamed);
                 failures.push(HealthFailure {
                     message,
-                    other_cause: (!report.failed_pods)
-                        .then_some("the change did not fail pods or a check of this namespace"),
+                    other_cause: (!counts).then_some("no pod has failed, and the stage has no acceptChecks"),
                     is_of_pods: report.failed_pods,
                 });
             } else if report.reason == DeliveryReason::RolloutBlocked {
@@ -257,7 +262,10 @@ impl Monitor<'_, '_> {
             self.progress.blocked = Some(format!("{}. The change stays, since {why}", failure.message));
             return false;
         }
-        let running = || state.view.changes.iter().filter(|it| is_running(it));
+        // A change whose bake waits for an urgent one is not to blame for that one's stages.
+        let is_suspect =
+            |it: &&RolloutChangeView| it.state == RolloutChangeState::RollingOut || self.attempt.stage.is_none();
+        let running = || state.view.changes.iter().filter(|it| is_running(it)).filter(is_suspect);
         let undos = state
             .undos
             .iter()
@@ -365,7 +373,12 @@ impl Monitor<'_, '_> {
         let probes = members
             .of_stage(self.position)
             .map(|it| Period::from_secs(it.min_default_soak_seconds));
-        stage.soak.unwrap_or_else(|| probes.fold(DEFAULT_SOAK, Period::max))
+        let soak = stage.soak.unwrap_or_else(|| probes.fold(DEFAULT_SOAK, Period::max));
+        if self.attempt.is_urgent {
+            soak.min(Terms::URGENT_SOAK)
+        } else {
+            soak
+        }
     }
 
     fn advance(&mut self, signal: HealthSignal) -> Soak {
@@ -375,7 +388,7 @@ impl Monitor<'_, '_> {
         let since = since.map(|since| confman_api::ids::Timestamp::from_millis(since.as_second() * 1000));
         let ends_at = since.map(|since| period.end_from(since));
         let stage = self.members.observed.rules.stages.get(self.position);
-        if is_over && stage.is_some_and(|stage| stage.is_manual) {
+        if is_over && !self.attempt.is_urgent && stage.is_some_and(|stage| stage.is_manual) {
             let path = &self.members.observed.state.view.namespace;
             self.own.message = Some(format!(
                 "waiting for a publisher: kubectl confman rollout promote {path}"

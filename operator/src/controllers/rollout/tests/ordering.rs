@@ -398,3 +398,36 @@ fn undo_overtakes_unproven_change_which_is_blamed_at_its_turn() {
         assert_eq!(world.undone.contains_key(&unproven), value == BAD_IN_MAIN);
     }
 }
+
+#[test]
+fn urgent_change_overtakes_soak_or_bake_and_carries_no_queued_change() {
+    for write_limit in WRITE_LIMITS {
+        for is_baking in [false, true] {
+            let mut world = World::new(Deployment, write_limit);
+            world.publish(OWN_PATH, "colour", "red");
+            world.run_until(|world| stage(world, 0).soaking_since.is_some());
+            if is_baking {
+                world.run_until(|world| world.status.as_ref().is_some_and(|it| it.baking_since.is_some()));
+            }
+            world.stages[0].soak = Period::from_secs(120);
+            let queued = world.publish(OWN_PATH, "size", BAD);
+            let urgent = world.publish_urgently("level", "debug");
+            let seconds = world.run_until(|world| world.values("shop").contains_key("level"));
+            assert!(seconds < 30, "{seconds} s");
+            let values = world.values("shop");
+            assert_eq!((values["colour"] == "red", values.get("size")), (is_baking, None));
+            world.run_until(|world| world.undone.contains_key(&queued));
+            assert!(!world.undone.contains_key(&urgent));
+        }
+    }
+}
+
+#[test]
+fn urgent_change_stops_at_failure() {
+    let mut world = world();
+    world.publish(OWN_PATH, "colour", "red");
+    world.run(2);
+    let urgent = world.publish_urgently("level", BAD);
+    world.run_until(|world| world.undone() == [urgent] && world.is_delivered());
+    assert_eq!(world.restarts()[1], 1);
+}

@@ -149,12 +149,19 @@ impl World {
             is_replaced: false,
             replaced_keys: 0,
             waits_for_ancestor: false,
+            is_urgent: false,
             auto_undo: true,
             time: None,
             projected_keys: usize::from(key != SECRET_KEY),
             withheld_keys: usize::from(key == SECRET_KEY),
         };
         self.append(publication, key, Some(value));
+        index
+    }
+
+    pub(super) fn publish_urgently(&mut self, key: &'static str, value: &'static str) -> u64 {
+        let index = self.publish(OWN_PATH, key, value);
+        self.log.last_mut().expect("it is published").publication.is_urgent = true;
         index
     }
 

@@ -45,6 +45,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: rules.is_masked(),
+        expires_after: None,
     };
     publish_unreviewed(
         context,

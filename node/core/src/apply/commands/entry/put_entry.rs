@@ -4,17 +4,18 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::{Caller, check_channel};
 use crate::apply::context::{
-    ApplyResult, Context, Lineage, authorize, check_key_is_not_namespace, granting_groups, live_digest,
+    ApplyError, ApplyResult, Context, Lineage, authorize, check_key_is_not_namespace, granting_groups, live_digest,
 };
 use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::terms::check_not_held;
+use crate::apply::workflow::terms::reject_hold;
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
 use crate::effect::Edit;
 use crate::entry::VersionHead;
+use crate::hold::Hold;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
@@ -31,7 +32,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
     check_key_is_not_namespace(context, &command.namespace, &command.key)?;
     let live = context.live_head(&command.namespace, &command.key)?;
     check_precondition(command.expected, live_digest(live.as_ref()))?;
-    if let Some(live) = live.as_ref().filter(|live| live.digest == Some(command.value.digest())) {
+    if let Some(live) = live.as_ref().filter(|live| live.digest == Some(command.value.digest()))
+        && !is_temporary(context, command, live.number)?
+    {
         return Ok(StateUpdate::unchanged(written_outcome(live)));
     }
     check_not_final(context, &lineage, &command.key)?;
@@ -55,6 +58,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: rules.is_masked(),
+        expires_after: None,
     };
     publish_unreviewed(
         context,
@@ -64,6 +68,14 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         live.as_ref(),
         &UnreviewedWriteKind::DIRECT,
     )
+}
+
+/// Writing a temporary value again makes it permanent.
+fn is_temporary<V: StateView>(context: &Context<'_, V>, command: &PutEntry, number: u64) -> ApplyResult<bool, V> {
+    let version = context.view.version(&command.namespace, &command.key, number);
+    Ok(version
+        .map_err(ApplyError::Storage)?
+        .is_some_and(|it| it.expiry.is_some()))
 }
 
 /// How an unreviewed write appears in the audit log and in webhooks.
@@ -126,8 +138,8 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     kind: &UnreviewedWriteKind,
 ) -> ApplyResult<StateUpdate, V> {
     let ValidationTarget { lineage, effect, .. } = *target;
-    check_not_held(None, lineage, context.time)?;
-    check_not_frozen(context, effect, caller)?;
+    reject_hold(Hold::find(None, lineage, context.time))?;
+    check_not_frozen(context, None, effect, caller)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);
     let version = publish_version(context, &mut journal, lineage, new)?;

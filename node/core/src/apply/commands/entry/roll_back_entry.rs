@@ -42,9 +42,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
             context.cluster()?,
         );
         effect = effect_of_edit(context, &lineage, &edit, command.verdict.as_ref())?;
-        is_instant = !effect
-            .as_ref()
-            .is_some_and(|it| rollback_needs_review(it, &version, cluster));
+        // Nobody has approved a temporary value for good.
+        is_instant = version.expiry.is_none()
+            && !effect
+                .as_ref()
+                .is_some_and(|it| rollback_needs_review(it, &version, cluster));
     }
     check_channel(&lineage, &caller, is_instant || can_channel_manage(&lineage, &caller))?;
     if !is_instant {
@@ -83,6 +85,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: rules.is_masked() || restored.is_sensitive,
+        expires_after: None,
     };
     let note = match &command.comment {
         Some(comment) => format!("to version {}: {comment}", command.to_version),

@@ -28,7 +28,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     review.check_not_held(context.time)?;
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
-    check_not_frozen(context, effect, &review.reviewer)?;
+    check_not_frozen(context, Some(&review.request), effect, &review.reviewer)?;
     if let Some(note) = stale_reason(context, &review.request, effect)? {
         return Ok(supersede_request(context, review, &note));
     }

@@ -1,7 +1,11 @@
 //! Publishes an approved request at its `publishAt` or after a freeze. Base, approvers and schemas are checked again.
 //!
+//! The same command takes back an expired request, and checks a standby change again.
+//!
 //! A request that lacks approvals returns to review, even before it is due. One that fails another check is superseded:
 //! left open, it would be published at an arbitrary later time, as soon as it passed again.
+
+mod temporary;
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
@@ -19,6 +23,10 @@ use crate::state::{Change, StateView};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
     let request = context.load_request(&command.request_id)?;
+    if request.awaits_expiry() {
+        let lineage = context.lineage(&request.namespace)?;
+        return temporary::expire(context, request, &lineage, command);
+    }
     let lineage = context.existing_lineage(&request.namespace)?;
     if request.state == RequestState::Approved && context.cluster()?.version >= CURRENT_RULES_VERSION {
         let (mut request, mut journal) = (request.clone(), Journal::new(context));
@@ -27,8 +35,15 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
             return Ok(journal.finish(Outcome::Request(Box::new(request))));
         }
     }
+    if request.state == RequestState::Approved && request.is_standby() {
+        return temporary::recheck_standby(context, request, &lineage, command);
+    }
     let is_held = request.state == RequestState::Approved && request.is_held;
-    if !is_held || request.hold(&lineage, context.time).is_some() {
+    if !is_held
+        || request
+            .current_hold(&lineage, &context.cluster()?.identity, context.time)
+            .is_some()
+    {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
     match publish_if_due(context, request.clone(), &lineage, command) {
@@ -51,7 +66,7 @@ fn publish_if_due<V: StateView>(
     let verdict = command.verdict.as_ref();
     let effect = effect_of_request(context, &request, lineage, verdict)?;
     let effect = effect.as_ref();
-    let is_frozen = is_frozen(context, effect)?;
+    let is_frozen = is_frozen(context, &request, effect)?;
     if let Some(frozen) = effect.filter(|_| is_frozen) {
         // Only the verdict may show that the request affects the frozen namespace. Record that in the request, so that
         // reviewers see the freeze and the leader waits for it to end.
@@ -114,6 +129,7 @@ fn describe_rejection(rejection: &Rejection) -> String {
         Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
         Rejection::NameTaken { path } => format!("{path} has become a namespace"),
         Rejection::InvalidField { field, detail } => format!("{field}: {detail}"),
+        Rejection::UndoUnavailable { detail } => detail.clone(),
         _ => "it is no longer allowed".to_owned(),
     }
 }

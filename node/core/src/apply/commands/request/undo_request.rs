@@ -17,6 +17,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         lineage: &review.lineage,
         caller: Some((&review.reviewer, groups)),
         comment: review.comment,
+        is_expiry: false,
         verdict: command.verdict.as_ref(),
     };
     apply_undo(context, input)

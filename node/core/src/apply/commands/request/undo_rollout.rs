@@ -45,6 +45,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
         lineage: &lineage,
         caller: None,
         comment: Some(cause),
+        is_expiry: false,
         verdict: command.verdict.as_ref(),
     };
     apply_undo(context, input)
@@ -73,7 +74,7 @@ pub(crate) fn check_restores_no_secret<V: StateView>(
     version: u64,
     verdict: Option<&Verdict>,
 ) -> ApplyResult<(), V> {
-    let restored = context.view.version(namespace, key, version);
+    let restored = context.view.permanent_version(namespace, key, version);
     let was_secret = restored.map_err(ApplyError::Storage)?.is_some_and(|it| it.is_secret());
     if was_secret || rules_for_key(verdict, key).is_masked() {
         Err(undo_unavailable(format!(

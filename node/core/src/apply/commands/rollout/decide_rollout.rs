@@ -10,6 +10,7 @@ use crate::audit::AuditAction;
 use crate::ids::Timestamp;
 use crate::outcome::Rejection;
 use crate::proposal::{DecideRollout, RolloutDecision};
+use crate::publish_request::Terms;
 use crate::rollout::{HeldState, Promotion};
 use crate::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK, ReaderStageRules};
 use crate::stamp::ReviewStatement;
@@ -80,6 +81,9 @@ fn has_soaked<V: StateView>(context: &Context<'_, V>, moving: &MovingRollout<'_,
     let Some(attempt) = &moving.rollout.attempt else {
         return false;
     };
+    if attempt.is_urgent && attempt.stage.is_some() {
+        return context.time >= Terms::URGENT_SOAK.end_from(attempt.since);
+    }
     let soak = moving
         .rules
         .stages

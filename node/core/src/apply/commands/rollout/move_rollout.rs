@@ -30,7 +30,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         }
         RolloutStep::Start => {
             let batch = moving.check_batch(command.batch.as_ref(), false)?;
-            if position.is_ok() && !moving.rollout.has_only_undos(&batch) {
+            if !moving.rollout.can_start(&batch) {
                 Err(refuse("an earlier change is still being rolled out"))?;
             }
             moving.start(&batch, 0)
@@ -46,7 +46,13 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         }
         RolloutStep::Advance => {
             let position = position?;
-            if let Some(stage) = moving.rules.stages.get(position).filter(|stage| stage.is_manual) {
+            let is_urgent = moving.rollout.attempt.as_ref().is_some_and(|it| it.is_urgent);
+            if let Some(stage) = moving
+                .rules
+                .stages
+                .get(position)
+                .filter(|stage| stage.is_manual && !is_urgent)
+            {
                 Err(refuse(format!(
                     "stage {} waits for a publisher to promote it",
                     stage.name

@@ -75,7 +75,11 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     fn explain_nothing_to_start(&self, is_retry: bool) -> &'static str {
         let is_failed = |it: &HeldChange| matches!(it.state, HeldState::Failed(_));
-        let mut changes = self.rollout.changes.iter().filter(|it| !it.is_running());
+        let mut changes = self
+            .rollout
+            .changes
+            .iter()
+            .filter(|it| !it.is_running() && !it.is_paused());
         if changes.clone().any(|it| is_failed(it) == is_retry) {
             "the changes wait for the rollout of an ancestor; promote that one"
         } else if is_retry {

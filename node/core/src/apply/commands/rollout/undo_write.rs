@@ -11,7 +11,7 @@ use crate::apply::inheritance::{check_effect_needs_no_approval, effect_of_write}
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_schemas};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::undo::undo_unavailable;
+use crate::apply::workflow::undo::{load_restored_version, undo_unavailable};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Edit;
 use crate::entry::Version;
@@ -39,10 +39,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         Err(undo_unavailable(format!("its undo window ended at {end}")))?;
     }
     check_restores_no_secret(context, namespace, key, last.number - 1, verdict)?;
-    let value = match last.number - 1 {
-        0 => None,
-        number => load_retained_version(context, namespace, key, number)?.value,
-    };
+    let value = load_restored_version(context, namespace, key, last.number - 1)?.and_then(|it| it.value);
     if value.is_some() {
         check_key_is_not_namespace(context, namespace, key)?;
         check_not_final(context, &lineage, key)?;
@@ -72,6 +69,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: false,
+        expires_after: None,
     };
     let mut journal = Journal::new(context);
     let version = publish_version(context, &mut journal, &lineage, new)?;

@@ -5,7 +5,7 @@ use proptest::prelude::RngExt as _;
 use serde_json::{Value, json};
 
 use super::super::action::{
-    Action, Basis, EDITOR, Edit, LOCAL_ADMIN, MACHINE, PUBLISHERS, ROOT_ADMINS, Submission, subject,
+    Action, Basis, EDITOR, Edit, LOCAL_ADMIN, MACHINE, PUBLISHERS, ROOT_ADMINS, Submission, Terms, subject,
 };
 use super::super::model::{Entry, KEYS, Key, PATHS, Path, State, is_within};
 use super::super::oracle::{RequestContent, request_id};
@@ -26,6 +26,7 @@ impl Generator {
     }
 
     pub(super) fn episode(&mut self) {
+        self.propose_expiry();
         let path = self.next_path();
         match self.random.random_range(0..100) {
             0..14 => self.write(path),
@@ -76,6 +77,8 @@ impl Generator {
     /// Approves and publishes a request, but sometimes leaves it open for a later episode.
     fn review(&mut self, id: &str) {
         let is_governance = !matches!(self.oracle.requests[id].subject, RequestContent::Values(..));
+        let terms = self.oracle.requests[id].terms();
+        let prefers_admins = is_governance || terms.is_urgent;
         let mut admins = ROOT_ADMINS[1..].to_vec();
         if self.state.is_admin(LOCAL_ADMIN, self.oracle.requests[id].namespace) {
             admins.push(LOCAL_ADMIN);
@@ -86,7 +89,7 @@ impl Generator {
             if self.can_interrupt && self.chance(7) {
                 return;
             }
-            let by_publisher = !publishers.is_empty() && self.chance(if is_governance { 25 } else { 80 });
+            let by_publisher = !publishers.is_empty() && self.chance(if prefers_admins { 25 } else { 80 });
             let group = if by_publisher { &mut publishers } else { &mut admins };
             let person = group.swap_remove(self.random.random_range(0..group.len()));
             let is_rejected = self.perform(&Action::Approve(id.to_owned(), person)).is_none();
@@ -106,6 +109,9 @@ impl Generator {
             let is_due = request.is_held != self.chance(10);
             let publish = if is_due { Action::PublishDue } else { Action::Publish };
             self.perform(&publish(id.to_owned()));
+        }
+        if terms.is_standby {
+            self.activate(id);
         }
     }
 
@@ -130,14 +136,16 @@ impl Generator {
     fn submission(&mut self, namespace: Path, edits: Vec<(Key, Edit)>) -> Submission {
         let window = self.pick(&[2 * MINUTE, 30 * MINUTE]);
         let longest = self.state.policy(namespace).max_undo_window;
-        Submission {
+        let submission = Submission {
             by: self.pick(&[EDITOR, EDITOR, EDITOR, MACHINE, ROOT_ADMINS[0]]),
             namespace,
             edits,
             undo_window: self.chance(70).then_some(window.min(longest)),
             publish_at: self.chance(12).then_some(self.now + 2 * MINUTE),
+            terms: Terms::default(),
             basis: Basis::None,
-        }
+        };
+        self.with_terms(submission)
     }
 
     fn submit(&mut self, path: Path, edits: Vec<(Key, Edit)>) -> Option<String> {
@@ -249,7 +257,8 @@ impl Generator {
         if edits.is_empty() {
             return;
         }
-        let submission = self.submission(path, edits);
+        let mut submission = self.submission(path, edits);
+        submission.terms.is_standby = false;
         let outcome = self.perform(&Action::Submit(Submission { basis, ..submission }));
         if let Some(id) = outcome.as_ref().and_then(request_id) {
             if self.chance(30) {

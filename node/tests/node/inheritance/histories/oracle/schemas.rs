@@ -27,8 +27,15 @@ pub(super) fn check_schemas(step: &Step<'_>, authority: Authority<'_>, cases: &m
             .flat_map(|schema| new_violations(schema, &before, &after))
         {
             let has_exception = matches!(violation, Violation::Missing(_) | Violation::OutOfRange { .. });
+            // An undo skips temporary values, and so may restore a violation from before them.
+            let had_violation = |state: &State| {
+                let is_new = |schema| new_violations(schema, &state.view(path), &after).contains(&violation);
+                state.schemas(path) == schemas && !schemas.iter().copied().any(is_new)
+            };
+            let is_restored = matches!(authority, Authority::Undo(TrackedRequest { published: Some(earlier), .. })
+                if earlier.permanent.values().any(|state| had_violation(state)));
             ensure!(
-                is_exact_undo && has_exception,
+                (is_exact_undo || is_restored) && has_exception,
                 "{path} has the new violation {violation:?}: {before:?} became {after:?}"
             );
             cases.insert("exact undo restores a violation".to_owned());

@@ -54,6 +54,8 @@ fn node_status(ordinal: usize, members: usize) -> NodeStatus {
             .collect(),
         backup: BackupStatus::default(),
         sealing_key: None,
+        is_current: false,
+        is_cut_off: false,
     }
 }
 

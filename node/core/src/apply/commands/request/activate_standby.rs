@@ -1,0 +1,89 @@
+//! Activates a standby change for one publisher, or ends its activation early. Its reviewers have approved both.
+
+use crate::access::Action;
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, authorize, check_length, granting_groups, invalid_field};
+use crate::apply::inheritance::{check_not_frozen, effect_of_request};
+use crate::apply::journal::Journal;
+use crate::apply::workflow::activation::publish_activation;
+use crate::apply::workflow::publication::Publisher;
+use crate::apply::workflow::terms::reject_hold;
+use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
+use crate::ids::{Period, StandbyName, Timestamp};
+use crate::outcome::{Outcome, Rejection};
+use crate::proposal::ActivateStandby;
+use crate::publish_request::{PublishRequest, RequestState};
+use crate::reviewers::count_approvals;
+use crate::stamp::ReviewStatement;
+use crate::state::{Change, StateView};
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateStandby) -> ApplyResult<StateUpdate, V> {
+    let mut standby = context.load_request(&command.request_id)?;
+    let (lineage, identity) = (
+        context.existing_lineage(&standby.namespace)?,
+        &context.cluster()?.identity,
+    );
+    let caller = context.authenticated_caller(&command.actor, &standby.namespace)?;
+    authorize(&caller.actor, Action::Publish, &lineage, &standby.namespace)?;
+    let (comment, verdict) = (command.comment.as_deref(), command.verdict.as_ref());
+    check_length("comment", comment, ReviewStatement::MAX_COMMENT_BYTES)?;
+    let name = standby.terms.standby.filter(|_| standby.is_standby());
+    let name = name.ok_or_else(|| invalid_field("standby", format!("request {} is no standby change", standby.id)))?;
+    if command.is_end {
+        let id = standby.last_activation();
+        let input = UndoInput {
+            request: context.load_request(id.ok_or_else(|| undo_unavailable(format!("{name} is not active")))?)?,
+            lineage: &lineage,
+            caller: Some((&caller, granting_groups(&caller.actor, Action::Publish, &lineage))),
+            is_expiry: false,
+            comment,
+            verdict,
+        };
+        return apply_undo(context, input);
+    }
+    let is_person = identity.check_person(&caller.login, &caller.actor.groups);
+    is_person.map_err(|reason| Rejection::NotHuman {
+        principal: caller.login.clone(),
+        detail: reason.to_string(),
+    })?;
+    let period = check_available(&standby, name, command.duration, context.time)?;
+    reject_hold(standby.current_hold(&lineage, identity, context.time))?;
+    let effect = effect_of_request(context, &standby, &lineage, verdict)?;
+    check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
+
+    let approvers = count_approvals(&standby, &lineage, identity).approvers;
+    let approvers: Vec<_> = approvers.iter().map(ToString::to_string).collect();
+    let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
+    let note = format!(
+        "activates {name} for {period}, approved by {}{reason}",
+        approvers.join(", ")
+    );
+    let (mut journal, publisher) = (Journal::new(context), Publisher::Manual(&caller, Some(&note)));
+    let activation = publish_activation(context, &mut journal, (&standby, &lineage), publisher, period, verdict)?;
+    let state = standby.temporary.get_or_insert_default();
+    (state.activation, state.failure) = (Some(activation.id.clone()), None);
+    journal.put_all([standby, activation.clone()].map(|it| Change::PutRequest(Box::new(it))));
+    Ok(journal.finish(Outcome::Request(Box::new(activation))))
+}
+
+/// Returns how long the activation lasts.
+fn check_available(
+    standby: &PublishRequest,
+    name: StandbyName,
+    requested: Option<Period>,
+    now: Timestamp,
+) -> Result<Period, Rejection> {
+    if standby.state != RequestState::Approved {
+        let detail = format!("{name} is {}; only an approved one can be activated", standby.state);
+        return Err(invalid_field("standby", detail));
+    }
+    if let Some(end) = standby.available_until().filter(|end| *end <= now) {
+        return Err(invalid_field(
+            "standby",
+            format!("{name} was available until {end}; submit it again"),
+        ));
+    }
+    let longest = standby.terms.expires_after.unwrap_or(Period::ZERO);
+    let period = Some(requested.unwrap_or(longest)).filter(|it| *it > Period::ZERO && *it <= longest);
+    period.ok_or_else(|| invalid_field("for", format!("give 1s to {longest}; you can activate {name} again")))
+}

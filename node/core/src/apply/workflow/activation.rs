@@ -1,0 +1,62 @@
+//! Publishes the values of a standby change as a new request that expires.
+
+use crate::apply::context::{ApplyResult, Context, Lineage, invalid_field, new_request_id};
+use crate::apply::inheritance::effect_of_request;
+use crate::apply::journal::Journal;
+use crate::apply::steps::new_step;
+use crate::ids::Period;
+use crate::publish_request::{PublishRequest, Requirements, StepKind, TemporaryState, Terms};
+use crate::state::StateView;
+use crate::verdict::Verdict;
+
+use super::decide::{require_approvals, stale_reason};
+use super::publication::{Publication, Publisher, publish_request};
+
+/// Checks the base, approvals and schemas of `standby` again, publishes it for `period`, and returns the activation. It
+/// keeps the digest that was approved. The caller checks for a freeze, and stores the activation.
+pub(crate) fn publish_activation<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    (standby, lineage): (&PublishRequest, &Lineage),
+    publisher: Publisher<'_>,
+    period: Period,
+    verdict: Option<&Verdict>,
+) -> ApplyResult<PublishRequest, V> {
+    let effect = effect_of_request(context, standby, lineage, verdict)?;
+    let effect = effect.as_ref();
+    if let Some(why) = stale_reason(context, standby, effect)? {
+        Err(invalid_field("standby", format!("{why}; submit it again")))?;
+    }
+    let mut standby = standby.clone();
+    let approvers = require_approvals(context, &mut standby, lineage, effect)?;
+    let submission = new_step(context, StepKind::Submitted, publisher.principal(), standby.reason());
+    let mut activation = PublishRequest {
+        id: new_request_id(context)?,
+        object: None,
+        requested_by: publisher.principal().clone(),
+        steps: [&submission].into_iter().chain(standby.approvals()).cloned().collect(),
+        resubmits: None,
+        terms: Terms {
+            expires_after: Some(period),
+            available_for: None,
+            ..standby.terms
+        },
+        requirements: Requirements::default(),
+        pull_request_check: None,
+        temporary: Some(Box::new(TemporaryState {
+            activates: Some(standby.id.clone()),
+            ..TemporaryState::default()
+        })),
+        ..standby
+    };
+    let publication = Publication {
+        request: &mut activation,
+        lineage,
+        publisher,
+        approvers,
+        verdict,
+        effect,
+    };
+    publish_request(context, journal, publication)?;
+    Ok(activation)
+}

@@ -1,0 +1,69 @@
+//! Expiring requests, standby changes and their activations.
+//!
+//! An expiry is an undo by the leader. An activation is a new expiring request with the values and approvals of its
+//! standby change, which itself is never published.
+
+use serde::{Deserialize, Serialize};
+
+use super::{PublishRequest, RequestState};
+use crate::digest::Digest;
+use crate::ids::{RequestId, Timestamp};
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+pub struct TemporaryState {
+    /// For a standby change, the digest of the value that its reviewers saw each key replace.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub bases: Vec<Option<Digest>>,
+    /// For a standby change, its last activation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub activation: Option<RequestId>,
+    /// For an activation, its standby change.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub activates: Option<RequestId>,
+    /// Why the standby change cannot be activated, or the expired change cannot be taken back.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
+}
+
+impl PublishRequest {
+    /// For an activation, the ID of its standby change.
+    pub fn activates(&self) -> Option<&RequestId> {
+        self.temporary.as_ref()?.activates.as_ref()
+    }
+
+    /// For a standby change, the ID of its last activation, which may have ended.
+    pub fn last_activation(&self) -> Option<&RequestId> {
+        self.temporary.as_ref()?.activation.as_ref()
+    }
+
+    pub fn is_standby(&self) -> bool {
+        self.terms.standby.is_some() && self.activates().is_none()
+    }
+
+    /// Whether it goes ahead of other changes in a rollout.
+    pub fn is_urgent(&self) -> bool {
+        self.terms.urgent || self.activates().is_some()
+    }
+
+    /// When a standby change can no longer be activated.
+    pub fn available_until(&self) -> Option<Timestamp> {
+        Some(self.terms.available_for?.end_from(self.steps.first()?.at))
+    }
+
+    /// When the published change is or was to be taken back.
+    pub fn expires_at(&self) -> Option<Timestamp> {
+        Some(self.terms.expires_after?.end_from(self.published_at()?))
+    }
+
+    /// Whether the leader has yet to take it back.
+    pub fn awaits_expiry(&self) -> bool {
+        self.undone.is_none() && self.expires_at().is_some()
+    }
+
+    /// Why an available standby change cannot be activated, or an expired change cannot be taken back.
+    pub fn failure(&self) -> Option<&str> {
+        let applies = self.state == RequestState::Approved || self.awaits_expiry();
+        self.temporary.as_ref()?.failure.as_deref().filter(|_| applies)
+    }
+}

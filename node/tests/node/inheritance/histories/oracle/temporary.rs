@@ -1,0 +1,82 @@
+//! Follows activations and temporary values, and checks that each ends, is replaced, or has a recorded failure.
+
+use std::collections::BTreeSet;
+use std::rc::Rc;
+
+use confman_core::outcome::Outcome;
+
+use super::super::action::{Action, PUBLISHERS};
+use super::super::model::{KEYS, PATHS};
+use super::{CheckResult, Oracle, RequestContent, Step, Write, request_id};
+
+impl Oracle {
+    /// Returns the requests that have a temporary value in effect.
+    pub(in super::super) fn temporary_requests(&self) -> Vec<String> {
+        let ids: BTreeSet<_> = self.temporary.values().map(|(id, _)| id).collect();
+        ids.into_iter().cloned().collect()
+    }
+
+    /// Tracks an activation as an expiring request with the values and approvals of its standby change.
+    pub(super) fn record_activation(&mut self, step: &Step<'_>) -> CheckResult {
+        let Action::Activate(standby, person, period) = step.action else {
+            return Ok(());
+        };
+        let mut activation = self.requests[standby].clone();
+        let terms = activation.terms();
+        ensure!(
+            terms.is_standby && PUBLISHERS.contains(person),
+            "{person} may not activate it"
+        );
+        ensure!(
+            Some(*period) <= terms.expires_after,
+            "it was approved for a shorter time"
+        );
+        if let RequestContent::Values(submission, _) = &mut activation.subject {
+            submission.terms.is_standby = false;
+            submission.terms.expires_after = Some(*period);
+        }
+        self.requests
+            .insert(request_id(step.outcome).expect("an activation"), activation);
+        Ok(())
+    }
+
+    /// Records how each new version was approved, and which values are temporary now.
+    pub(super) fn record_writes(&mut self, step: &Step<'_>) {
+        let id = request_id(step.outcome).unwrap_or_default();
+        let request = self.requests.get(&id);
+        let write = Write {
+            approvals: request.map_or(0, |it| it.approvers.len()),
+            is_by_temporary_request: request.is_some_and(|it| it.expires_at().is_some()),
+        };
+        let published = request.and_then(|it| it.published.as_ref());
+        let is_publication = published.is_some_and(|it| Rc::ptr_eq(&it.after, step.after));
+        for (path, key) in PATHS.into_iter().flat_map(|path| KEYS.map(|key| (path, key))) {
+            let version = step.after.entry(path, key).version;
+            if version == step.before.entry(path, key).version {
+                continue;
+            }
+            self.writes.insert((path, key, version), write);
+            let replaced = self.temporary.remove(&(path, key));
+            if is_publication && write.is_by_temporary_request {
+                let permanent = replaced.map_or_else(|| Rc::clone(step.before), |(_, state)| state);
+                self.temporary.insert((path, key), (id.clone(), permanent));
+            }
+        }
+    }
+
+    /// Checks that a request whose time is over has no value left after the leader's step, or has recorded why.
+    pub(super) fn check_expiry(&mut self, step: &Step<'_>) -> CheckResult {
+        if let Action::PublishDue(id) = step.action
+            && self.requests[id].expires_at().is_some_and(|end| end <= step.now)
+            && self.temporary_requests().contains(id)
+        {
+            let has_failure = matches!(step.outcome, Outcome::Request(request) if request.failure().is_some());
+            ensure!(
+                has_failure,
+                "a temporary value outlasts its time without a recorded failure"
+            );
+            self.count("expiry records a failure");
+        }
+        Ok(())
+    }
+}

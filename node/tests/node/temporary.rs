@@ -1,0 +1,207 @@
+//! Tests urgent, expiring and standby changes with the leader's real timers.
+
+use confman_api::problem::ProblemType;
+use confman_launcher::wait::eventually;
+use serde_json::{Value, json};
+
+use crate::cluster::Settings;
+use crate::http::HttpResponse;
+use crate::identity::{TokenIssuer, cluster_with_settings};
+use crate::inheritance::tree::{Tree, changes, frozen, merged, request_path, reviewed, schema};
+use crate::metrics::wait_metric;
+
+pub(crate) fn with_terms(values: Value, terms: Value) -> Value {
+    merged(changes(values), terms)
+}
+
+pub(crate) async fn activate(tree: &Tree, name: &str, standby: &Value, body: Value) -> HttpResponse {
+    let path = format!("{}/activate", request_path(standby));
+    tree.user(name).post(&path, body).await
+}
+
+pub(crate) async fn wait_for(tree: &Tree, request: &Value, pointer: &str) -> Value {
+    eventually(pointer, async || {
+        let found = tree.read(request).await;
+        found.pointer(pointer).cloned().ok_or(found)
+    })
+    .await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn change_expires_during_freeze_and_leaves_republished_key_alone() {
+    let tree = Tree::parent(json!({"workflow": {"minApprovers": 1, "maxUndoWindow": "0s"}})).await;
+    tree.publish(&tree.parent, json!({"level": "info", "size": 1})).await;
+    let body = with_terms(
+        json!({"level": "debug", "size": 2, "new": true}),
+        json!({"expiresAfter": "4s"}),
+    );
+    let request = tree.publish_body(&tree.parent, body).await;
+    let value = tree.user("pat").get(&format!("/config{}/level", tree.parent)).await;
+    assert!(value.json()["expiresAt"].is_string(), "{}", value.text);
+    assert_eq!(value.json()["expiresAt"], request["temporary"]["expiresAt"]);
+    // The same value, now for good.
+    tree.publish(&tree.parent, json!({"size": 2})).await;
+    tree.govern(&tree.parent, frozen()).await;
+    wait_for(&tree, &request, "/undone").await;
+    for (key, value) in [("level", json!("info")), ("size", json!(2)), ("new", Value::Null)] {
+        assert_eq!(tree.effective(&tree.parent, key).await, value, "{key}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn expiry_that_violates_schema_alerts_until_it_succeeds() {
+    let tree = Tree::parent(schema(json!({"dependentRequired": {"port": ["host"]}}))).await;
+    let body = with_terms(json!({"host": "db"}), json!({"expiresAfter": "3s"}));
+    let request = tree.publish_body(&tree.parent, body).await;
+    tree.publish(&tree.parent, json!({"port": 1})).await;
+    let failure = wait_for(&tree, &request, "/temporary/failure").await;
+    assert!(failure.to_string().contains("violates the schema"), "{failure}");
+    wait_metric(tree.cluster(), 0, "confman_expiries_overdue", |count| count > 0).await;
+    tree.publish(&tree.parent, json!({"port": null})).await;
+    wait_for(&tree, &request, "/undone").await;
+    assert_eq!(tree.effective(&tree.parent, "host").await, Value::Null);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn urgent_change_passes_freeze_once_those_who_could_lift_it_approve() {
+    let tree = Tree::parent(reviewed(1)).await;
+    tree.govern(&tree.parent, frozen()).await;
+    let ordinary = tree.open(&tree.parent, changes(json!({"size": 1}))).await;
+    let urgent = with_terms(json!({"level": "debug"}), json!({"urgent": true}));
+    let urgent = tree.open(&tree.parent, urgent).await;
+    for name in ["pat", "amy", "abe"] {
+        let held = tree.approve_by(&urgent, &[name]).await;
+        let message = held["review"]["waiting"]["message"].to_string();
+        assert!(message.contains("one of them an admin of /"), "{held}");
+    }
+    assert_eq!(tree.approve_by(&urgent, &["ada"]).await["state"], "Published");
+    for name in ["amy", "ada"] {
+        assert_eq!(tree.approve_by(&ordinary, &[name]).await["state"], "Approved");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publisher_activates_standby_change_repeatedly_and_ends_it() {
+    let tree = Tree::parent(reviewed(1)).await;
+    tree.publish(&tree.parent, json!({"payments": true})).await;
+    let body = with_terms(
+        json!({"payments": false}),
+        json!({"standby": "payments-off", "expiresAfter": "2h"}),
+    );
+    let standby = tree.open(&tree.parent, body).await;
+    activate(&tree, "pat", &standby, json!({}))
+        .await
+        .assert_field("standby");
+    assert_eq!(tree.approve_by(&standby, &["pam"]).await["state"], "Approved");
+    tree.decide("pat", &standby, "publish").await.assert_field("standby");
+    assert_eq!(tree.effective(&tree.parent, "payments").await, true);
+
+    activate(&tree, "eve", &standby, json!({})).await.assert_status(403);
+    activate(&tree, "pat", &standby, json!({"for": "3h"}))
+        .await
+        .assert_field("for");
+    for _ in 0..2 {
+        let activation = activate(&tree, "pat", &standby, json!({"for": "30m"})).await;
+        activation.assert_contains("activates payments-off for 30m, approved by user:corp/pam");
+        assert_eq!(tree.effective(&tree.parent, "payments").await, false);
+    }
+    activate(&tree, "pia", &standby, json!({"end": true}))
+        .await
+        .assert_status(200);
+    assert_eq!(tree.effective(&tree.parent, "payments").await, true);
+
+    tree.govern(&tree.parent, frozen()).await;
+    activate(&tree, "pat", &standby, json!({}))
+        .await
+        .assert_problem(ProblemType::Conflict);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn standby_change_that_later_value_invalidates_is_reported_at_once() {
+    let tree = Tree::parent(reviewed(1)).await;
+    tree.publish(&tree.parent, json!({"level": "info"})).await;
+    let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
+    let standby = tree.submit_and_approve(&tree.parent, body).await;
+    let later = tree.publish_undoable(&tree.parent, json!({"level": "warn"})).await;
+    let failure = wait_for(&tree, &standby, "/temporary/failure").await;
+    assert!(failure.to_string().contains("level has another value"), "{failure}");
+    activate(&tree, "pat", &standby, json!({}))
+        .await
+        .assert_field("standby");
+    tree.undo(&later).await.assert_status(200);
+    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activation_ends_across_leader_change() {
+    let tokens = TokenIssuer::new();
+    let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
+    let leader = cluster.leader().await;
+    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, (leader + 1) % 3, name));
+    let body = with_terms(
+        json!({"payments": false}),
+        json!({"namespace": "/", "standby": "payments-off"}),
+    );
+    let standby = ada.post("/publish-requests", body).await.json();
+    bob.decide(&standby, "approve").await.assert_status(200);
+    let activation = ada.post(&format!("{}/activate", request_path(&standby)), json!({"for": "3s"}));
+    activation.await.assert_status(200);
+    ada.get("/config/payments?consistency=linearizable")
+        .await
+        .assert_status(200);
+    cluster.kill(leader);
+    ada.get("/config/payments").retry_until(404, "").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ending_override_reveals_no_value_that_was_written_unreviewed_meanwhile() {
+    let tree = Tree::new(json!({}), reviewed(1)).await;
+    let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
+    let standby = tree.submit_and_approve(&tree.child, body).await;
+    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
+    tree.write(&tree.parent, "level", json!("unreviewed"))
+        .await
+        .assert_status(200);
+    let ended = activate(&tree, "pat", &standby, json!({"end": true})).await;
+    ended.assert_contains("would inherit another value");
+    tree.publish(&tree.parent, json!({"level": "info"})).await;
+    activate(&tree, "pat", &standby, json!({"end": true}))
+        .await
+        .assert_status(200);
+    assert_eq!(tree.effective(&tree.child, "level").await, "info");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn direct_write_of_temporary_value_makes_it_permanent() {
+    let tree = Tree::parent(json!({})).await;
+    let body = with_terms(json!({"level": "debug"}), json!({"expiresAfter": "1h"}));
+    tree.publish_body(&tree.parent, body).await;
+    tree.write(&tree.parent, "level", json!("debug"))
+        .await
+        .assert_status(200);
+    let value = tree.user("pat").get(&format!("/config{}/level", tree.parent)).await;
+    value.assert_omits("expiresAt");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn standby_key_that_has_become_namespace_is_not_activated() {
+    let tree = Tree::parent(reviewed(1)).await;
+    let body = with_terms(json!({"child": 1}), json!({"standby": "one"}));
+    let standby = tree.submit_and_approve(&tree.parent, body).await;
+    tree.create(&tree.child, json!({})).await.assert_status(200);
+    activate(&tree, "pat", &standby, json!({})).await.assert_status(409);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activating_again_does_not_launder_hidden_inherited_value() {
+    let tree = Tree::new(json!({}), reviewed(1)).await;
+    let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
+    let standby = tree.submit_and_approve(&tree.child, body).await;
+    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
+    tree.write(&tree.parent, "level", json!("unreviewed"))
+        .await
+        .assert_status(200);
+    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
+    let ended = activate(&tree, "pat", &standby, json!({"end": true})).await;
+    ended.assert_contains("would inherit another value");
+}

@@ -1,0 +1,90 @@
+//! `activate`: lists the standby changes, activates one, or ends its activation. It talks only to the nodes, so it
+//! works while the operator is down.
+
+use clap_complete::engine::ArgValueCandidates;
+use confman_api::ids::{NamespacePath, Period};
+use confman_api::temporary::ActivationBody;
+use serde_json::json;
+
+use crate::client::connection::Options;
+use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::standby::{self, Standby};
+use crate::text::{comma_separated, sanitize};
+use crate::{backend, candidates};
+
+/// Arguments of `activate`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Activate {
+    /// Name of the standby change, or the ID of its request. Without it, the standby changes are listed.
+    name: Option<String>,
+    /// How long the values stay, such as 30m. Default: the longest that was approved.
+    #[arg(long = "for", value_name = "DURATION", value_parser = Period::parse, requires = "name")]
+    duration: Option<Period>,
+    /// End the activation now.
+    #[arg(long, requires = "name", conflicts_with = "duration")]
+    end: bool,
+    /// The reason, recorded in the audit log.
+    #[arg(short = 'm', long, requires = "name")]
+    comment: Option<String>,
+    /// Look only in this `ConfigNamespace` or path, and below it.
+    #[arg(long = "in", value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
+    within: Option<String>,
+}
+
+pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failure> {
+    let (nodes, location) = Box::pin(backend::connect_to_location(options, args.within.as_deref())).await?;
+    let within = args.within.as_ref().map(|_| location.as_namespace()).transpose()?;
+    let Some(wanted) = &args.name else {
+        let all = Box::pin(standby::list_with_details(&nodes, within)).await?;
+        return options.output.print(&json!({"items": all}), || {
+            if all.is_empty() {
+                return "No standby change is available. `submit --standby NAME` requests one.\n".to_owned();
+            }
+            let table = standby::format_table(&all);
+            format!("{table}\nActivate one: {KUBECTL_CONFMAN} activate NAME --for DURATION\n")
+        });
+    };
+    let all = Box::pin(standby::list(&nodes, within.clone())).await?;
+    let Standby {
+        name, id, namespace, ..
+    } = select(&all, wanted, within.as_ref())?;
+    let body = ActivationBody {
+        duration: args.duration,
+        end: args.end,
+        comment: args.comment.clone(),
+    };
+    let verb = if args.end { "end" } else { "activate" };
+    let activation = nodes.client.activate(id, &body).await;
+    let activation = activation.map_err(|error| nodes.to_failure(&format!("{verb} {name}"), &error))?;
+    let message = if args.end {
+        format!("{name} has ended in {namespace}; it can be activated again.\n")
+    } else {
+        format!(
+            "{name} is active in {namespace} until {}.\nTo end it early: {KUBECTL_CONFMAN} activate {} --end --in {}\n",
+            comma_separated(activation.temporary.as_ref().and_then(|it| it.expires_at)),
+            shell_quote(wanted),
+            shell_quote(args.within.as_deref().unwrap_or(namespace.as_str()))
+        )
+    };
+    options.output.print(&activation, || sanitize(&message))
+}
+
+/// Finds the one standby change with this name or ID. One in `within` itself wins over those below it.
+fn select<'a>(all: &'a [Standby], wanted: &str, within: Option<&NamespacePath>) -> Result<&'a Standby, Failure> {
+    let is_named = |it: &&Standby| it.name.as_str() == wanted || it.id.as_str() == wanted;
+    let mut found: Vec<_> = all.iter().filter(is_named).collect();
+    if found.iter().any(|it| Some(&it.namespace) == within) {
+        found.retain(|it| Some(&it.namespace) == within);
+    }
+    match found.as_slice() {
+        [only] => Ok(*only),
+        [] => Err(FailureKind::NotFound.with_message(format!(
+            "there is no approved standby change {wanted} that you can read.\n`{KUBECTL_CONFMAN} activate` lists those there are"
+        ))),
+        several => Err(FailureKind::Usage.with_message(format!(
+            "more than one standby change is called {wanted}: choose with --in NAMESPACE, or give an ID: {}",
+            comma_separated(several.iter().map(|it| format!("{} in {}", it.id, it.namespace)))
+        ))),
+    }
+}

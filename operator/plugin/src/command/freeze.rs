@@ -1,0 +1,193 @@
+//! `freeze` and `unfreeze`: set or remove a namespace's own freeze, in its `ConfigNamespace` or else over HTTP.
+
+use std::ops::ControlFlow;
+
+use clap_complete::engine::ArgValueCandidates;
+use confman_api::client::GovernedResult;
+use confman_api::ids::Timestamp;
+use confman_api::namespace::Freeze;
+use confman_crds::ConfigNamespace;
+use confman_translate::terms::FROZEN;
+use kube::api::{Patch, PatchParams};
+use serde_json::json;
+
+use super::onboard::is_applied_by_gitops;
+use crate::backend::{self, Target, http_api};
+use crate::candidates;
+use crate::change::terms::parse_future_time;
+use crate::client::connection::{Connection, Options};
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::governance::Governed as _;
+use crate::objects::conditions;
+use crate::output::print_notice;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::request::outcome::{TimeoutArgs, WaitStep, watch_until};
+use crate::text::{comma_separated, sanitize};
+
+const ANOTHER_ADMIN: &str = "another admin";
+
+/// Arguments of `unfreeze`, which `freeze` also has.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct NamespaceArgs {
+    /// Name of the `ConfigNamespace`, or the path of a namespace.
+    #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
+    name: String,
+    #[command(flatten)]
+    wait: TimeoutArgs,
+}
+
+/// Arguments of `freeze`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct FreezeArgs {
+    #[command(flatten)]
+    target: NamespaceArgs,
+    /// When the freeze ends: a time, or a duration from now such as 2h. Default: when it is lifted.
+    #[arg(long, value_name = "TIME|DURATION", value_parser = parse_future_time)]
+    until: Option<Timestamp>,
+    /// The reason, shown to those whose changes wait.
+    #[arg(short = 'm', long)]
+    reason: Option<String>,
+}
+
+pub(crate) async fn freeze(options: &Options, args: &FreezeArgs) -> Result<(), Failure> {
+    let wanted = Freeze {
+        from: None,
+        until: args.until,
+        reason: args.reason.clone(),
+    };
+    Box::pin(set(options, &args.target, Some(&wanted))).await
+}
+
+pub(crate) async fn unfreeze(options: &Options, args: &NamespaceArgs) -> Result<(), Failure> {
+    Box::pin(set(options, args, None)).await
+}
+
+async fn set(options: &Options, args: &NamespaceArgs, wanted: Option<&Freeze>) -> Result<(), Failure> {
+    if backend::is_direct_mode(options, Target::Location(&args.name)).await {
+        let (nodes, location) = (
+            NodeConnection::connect_direct(options)?,
+            backend::parse_location(&args.name)?,
+        );
+        return Box::pin(set_on_nodes(options, &nodes, &location, wanted)).await;
+    }
+    let connection = Connection::open(options)?;
+    let location = ConfigLocation::find(&connection, &args.name).await?;
+    if let (Some((name, _)), None) = (&location.object, &location.key) {
+        return Box::pin(set_in_object(&connection, name, args.wait, wanted)).await;
+    }
+    let nodes = Box::pin(NodeConnection::for_location(&connection, &location)).await?;
+    Box::pin(set_on_nodes(options, &nodes, &location, wanted)).await
+}
+
+async fn set_on_nodes(
+    options: &Options,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    wanted: Option<&Freeze>,
+) -> Result<(), Failure> {
+    let path = location.as_namespace()?;
+    let failed = |error| nodes.to_failure(&format!("change the freeze of {path}"), &error);
+    let missing = || FailureKind::NotFound.with_message(format!("{path} does not exist, or you hold no role there"));
+    let found = nodes.client.get_namespace(&path).await;
+    let mut view = found.map_err(failed)?.ok_or_else(missing)?;
+    view.settings.governance.freeze = wanted.cloned();
+    let written = nodes
+        .client
+        .set_namespace(&path, &view.settings, Some(view.revision))
+        .await;
+    match written.map_err(failed)? {
+        GovernedResult::InForce(applied) => {
+            let current = nodes.client.get_namespace(&path).await.ok().flatten();
+            let remaining = current.and_then(|it| it.effective?.freeze);
+            let remaining = remaining.map(|it| format!("the freeze of {} still applies", it.namespace));
+            let message = applied_message(path.as_str(), wanted, remaining.as_deref());
+            options.output.print(&applied, || sanitize(&message) + "\n")
+        }
+        GovernedResult::Pending(pending) => {
+            let id = pending.request_id.as_str();
+            let approvers = find_approvers(nodes, id).await;
+            let command = if nodes.object_uid.is_some() {
+                format!("kubectl confman ui, request {id}")
+            } else {
+                format!("{KUBECTL_CONFMAN} approve {id}")
+            };
+            let message = approval_message(path.as_str(), &approvers, &command);
+            options.output.print(&pending, || sanitize(&message) + "\n")
+        }
+    }
+}
+
+async fn set_in_object(
+    connection: &Connection,
+    name: &str,
+    wait: TimeoutArgs,
+    wanted: Option<&Freeze>,
+) -> Result<(), Failure> {
+    // The nulls remove the fields of an earlier freeze.
+    let fields = wanted.map(|it| json!({"from": null, "until": it.until, "reason": it.reason}));
+    let patch = Patch::Merge(json!({"spec": {"freeze": fields}}));
+    let api = connection.api::<ConfigNamespace>();
+    let written = api.patch(name, &PatchParams::default(), &patch).await;
+    let written = written.map_err(|error| kube_failure(&format!("change the freeze of {name}"), &error))?;
+    if is_applied_by_gitops(&written) {
+        print_notice(&format!(
+            "warning: Helm, Argo CD or Flux applies ConfigNamespace {name}, and may revert this unless you also change \
+             spec.freeze in Git"
+        ));
+    }
+    let generation = written.metadata.generation;
+    let inspect = |object: &ConfigNamespace| inspect_object(object, generation, wanted);
+    let outcome = Box::pin(watch_until(connection, name, "status", Some(wait.timeout), inspect)).await?;
+    let (object, mut message) = (outcome.object, outcome.message);
+    if let Some(pending) = object.governance_state().pending.filter(|_| !object.is_applied()) {
+        let approvers = match Box::pin(NodeConnection::connect(connection, Some(&object.spec.cluster_ref))).await {
+            Ok(nodes) => find_approvers(&nodes, &pending.request_id).await,
+            Err(_) => ANOTHER_ADMIN.to_owned(),
+        };
+        let command = format!("kubectl confman -n {} approve namespace/{name}", connection.namespace);
+        let advice = approval_message(&object.spec.path, &approvers, &command);
+        message = sanitize(&format!("{advice}\nIt loosens: {}", pending.loosens));
+    }
+    connection.print(&object, || message + "\n")
+}
+
+/// Ends the wait once the spec of `generation` is applied, is refused, or awaits approval.
+fn inspect_object(object: &ConfigNamespace, generation: Option<i64>, wanted: Option<&Freeze>) -> WaitStep {
+    let state = object.governance_state();
+    let current = |type_: &str| {
+        let found = conditions::find_true(state.conditions, type_).filter(|it| it.observed_generation >= generation);
+        found.map(|it| it.message.as_str())
+    };
+    if object.metadata.generation >= generation && object.is_applied() {
+        return ControlFlow::Break(Ok(applied_message(&object.spec.path, wanted, current(FROZEN))));
+    }
+    match (current("GovernancePending"), current("Stalled")) {
+        (Some(message), _) => ControlFlow::Break(Ok(message.to_owned())),
+        (None, Some(why)) => ControlFlow::Break(Err(FailureKind::Rejected.with_message(why))),
+        (None, None) => ControlFlow::Continue(format!("{} is waiting for the operator", object.spec.path)),
+    }
+}
+
+/// Names who can approve the request `id`.
+async fn find_approvers(nodes: &NodeConnection, id: &str) -> String {
+    let review = http_api::get_request(nodes, id).await.ok().and_then(|it| it.review);
+    let names = review.map(|it| comma_separated(&it.eligible_approvers));
+    let names = names.filter(|it| !it.is_empty());
+    names.map_or_else(|| ANOTHER_ADMIN.to_owned(), |it| format!("{ANOTHER_ADMIN} ({it})"))
+}
+
+fn approval_message(path: &str, approvers: &str, command: &str) -> String {
+    format!("Nothing has changed in {path} yet: this loosens its rules, so {approvers} must approve:\n  {command}")
+}
+
+/// `remaining` describes a freeze that applies although the namespace has none of its own.
+fn applied_message(path: &str, wanted: Option<&Freeze>, remaining: Option<&str>) -> String {
+    match (wanted.map(|it| it.until), remaining) {
+        (Some(Some(until)), _) => format!("{path} is frozen until {until}."),
+        (Some(None), _) => format!("{path} is frozen until it is unfrozen, which another admin must approve."),
+        (None, Some(other)) => format!("{path} has no freeze of its own; {other}"),
+        (None, None) => format!("{path} is not frozen."),
+    }
+}

@@ -1,0 +1,247 @@
+//! Says what a published change waits for before applications get it, until when, and how to hurry it. What cannot be
+//! read is left out, because these notes only accompany a command's result.
+
+use std::time::Duration;
+
+use confman_api::ids::{NamespacePath, Period, Timestamp};
+use confman_api::rollout::{RolloutChangeState, RolloutChangeView, RolloutView};
+use confman_crds::{ConfigNamespace, PublishRequest, RolloutStatus};
+use confman_translate::rollout::{bake_time, resolve_stages};
+use kube::ResourceExt as _;
+use tokio::time::timeout;
+
+use crate::client::connection::Connection;
+use crate::client::nodes::NodeConnection;
+use crate::output::print_notice;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::request::delivery::delivered_condition;
+use crate::request::outcome::live_publication;
+use crate::text::{comma_separated, sanitize};
+
+/// How long the notes may delay a command.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+const URGENT_ADVICE: &str = "A change submitted with --urgent goes first";
+
+/// Returns `note` as one line of text, so that no part of it can pose as a suggested command.
+pub(crate) fn to_line(note: &str) -> String {
+    sanitize(note).replace('\n', " ")
+}
+
+pub(crate) fn print(notes: &[String]) {
+    for note in notes {
+        print_notice(&to_line(note));
+    }
+}
+
+/// Describes what the published `object` waits for, in projections and for HTTP readers.
+pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest) -> Vec<String> {
+    if live_publication(object).is_none() {
+        return Vec::new();
+    }
+    let Ok(namespace) = connection.get_config_namespace(&object.spec.namespace_ref.name).await else {
+        return Vec::new();
+    };
+    let mut waits = Vec::new();
+    if namespace.status.as_ref().is_some_and(|it| !it.rollouts.is_empty()) {
+        let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
+        waits = for_projections(&namespace, object, &requests);
+    }
+    let readers = Box::pin(async {
+        let path = NamespacePath::parse(&namespace.spec.path).ok()?;
+        let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await;
+        Some(for_readers(&nodes.ok()?, &path, object.metadata.uid.as_deref()).await)
+    });
+    waits.extend(
+        timeout(LOOKUP_TIMEOUT, readers)
+            .await
+            .ok()
+            .flatten()
+            .unwrap_or_default(),
+    );
+    waits
+}
+
+/// Describes the changes that HTTP readers of `path` do not all get yet; with `id`, only that request's.
+pub(crate) async fn for_readers(nodes: &NodeConnection, path: &NamespacePath, id: Option<&str>) -> Vec<String> {
+    let Ok(Ok(view)) = timeout(LOOKUP_TIMEOUT, Box::pin(nodes.client.rollout(path))).await else {
+        return Vec::new();
+    };
+    let is_wanted = |change: &&RolloutChangeView| {
+        id.is_none_or(|id| change.request_id.as_ref().is_some_and(|it| it.as_str() == id))
+    };
+    let wanted = view.changes.iter().filter(is_wanted);
+    wanted
+        .filter_map(|change| describe_reader_wait(&view, change, nodes.object_uid.is_some()))
+        .collect()
+}
+
+fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kubernetes: bool) -> Option<String> {
+    let name_of = |it: &RolloutChangeView| {
+        let object = it.request_name.clone().filter(|_| has_kubernetes);
+        let request = object.or_else(|| it.request_id.as_ref().map(ToString::to_string));
+        request.unwrap_or_else(|| format!("write {}", it.index))
+    };
+    let is_queued = match change.state {
+        RolloutChangeState::Queued => true,
+        RolloutChangeState::RollingOut => false,
+        RolloutChangeState::Baking | RolloutChangeState::Failed => return None,
+    };
+    let name = name_of(change);
+    if let Some(why) = &change.message {
+        return Some(format!("{name} is queued: {why}"));
+    }
+    let target = shell_quote(view.namespace.as_str());
+    let promote = format!("{KUBECTL_CONFMAN} rollout promote {target}");
+    let Some(attempt) = &view.attempt else {
+        let blocked = view.blocked.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+        return Some(format!(
+            "{name} waits for the operator to start its rollout{blocked}. A publisher can start it: {promote}"
+        ));
+    };
+    let phase = attempt.stage.as_deref().map_or_else(|| "the bake".to_owned(), soak_in);
+    let running = view.changes.iter();
+    let running = running.filter(|it| matches!(it.state, RolloutChangeState::RollingOut | RolloutChangeState::Baking));
+    let owner = comma_separated(running.map(name_of));
+    let (end, who) = if attempt.has_soaked {
+        ("which is over".to_owned(), "A publisher can move on")
+    } else {
+        (describe_end(attempt.ends_at), "Two publishers can skip it")
+    };
+    Some(if is_queued {
+        format!("{name} is queued behind {owner}: it waits for {phase}, {end}. {URGENT_ADVICE}. {who}: {promote}")
+    } else {
+        format!("{name} is rolling out: it waits for {phase}, {end}. {who}: {promote}")
+    })
+}
+
+fn soak_in(stage: &str) -> String {
+    format!("the soak in stage {stage}")
+}
+
+fn describe_end(end: Option<Timestamp>) -> String {
+    end.map_or_else(
+        || "which begins once the applications are healthy".to_owned(),
+        |end| format!("until {end} at the earliest"),
+    )
+}
+
+/// Describes what `object` waits for in each projection of `namespace`. `requests` names the changes that go first.
+fn for_projections(namespace: &ConfigNamespace, object: &PublishRequest, requests: &[PublishRequest]) -> Vec<String> {
+    let Some(index) = live_publication(object).map(|step| step.index) else {
+        return Vec::new();
+    };
+    let describe = |rollout: &RolloutStatus| {
+        let is_running = |it: &&PublishRequest| {
+            it.spec.namespace_ref.name == object.spec.namespace_ref.name
+                && live_publication(it).is_some_and(|step| rollout.changes.contains(&step.index))
+        };
+        let running: Vec<_> = requests.iter().filter(is_running).collect();
+        let mut running_keys = running.iter().flat_map(|it| it.spec.keys());
+        // An urgent change does not wait, and neither does one that overwrites a running change.
+        let goes_first = object.spec.urgent || running_keys.any(|key| object.spec.keys().any(|own| own == key));
+        let is_newer = rollout.revision < index && !rollout.delivered_early.contains(&index);
+        if !(rollout.deferred.contains(&index) || (is_newer && !goes_first)) {
+            return None;
+        }
+        let (phase, end) = running_phase(namespace, rollout)?;
+        let owner = if running.is_empty() {
+            "another change".to_owned()
+        } else {
+            comma_separated(running.iter().map(|it| it.name_any()))
+        };
+        Some(format!(
+            "{} is queued behind {owner} for ConfigMap {}: it waits for {phase}, {}. {URGENT_ADVICE}",
+            object.name_any(),
+            rollout.config_map_name,
+            describe_end(end)
+        ))
+    };
+    let rollouts = namespace.status.iter().flat_map(|status| &status.rollouts);
+    rollouts.filter_map(describe).collect()
+}
+
+/// Returns the soak or bake that `rollout` is in, and its end if it has begun.
+fn running_phase(namespace: &ConfigNamespace, rollout: &RolloutStatus) -> Option<(String, Option<Timestamp>)> {
+    let is_finished = rollout.last_good.as_ref().is_some_and(|it| it.digest == rollout.digest);
+    if is_finished || rollout.stages.iter().any(|stage| stage.failure.is_some()) {
+        return None;
+    }
+    let mut projections = namespace.spec.projections.iter().enumerate();
+    let (position, projection) = projections.find(|(_, it)| it.config_map_name == rollout.config_map_name)?;
+    let end_of = |since: Option<&str>, period: Period| Some(period.end_from(Timestamp::parse(since?).ok()?));
+    let Some(stage) = rollout
+        .stages
+        .iter()
+        .find(|it| it.delivered_revision < rollout.revision)
+    else {
+        let bake = bake_time(position, projection).ok()?;
+        return Some(("the bake".to_owned(), end_of(rollout.baking_since.as_deref(), bake)));
+    };
+    let declared = resolve_stages(position, projection).ok()?;
+    let soak = declared.iter().find(|it| it.name == stage.name)?.soak;
+    Some((soak_in(&stage.name), end_of(stage.soaking_since.as_deref(), soak)))
+}
+
+/// Describes those of `requests` that are queued in `namespace`. The `Delivered` condition speaks for a request that
+/// neither a projection nor a note of `known` explains.
+pub(crate) fn for_namespace(namespace: &ConfigNamespace, requests: &[PublishRequest], known: &[String]) -> Vec<String> {
+    let (mut notes, namespace_name) = (Vec::new(), namespace.name_any());
+    for object in requests
+        .iter()
+        .filter(|it| it.spec.namespace_ref.name == namespace_name)
+    {
+        let found = for_projections(namespace, object, requests);
+        let start = format!("{} ", object.name_any());
+        if found.is_empty() && !known.iter().any(|note| note.starts_with(&start)) {
+            let delivered = object.status.as_ref().and_then(delivered_condition);
+            let queued = delivered.filter(|it| it.reason == "Queued");
+            notes.extend(queued.map(|it| format!("{start}is queued: {}", it.message)));
+        }
+        notes.extend(found);
+    }
+    notes
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::request::example;
+
+    #[test]
+    fn queued_change_names_the_bake_its_end_and_both_remedies() {
+        let view = json!({"namespace": "/shop", "revision": 12, "stages": [], "readers": [],
+            "changes": [{"index": 11, "namespace": "/shop", "requestId": "pr-9", "keys": [], "state": "Baking"},
+                {"index": 14, "namespace": "/shop", "requestId": "pr-13", "keys": [], "state": "Queued"}],
+            "attempt": {"id": 12, "since": "2026-01-02T12:00:00Z", "endsAt": "2026-01-02T12:10:00Z", "hasSoaked": false,
+                "isForEveryone": true, "readers": [], "namespaces": [], "pods": []}});
+        let view: RolloutView = serde_json::from_value(view).expect("a rollout");
+        assert_eq!(describe_reader_wait(&view, &view.changes[0], false), None);
+        let note = describe_reader_wait(&view, &view.changes[1], false).expect("it waits");
+        for part in [
+            "behind pr-9",
+            "the bake, until 2026-01-02T12:10",
+            "--urgent",
+            "rollout promote /shop",
+        ] {
+            assert!(note.contains(part), "{note}");
+        }
+    }
+
+    #[test]
+    fn change_waits_for_the_bake_of_a_projection_unless_urgent() {
+        let step =
+            json!({"step": "Published", "actor": "user:bob", "time": "2026-01-02T12:01:00Z", "term": 1, "index": 14});
+        let (mut request, mut namespace) = example(&json!({"state": "Published", "recorded": [step]}));
+        let projections = json!([{"configMapName": "web", "format": "keys", "rollout": {"stages": [], "bake": "10m"}}]);
+        namespace.spec.projections = serde_json::from_value(projections).expect("projections");
+        let status = json!({"rollouts": [{"configMapName": "web", "digest": "d", "revision": 11, "firstRevision": 1,
+            "bakingSince": "2026-01-02T12:00:00Z", "stages": []}]});
+        namespace.status = serde_json::from_value(status).expect("a status");
+        let notes = for_projections(&namespace, &request, &[]).concat();
+        assert!(notes.contains("the bake, until 2026-01-02T12:10"), "{notes}");
+        request.spec.urgent = true;
+        assert!(for_projections(&namespace, &request, &[]).is_empty());
+    }
+}

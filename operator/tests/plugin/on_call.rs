@@ -1,0 +1,71 @@
+//! What an on-call engineer does with the plugin: standby changes, urgent requests and freezes.
+
+use confman_operator_testing::wait::{ensure, eventually};
+
+use crate::cluster::Cluster;
+use crate::reviews::assert_shows;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    let binding = "kubectl --context admin create rolebinding platform-edit --clusterrole confman-edit --user platform";
+    assert_shows(&terminal.capture(binding), 0, &[]);
+    assert_shows(&run("submit payments/enabled true"), 0, &[]);
+    assert_shows(&confirm("approve --context bob"), 0, &["published"]);
+
+    let standby = "submit payments/enabled false --standby payments-off --expires-after 2h --available-for 30d";
+    assert_shows(&run(standby), 0, &["0 of 1 approvals"]);
+    assert_shows(
+        &run("activate payments-off --context cleo"),
+        4,
+        &["no approved standby change"],
+    );
+    let approved = confirm("approve --context bob");
+    assert_shows(
+        &approved,
+        0,
+        &["any publisher can activate it alone", "activate payments-off"],
+    );
+    assert_eq!(run("get payments/enabled").0, "true");
+    assert_shows(&run("status"), 0, &["No request is open", "STANDBY", "payments-off"]);
+
+    assert_shows(
+        &run("activate payments-off --for 3h --context cleo"),
+        3,
+        &["give 1s to 2h"],
+    );
+    let active = run("activate payments-off --for 30m -m outage --context cleo");
+    assert_shows(
+        &active,
+        0,
+        &["is active in /teams/payments until", "payments-off --end"],
+    );
+    assert_shows(&run("get payments/enabled"), 0, &["false", "expires at"]);
+    assert_shows(&run("history payments/enabled --context bob"), 0, &["EXPIRES"]);
+    assert_shows(&run("activate --in payments"), 0, &["payments-off", "enabled", "2h"]);
+    assert_shows(&run("activate payments-off --end --context cleo"), 0, &["has ended"]);
+    assert_eq!(run("get payments/enabled").0, "true");
+
+    let frozen = run("freeze payments --until 2h -m sale --context platform");
+    assert_shows(&frozen, 0, &["/teams/payments is frozen until"]);
+    // Its requester and its approver are the two admins who could lift the freeze.
+    assert_shows(&run("submit payments/limit 5 --urgent --context platform"), 0, &[]);
+    assert_shows(
+        &confirm("approve --context bob"),
+        0,
+        &["urgent: ", "published as version 1"],
+    );
+
+    let lifting = run("unfreeze payments --context platform");
+    assert_shows(&lifting, 0, &["user:bob", "must approve", "approve namespace/payments"]);
+    let lifted = confirm("approve namespace/payments --context bob");
+    assert_shows(&lifted, 0, &["its spec is applied"]);
+    eventually("the freeze is gone", async || {
+        let (screen, _) = run("unfreeze payments --context platform");
+        ensure(screen.contains("is not frozen"), screen)
+    })
+    .await;
+}
