@@ -58,6 +58,7 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let has_parameter = |name: &str| route.query.iter().any(|parameter| parameter.name == name);
     let is_watch = route.pattern.starts_with("/api/v1/watch");
     let is_reader_list = route.pattern.starts_with("/api/v1/readers");
+    let is_rollout = route.pattern.starts_with("/api/v1/rollouts");
     let is_authorized_read = route.access == Access::Known && !is_write && has_parameter("consistency");
     let negotiates = !is_write && has_content_negotiation(route) || is_watch || route.is_spring();
     let sets = [
@@ -65,12 +66,15 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
         (route.access != Access::Open, AUTHENTICATION_PROBLEMS),
         (route.pattern.contains('{'), PATH_PROBLEMS),
         (
-            has_parameter("consistency") || is_watch || is_reader_list,
+            has_parameter("consistency") || is_watch || is_reader_list || is_rollout,
             CONSISTENCY_PROBLEMS,
         ),
         (has_parameter("maxAge"), MAX_AGE_PROBLEMS),
         // Anything that the caller may not read is reported as not found, even the root.
-        (is_authorized_read || is_reader_list, &[ProblemType::NotFound]),
+        (
+            is_authorized_read || is_reader_list || is_rollout,
+            &[ProblemType::NotFound],
+        ),
         (negotiates, NEGOTIATION_PROBLEMS),
         (is_write, WRITE_PROBLEMS),
     ];
