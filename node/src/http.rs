@@ -303,6 +303,10 @@ fn decrypt_value(secrets: &Secrets, version: &Version) -> Result<Option<ConfigVa
     let Some(encrypted) = version.value.as_ref().filter(|value| value.is_encrypted()) else {
         return Ok(None);
     };
+    if encrypted.is_erased() {
+        let detail = format!("version {} of {} was erased", version.number, version.key);
+        return Err(Problem::new(ProblemType::NotFound, detail));
+    }
     let location = KeyPath {
         namespace: &version.namespace,
         key: &version.key,

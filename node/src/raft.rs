@@ -21,6 +21,7 @@ pub mod network;
 pub mod peer_auth;
 pub mod peers;
 pub mod propose;
+pub(crate) mod purge;
 pub mod read;
 pub mod report;
 pub mod server;

@@ -198,6 +198,13 @@ impl Secrets {
             .map_err(|_| SecretError::Damaged)
     }
 
+    /// Encrypts a stored `value`, plain or not, with the current key, and keeps its digest.
+    pub(crate) fn reencrypt(&self, key_path: KeyPath<'_>, value: &ConfigValue) -> Result<ConfigValue, SecretError> {
+        let bytes = self.decrypt(key_path, value)?.canonical_bytes().to_vec();
+        let plain = ConfigValue::from_stored(value.value_type(), bytes).map_err(|_| SecretError::Damaged)?;
+        Ok(self.encrypt(key_path, plain)?.with_digest_of(value))
+    }
+
     /// Gives `value` an HMAC digest under the current key, for values that are sensitive but not encrypted.
     pub fn add_keyed_digest(&self, value: ConfigValue) -> Result<ConfigValue, SecretError> {
         if value.value_type() == ValueType::SecretRef || value.protection().is_some() {

@@ -6,6 +6,7 @@ pub mod backup;
 pub(crate) mod pull_requests;
 pub mod rotation;
 pub(crate) mod schedule;
+pub(crate) mod sweep;
 #[cfg(test)]
 mod test_store;
 pub mod watch;

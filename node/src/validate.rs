@@ -11,6 +11,7 @@ mod active_schemas;
 mod gate;
 mod namespaces;
 mod plain_secrets;
+mod reencryption;
 mod rollout;
 mod rule_patterns;
 mod schemas;
@@ -275,6 +276,11 @@ impl Validator {
             | Command::AddComment(_)
             | Command::DismissApproval(_)
             | Command::RecoverAdmins(_)
+            | Command::RequestErasure(_)
+            | Command::DecideErasure(_)
+            | Command::StartReencryption(_)
+            | Command::SweepRows(_)
+            | Command::FinishSweep(_)
             | Command::MoveRollout(_)
             | Command::DeleteDraft(_)
             | Command::DeleteNamespace(_)

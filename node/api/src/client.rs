@@ -18,6 +18,7 @@ mod read;
 mod readers;
 mod relay;
 mod rollout;
+mod sweeps;
 #[cfg(test)]
 mod tests;
 mod transport;

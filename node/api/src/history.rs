@@ -43,6 +43,9 @@ pub struct VersionView {
     pub digest: Option<Digest>,
     /// True if the schema marked the key as sensitive or encrypted. The history does not show such a value.
     pub sensitive: bool,
+    /// True if the value was erased. The version then also counts as sensitive.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub erased: bool,
     /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
@@ -80,6 +83,7 @@ impl VersionView {
             value_type: version.value.as_ref().map(ConfigValue::value_type),
             digest: version.digest,
             sensitive: hidden,
+            erased: version.is_erased(),
             published_at: version.published_at,
             expires_at: version.expires_at(),
             published_by: version.published_by,

@@ -39,6 +39,8 @@ pub mod diff;
 pub mod draft;
 pub mod effective;
 pub mod effective_change;
+pub mod encryption;
+pub mod erasure;
 pub mod history;
 pub mod internal;
 pub mod key_form;

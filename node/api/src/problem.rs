@@ -140,6 +140,8 @@ impl ProblemType {
             | Rejection::AlreadyReviewed { .. }
             | Rejection::NamespaceNotEmpty { .. }
             | Rejection::FinalKey { .. }
+            | Rejection::VersionErased { .. }
+            | Rejection::ValueInUse { .. }
             | Rejection::VerdictOutdated
             | Rejection::NotEnoughApprovals { .. }
             | Rejection::ApiKeyNameTaken { .. }

@@ -23,6 +23,7 @@ use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
+use crate::erasure::RequestErasureView;
 use crate::temporary::TemporaryView;
 use crate::terms::with_terms;
 pub use crate::warning_schema::WarningSchema;
@@ -128,6 +129,9 @@ with_terms! {
         /// The state of an expiring request, a standby change or an activation.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub temporary: Option<TemporaryView>,
+        /// Set if the request is an erasure, or has values that were erased.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub erasure: Option<RequestErasureView>,
         /// Details of the undo, once the change is undone. `state` stays `Published`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub undone: Option<UndoneView>,
@@ -676,6 +680,7 @@ impl PublishRequestView {
         let changes = changes.collect::<Option<_>>()?;
         let expected_revision = request.spec().and_then(|spec| spec.expected_revision);
         let (deletes_namespace, recovers_admins) = (request.deletes_namespace(), request.is_admin_recovery());
+        let erasure = RequestErasureView::from_request(&request);
         let PublishRequest {
             id,
             object,
@@ -706,6 +711,8 @@ impl PublishRequestView {
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_change_set() => (None, None, None),
             Subject::Key(spec) => (spec.to_version, spec.expected_version, None),
+            // Released clients do not know this kind of change.
+            Subject::Governance(change) if matches!(*change, GovernanceChange::Erasure(_)) => (None, None, None),
             Subject::Governance(mut change) => {
                 if let GovernanceChange::Settings(settings) = change.as_mut() {
                     // Released clients reject a member that they do not know here.
@@ -751,6 +758,7 @@ impl PublishRequestView {
             standby: terms.standby,
             available_for: terms.available_for,
             temporary,
+            erasure,
             undo_until,
             undone: undone.map(|undone| UndoneView::from_record(*undone)),
             pull_requests: pull_request_check.map(|check| PullRequestsView::from_check(*check)),

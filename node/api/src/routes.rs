@@ -13,12 +13,12 @@ use self::operation::{
 };
 pub use self::parameters::Parameter;
 use self::parameters::{
-    AZURE_KEY_PARAMS, AZURE_LIST_PARAMS, CONSUL_PARAMS, CONSUL_STATUS_PARAMS, LIST_REQUESTS_PARAMS,
-    NAMESPACE_STATUS_PARAMS, NAMESPACES_BY_OBJECT_PARAMS, NONE, PAGED_READ_PARAMS, PARSE_PARAMS, PROJECTION_PARAMS,
-    PUBLICATIONS_PARAMS, READ_AUDIT_PARAMS, READ_CONFIG_PARAMS, READ_DRAFTS_PARAMS, READ_HISTORY_PARAMS,
-    READ_SCHEMA_PARAMS, READ_VIEW_PARAMS, READERS_PARAMS, READINESS_PARAMS, REQUESTS_BY_STATE_PARAMS,
-    SINGLE_READ_PARAMS, SPRING_FILE_PARAMS, SUBMIT_PARAMS, VERIFY_AUDIT_PARAMS, WATCH_PARAMS, WRITE_DRAFT_PARAMS,
-    WRITE_NAMESPACE_PARAMS, WRITE_VALUE_PARAMS,
+    AZURE_KEY_PARAMS, AZURE_LIST_PARAMS, CONSUL_PARAMS, CONSUL_STATUS_PARAMS, ENCRYPTION_KEYS_PARAMS, ERASE_PARAMS,
+    LIST_REQUESTS_PARAMS, NAMESPACE_STATUS_PARAMS, NAMESPACES_BY_OBJECT_PARAMS, NONE, PAGED_READ_PARAMS, PARSE_PARAMS,
+    PROJECTION_PARAMS, PUBLICATIONS_PARAMS, READ_AUDIT_PARAMS, READ_CONFIG_PARAMS, READ_DRAFTS_PARAMS,
+    READ_HISTORY_PARAMS, READ_SCHEMA_PARAMS, READ_VIEW_PARAMS, READERS_PARAMS, READINESS_PARAMS,
+    REQUESTS_BY_STATE_PARAMS, SINGLE_READ_PARAMS, SPRING_FILE_PARAMS, SUBMIT_PARAMS, VERIFY_AUDIT_PARAMS, WATCH_PARAMS,
+    WRITE_DRAFT_PARAMS, WRITE_NAMESPACE_PARAMS, WRITE_VALUE_PARAMS,
 };
 use crate::readers::Protocol;
 
@@ -274,6 +274,15 @@ routes! {
     AddStampKey: Public Post "/api/v1/admin/stamp-keys", Known, "Adds a stamp key once another admin approves", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["StampKey"]),
         success: Success::Json("the key was already registered", &["StampKey"]), accepted: PENDING_GOVERNANCE_RESPONSE;
+    Erase: Public Post "/api/v1/erasures", Known, "Erases every copy of a value or text once another admin approves",
+        ERASE_PARAMS, headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["ErasureBody"]),
+        success: Success::Json("the copies that a dry run has found", &["ErasureView"]),
+        accepted: Some(("the erasure awaits approval", "ErasureView"));
+    EncryptionKeys: Public Get "/api/v1/admin/encryption-keys", Known, "Counts the stored values by encryption key",
+        ENCRYPTION_KEYS_PARAMS, success: Success::Json("the keys", &["EncryptionKeysView"]);
+    Reencrypt: Public Post "/api/v1/admin/encryption-keys:reencrypt", Known,
+        "Starts encrypting the secrets of a subtree with the current key", NONE, headers: IDEMPOTENCY_HEADERS,
+        body: BodyKind::Json(&["ReencryptionBody"]), success: Success::Json("it has started", &["ReencryptionBody"]);
     ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
         body: BodyKind::Json(&["MembershipBody"]),
         success: Success::Json("the node's membership", &["MembershipView"]);

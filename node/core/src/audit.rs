@@ -1,6 +1,7 @@
 //! The audit log: one immutable, hash-chained event for each governed change.
 
 mod chain;
+mod erased;
 
 use std::collections::BTreeSet;
 

@@ -13,6 +13,7 @@ use crate::identity::Identity;
 use crate::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, Workflow};
 use crate::principal::Principal;
+use crate::sweep::Sweeps;
 
 /// The cluster's own record. `InitialiseCluster` creates it, so its presence means that the cluster is bootstrapped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,6 +54,8 @@ pub struct ClusterRecord {
     /// restores do not change it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub initial_version: Option<u16>,
+    #[serde(default, skip_serializing_if = "Sweeps::is_unused")]
+    pub sweeps: Sweeps,
 }
 
 /// The cluster-wide governance that a `ConfmanCluster` declares: root admins, identity settings and delegations.

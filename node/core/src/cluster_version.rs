@@ -18,3 +18,5 @@ pub const CURRENT_RULES_VERSION: u16 = 4;
 pub const STAGED_READS_VERSION: u16 = 4;
 /// From this cluster version on, a request can be urgent, expiring or on standby, and scheduled requests compose.
 pub(crate) const TEMPORARY_CHANGES_VERSION: u16 = 4;
+/// From this cluster version on, sweeps erase, expire and re-encrypt stored values.
+pub const SWEEPS_VERSION: u16 = 4;

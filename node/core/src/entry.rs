@@ -203,6 +203,10 @@ impl Version {
         self.is_sensitive || self.value.as_ref().is_some_and(|value| value.protection().is_some())
     }
 
+    pub fn is_erased(&self) -> bool {
+        self.value.as_ref().is_some_and(ConfigValue::is_erased)
+    }
+
     /// Returns whether a publisher wrote this version without a request.
     pub fn is_direct_write(&self) -> bool {
         self.request_id.is_none() && !self.is_undo_of_direct_write()

@@ -51,6 +51,7 @@ pub mod schema_text;
 pub mod setting_name;
 pub mod stamp;
 pub mod state;
+pub mod sweep;
 pub mod text;
 pub mod value;
 pub mod verdict;

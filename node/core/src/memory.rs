@@ -15,6 +15,7 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, Occupant, StateView, StoredSchema};
+use crate::sweep::Row;
 use crate::webhook::{Delivery, TargetHealth};
 
 /// The whole state in ordered maps; reading it never fails.
@@ -105,7 +106,10 @@ impl MemoryState {
             }
             Change::PutComment(comment) => {
                 let thread = self.comments.entry(comment.request_id.clone()).or_default();
-                thread.push(*comment);
+                match thread.iter_mut().find(|it| it.number == comment.number) {
+                    Some(stored) => *stored = *comment,
+                    None => thread.push(*comment),
+                }
             }
             Change::PutDraft(draft) => {
                 self.drafts.insert((draft.namespace.clone(), draft.key.clone()), *draft);
@@ -138,6 +142,11 @@ impl MemoryState {
                 self.idempotency.remove(&key);
             }
             Change::AppendAudit(event) => self.audit.push(*event),
+            Change::ReplaceAudit(event) => {
+                if let Some(stored) = self.audit.iter_mut().find(|it| it.id == event.id) {
+                    *stored = *event;
+                }
+            }
             // This row only indexes audit events for queries. Apply never reads it, so it is not stored here.
             Change::ListInheritedEvent { .. } => {}
         }
@@ -160,6 +169,22 @@ impl MemoryState {
 
     pub fn requests(&self) -> impl Iterator<Item = &PublishRequest> {
         self.requests.values()
+    }
+
+    /// Every row that a sweep can change, in the order of [`crate::sweep::Table`].
+    pub fn rows(&self) -> Vec<Row> {
+        fn boxed<'a, T: Clone + 'a>(rows: impl IntoIterator<Item = &'a T>, wrap: fn(Box<T>) -> Row) -> Vec<Row> {
+            rows.into_iter().cloned().map(Box::new).map(wrap).collect()
+        }
+        let tables = [
+            boxed(self.versions.values(), Row::Version),
+            boxed(self.requests.values(), Row::Request),
+            boxed(self.drafts.values(), Row::Draft),
+            boxed(self.comments.values().flatten(), Row::Comment),
+            boxed(&self.audit, Row::Event),
+            boxed(self.idempotency.values(), Row::Idempotency),
+        ];
+        tables.concat()
     }
 
     /// All retained versions, ordered by namespace, key and number.
@@ -304,6 +329,11 @@ impl StateView for MemoryState {
             .iter()
             .take_while(|(ends_at, _)| *ends_at < time);
         Ok(expired.take(limit).copied().collect())
+    }
+
+    fn audit_event(&self, index: u64, seq: u32) -> Result<Option<AuditEvent>, Infallible> {
+        let is_at = |it: &&AuditEvent| (it.position.index, it.seq) == (index, seq);
+        Ok(self.audit.iter().find(is_at).cloned())
     }
 
     fn audit_head(&self) -> Result<AuditHead, Infallible> {

@@ -6,6 +6,7 @@ use crate::comment::Comment;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, LogPosition, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
+use crate::sweep::Erasure;
 
 mod rejection;
 
@@ -98,4 +99,10 @@ pub enum Outcome {
     RolloutMoved {
         revision: u64,
     },
+    /// The command started or finished a sweep, or changed this many rows for it.
+    Swept {
+        rows: u64,
+    },
+    /// What an erasure would be for. Only a dry run has this outcome.
+    ErasurePlanned(Box<Erasure>),
 }

@@ -8,13 +8,14 @@ use serde::{Deserialize, Serialize};
 use crate::api_key::ApiKeyRecord;
 use crate::cluster_version::{
     COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION, REVIEW_RULES_VERSION,
-    STAGED_READS_VERSION, TEMPORARY_CHANGES_VERSION,
+    STAGED_READS_VERSION, SWEEPS_VERSION, TEMPORARY_CHANGES_VERSION,
 };
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
+use crate::sweep::Sweep;
 use crate::verdict::Verdict;
 use crate::webhook::DeliveryResult;
 
@@ -23,6 +24,7 @@ mod entry;
 mod maintenance;
 mod request;
 mod rollout;
+mod sweep;
 
 pub use crate::compat::proposal::*;
 pub use cluster::{AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, RetireStampKey, SetIdentity};
@@ -36,6 +38,7 @@ pub use request::{
     WithdrawRequest,
 };
 pub use rollout::{DecideRollout, MoveRollout, RolloutDecision, RolloutStep, UndoWrite};
+pub use sweep::{DecideErasure, FinishSweep, RequestErasure, StartReencryption, SweepRows};
 
 /// A command that the leader proposes to the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -118,6 +121,11 @@ pub enum Command {
     DecideRollout(DecideRollout),
     UndoWrite(UndoWrite),
     ActivateStandby(ActivateStandby),
+    RequestErasure(RequestErasure),
+    DecideErasure(DecideErasure),
+    StartReencryption(StartReencryption),
+    SweepRows(SweepRows),
+    FinishSweep(FinishSweep),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -187,6 +195,11 @@ impl Command {
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => REVIEW_RULES_VERSION,
             Self::AddComment(_) => COLLABORATION_VERSION,
             Self::ActivateStandby(_) => TEMPORARY_CHANGES_VERSION,
+            Self::RequestErasure(_)
+            | Self::DecideErasure(_)
+            | Self::StartReencryption(_)
+            | Self::SweepRows(_)
+            | Self::FinishSweep(_) => SWEEPS_VERSION,
             Self::DismissApproval(_) => CURRENT_RULES_VERSION,
             Self::RecoverAdmins(_) => COMPOSABLE_SETTINGS_VERSION,
             Self::MoveRollout(_) | Self::DecideRollout(_) | Self::UndoWrite(_) => STAGED_READS_VERSION,
@@ -235,13 +248,18 @@ impl Command {
             | Self::DecideRollout(_)
             | Self::ActivateStandby(_)
             | Self::UndoWrite(_)
+            | Self::RequestErasure(_)
+            | Self::DecideErasure(_)
+            | Self::StartReencryption(_)
             | Self::RecoverCluster(_) => true,
+            Self::FinishSweep(command) => !matches!(command.sweep, Sweep::Retention),
             Self::MoveRollout(command) => !matches!(command.step, RolloutStep::Report { .. }),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
             Self::RecordDelivery(_)
             | Self::CompareReplicas(_)
             | Self::RaiseClusterVersion(_)
+            | Self::SweepRows(_)
             | Self::ReportPullRequestCheck(_) => false,
         }
     }
@@ -259,6 +277,8 @@ impl Command {
             Self::DismissApproval(command) => Some(&mut command.actor),
             Self::ActivateStandby(command) => Some(&mut command.actor),
             Self::DecideRollout(command) => Some(&mut command.actor),
+            Self::RequestErasure(command) => Some(&mut command.actor),
+            Self::StartReencryption(command) => Some(&mut command.actor),
             Self::OpenRequest(command) => Some(&mut command.actor),
             Self::RollBackEntry(command) => Some(&mut command.actor),
             Self::PutNamespace(command) => Some(&mut command.actor),
@@ -272,6 +292,7 @@ impl Command {
             Self::ApproveRequest(command)
             | Self::RejectRequest(command)
             | Self::PublishApproved(command)
+            | Self::DecideErasure(DecideErasure { review: command, .. })
             | Self::UndoRequest(command) => match &mut command.review {
                 Review::Authenticated(review) => Some(&mut review.actor),
                 Review::Stamped(_) => None,
@@ -298,6 +319,8 @@ impl Command {
             | Self::ReportPullRequestCheck(_)
             | Self::MoveRollout(_)
             | Self::UndoWrite(_)
+            | Self::SweepRows(_)
+            | Self::FinishSweep(_)
             | Self::RaiseClusterVersion(_) => None,
         }
     }

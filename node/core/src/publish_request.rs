@@ -315,7 +315,10 @@ impl PublishRequest {
                 GovernanceChange::Cluster(change) => {
                     Some((change.cluster_id.object_uid(), self.requested_by.to_string()))
                 }
-                GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) => None,
+                GovernanceChange::Entry { .. }
+                | GovernanceChange::Identity(_)
+                | GovernanceChange::StampKey(_)
+                | GovernanceChange::Erasure(_) => None,
             },
             Subject::Key(_) => None,
         }
@@ -330,6 +333,7 @@ impl PublishRequest {
                 GovernanceChange::Settings(_)
                 | GovernanceChange::Identity(_)
                 | GovernanceChange::StampKey(_)
+                | GovernanceChange::Erasure(_)
                 | GovernanceChange::Cluster(_) => None,
             },
         }
@@ -374,6 +378,7 @@ impl PublishRequest {
             Subject::Governance(change) => match change.as_ref() {
                 GovernanceChange::Settings(change) => Some(&change.loosens),
                 GovernanceChange::Cluster(change) => Some(&change.loosens),
+                GovernanceChange::Erasure(erasure) => Some(&erasure.summary),
                 GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) => None,
             },
         }

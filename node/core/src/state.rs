@@ -119,6 +119,10 @@ pub trait StateView {
     /// Up to `limit` idempotency keys that expired before `time`, oldest first.
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, Self::Error>;
     fn audit_head(&self) -> Result<AuditHead, Self::Error>;
+    /// Defaulted for the same reason as [`Self::list_keys`].
+    fn audit_event(&self, _index: u64, _seq: u32) -> Result<Option<AuditEvent>, Self::Error> {
+        Ok(None)
+    }
 }
 
 /// Content that prevents a namespace from being deleted.
@@ -184,7 +188,7 @@ pub enum Change {
     },
     /// Stores a key's entry under its namespace and key.
     PutEntry(ConfigEntry),
-    /// Stores a version under its namespace, key and number. A version is never overwritten with other content.
+    /// Stores a version under its namespace, key and number. Only a sweep overwrites one, and keeps its digest.
     PutVersion(Box<Version>),
     /// Stores a publish request under its ID.
     PutRequest(Box<PublishRequest>),
@@ -228,6 +232,8 @@ pub enum Change {
     },
     /// Appends an audit event under its log index and sequence number, and advances the audit head.
     AppendAudit(Box<AuditEvent>),
+    /// Overwrites an audit event with its erased form.
+    ReplaceAudit(Box<AuditEvent>),
     /// Adds an ancestor's audit event to the audit view of a namespace whose effective values it changed.
     ListInheritedEvent {
         /// The descendant whose audit view lists the event.

@@ -11,6 +11,9 @@ use sha2::{Digest as _, Sha256};
 use crate::canonical_json;
 use crate::digest::Digest;
 
+/// Not a valid name for an encryption key.
+const ERASED_KEY_ID: &str = "(erased)";
+
 /// Kind of a value; part of its digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "kebab-case")]
@@ -182,6 +185,32 @@ impl ConfigValue {
 
     pub fn is_encrypted(&self) -> bool {
         self.protection.as_ref().is_some_and(|protection| protection.is_sealed)
+    }
+
+    /// Drops the bytes and keeps the type and digest. The value then counts as encrypted with a key that cannot exist,
+    /// so whatever masks secrets masks it too.
+    pub(crate) fn erase(&mut self) {
+        let (key_id, digest) = (ERASED_KEY_ID.to_owned(), self.digest());
+        self.canonical = Vec::new();
+        self.protection = Some(Box::new(Protection {
+            key_id,
+            digest,
+            is_sealed: true,
+        }));
+    }
+
+    /// Whether an erasure or retention has removed the bytes.
+    pub fn is_erased(&self) -> bool {
+        self.protection.as_ref().is_some_and(|it| it.key_id == ERASED_KEY_ID)
+    }
+
+    /// Returns this encrypted value under the digest of `original`, which has the same plain text.
+    #[must_use]
+    pub fn with_digest_of(mut self, original: &Self) -> Self {
+        if let Some(protection) = &mut self.protection {
+            protection.digest = original.digest();
+        }
+        self
     }
 
     /// Rebuilds a value from its stored parts. Unless encrypted, the bytes must be canonical for the type.

@@ -22,6 +22,8 @@ pub struct VerifiedExport {
     pub events: u64,
     /// Number of events whose contents the export hides.
     pub hidden: u64,
+    /// Number of events whose comment was erased.
+    pub erased: u64,
     pub hash: Digest,
     /// Whether the export has its final line with the event count. Without it, truncation cannot be detected.
     pub has_end: bool,
@@ -75,6 +77,10 @@ fn print_summary(verified: &VerifiedExport) -> io::Result<()> {
     if hidden > 0 {
         let note = "note: what hidden events say is not covered, only that they are in their place";
         writeln!(out, "{note}")?;
+    }
+    if verified.erased > 0 {
+        let note = "only the later event that records each erasure covers what they say";
+        writeln!(out, "note: {} events have an erased comment; {note}", verified.erased)?;
     }
     if !verified.has_end {
         writeln!(out, "note: the export has no last line; truncation cannot be excluded")?;
@@ -182,7 +188,8 @@ impl ExportVerifier {
     }
 
     fn finish(self) -> Result<VerifiedExport, VerifyError> {
-        let events = self.chain.count();
+        let (events, line) = (self.chain.count(), self.lines);
+        (self.chain.check_attested()).map_err(|error| VerifyError::Chain { line, error })?;
         if let Some(anchor) = self.anchor.filter(|anchor| anchor.count > events) {
             return Err(VerifyError::BeforeHead {
                 given: events,
@@ -192,6 +199,7 @@ impl ExportVerifier {
         Ok(VerifiedExport {
             events,
             hidden: self.hidden,
+            erased: self.chain.erased(),
             hash: self.chain.hash(),
             has_end: self.end.is_some(),
         })

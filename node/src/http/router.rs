@@ -32,9 +32,10 @@ use super::middleware::login;
 use super::middleware::observe::RequestObserver;
 use super::response::reply;
 use super::routes::{
-    activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective, health,
-    history, identity, internal, keys, namespaces, parse, poll, projection, publications, publish_requests, readers,
-    rollback, rollouts, schemas, search, spring, stamp_keys, unversioned, watch, whoami,
+    activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
+    encryption_keys, erasures, health, history, identity, internal, keys, namespaces, parse, poll, projection,
+    publications, publish_requests, readers, rollback, rollouts, schemas, search, spring, stamp_keys, unversioned,
+    watch, whoami,
 };
 use super::{App, SharedApp};
 pub use crate::compat::http_router::*;
@@ -272,6 +273,9 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::WriteIdentity => identity::write(app, ctx, body).await,
         RouteId::ReadStampKeys => stamp_keys::read(app, ctx).await,
         RouteId::AddStampKey => stamp_keys::add(app, ctx, body).await,
+        RouteId::Erase => erasures::erase(app, ctx, body).await,
+        RouteId::EncryptionKeys => encryption_keys::list(app, ctx).await,
+        RouteId::Reencrypt => encryption_keys::reencrypt(app, ctx, body).await,
         RouteId::ChangeMembership => admin::change_membership(app, ctx, body).await,
         RouteId::TransferLeader => admin::transfer_leader(app, ctx, body).await,
         RouteId::TakeSnapshot => admin::take_snapshot(app, ctx, body).await,

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use super::components::Components;
 use super::{ApiKeySource, NodeOptions};
 use crate::raft::snapshots::{self, SnapshotOptions};
-use crate::raft::{comparison, leader_transfer, leadership, upgrade};
+use crate::raft::{comparison, leader_transfer, leadership, purge, upgrade};
 use crate::tasks::pull_requests::{self, Forges};
-use crate::tasks::{admin_recovery, schedule};
+use crate::tasks::{admin_recovery, schedule, sweep};
 
 impl Components {
     pub(super) fn spawn_background_tasks(&self, options: &NodeOptions) {
@@ -55,6 +55,12 @@ impl Components {
             leading(),
             stop(),
         ));
+        let sweeper = sweep::Sweeper {
+            validator: self.app.validator().clone(),
+            proposer: proposer(),
+        };
+        tracker.spawn(sweeper.run(leading(), stop()));
+        tracker.spawn(purge::run(raft(), stats(), stop()));
         tracker.spawn(admin_recovery::run(options.data_dir.clone(), proposer(), stop()));
         let (secrets_dir, proxy) = (options.forge_secrets_dir.clone(), options.egress_proxy.clone());
         let checker = pull_requests::Checker {

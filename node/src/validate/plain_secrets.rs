@@ -1,5 +1,5 @@
-//! Finds values that were stored in plain text before a schema marked their key as encrypted. Stored versions are
-//! immutable, so the violations and warnings list the affected versions and explain how to replace the value.
+//! Finds values that were stored in plain text before a schema marked their key as encrypted. The violations and
+//! warnings list the affected versions, and explain how to encrypt them.
 
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::{KeyRules, Violation};
@@ -19,8 +19,8 @@ fn remediation_message(owner: &NamespacePath, versions: &[u64]) -> String {
     let numbers = versions.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let noun = if versions.len() == 1 { "version" } else { "versions" };
     format!(
-        "is stored in plain text in {owner} ({noun} {numbers}); publish a new value there, which will be encrypted, and revoke \
-         the old one, which history and backups keep"
+        "is stored in plain text in {owner} ({noun} {numbers}); once the schema is in force, encrypt them with \
+         `kubectl confman encryption-keys reencrypt {owner}`, and rotate the secret, which older backups keep"
     )
 }
 

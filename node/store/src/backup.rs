@@ -63,13 +63,13 @@ impl BackupSource {
     /// # Errors
     /// If the state is empty, or on an I/O error.
     pub fn collect_backup(&self, log: &Path) -> Result<BackupContents, BackupError> {
-        let last = self
-            .state
-            .visible_state()
-            .applied
-            .last_applied
-            .ok_or(BackupError::Empty)?;
-        let snapshot = self.state.snapshot.lock().clone();
+        let visible = self.state.visible_state();
+        let last = visible.applied.last_applied.ok_or(BackupError::Empty)?;
+        let mut snapshot = self.state.snapshot.lock().clone();
+        if last_log_id_of(snapshot.as_ref()).map_or(0, |it| it.index) < visible.purge_index() {
+            // The older snapshot, or the entries after it, have what a sweep has removed.
+            snapshot = Some(build(&self.state)?);
+        }
         let last = last_log_id_of(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
         match self.write_entries(log, snapshot.as_ref(), last) {
             Ok(()) => return Ok(BackupContents { snapshot, last }),

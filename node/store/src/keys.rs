@@ -23,6 +23,7 @@
 //! | `log` | index u64 | `LogEntry` |
 //! | `meta` | `vote` | `Vote` |
 //! | `meta` | `purged`, `committed` | `LogId` |
+//! | `meta` | `compacted` | u64, the index up to which no file has purged entries |
 //! | `meta` | `format` | u32, [`FORMAT`] |
 //!
 //! **State database**
@@ -81,6 +82,7 @@ pub const META_FAMILY: &str = "meta";
 pub const VOTE_KEY: &[u8] = b"vote";
 pub const PURGED_KEY: &[u8] = b"purged";
 pub const COMMITTED_KEY: &[u8] = b"committed";
+pub(crate) const COMPACTED_KEY: &[u8] = b"compacted";
 pub const LOG_FORMAT_KEY: &[u8] = b"format";
 
 pub const STATE_FORMAT_KEY: &[u8] = &[0x01];
@@ -115,7 +117,7 @@ pub const IDEMPOTENCY_PREFIX: u8 = 0x42;
 pub const IDEMPOTENCY_BY_EXPIRY_PREFIX: u8 = 0x43;
 pub const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
 pub const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
-const COMMENTS_PREFIX: u8 = 0x46;
+pub(crate) const COMMENTS_PREFIX: u8 = 0x46;
 pub const VERSIONS_PREFIX: u8 = 0x20;
 pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
 pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;

@@ -28,6 +28,7 @@ mod log_store;
 mod model;
 mod open;
 mod options;
+mod purge;
 mod rebuild;
 mod record_headers;
 mod recover;

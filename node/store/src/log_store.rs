@@ -3,7 +3,7 @@
 //! An append goes into the in-memory `tail`, where it is readable immediately, and onto the queue of the `flusher`
 //! thread, which acknowledges it once it is synced. The `floor` file detects a log that has lost acknowledged writes.
 
-mod database;
+pub(crate) mod database;
 mod floor;
 mod flusher;
 mod tail;

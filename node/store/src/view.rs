@@ -11,6 +11,7 @@ mod listing;
 mod requests;
 pub(crate) mod rows;
 mod search;
+mod tables;
 #[cfg(test)]
 mod tests;
 

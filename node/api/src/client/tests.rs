@@ -188,6 +188,9 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::WriteIdentity => drop(client.set_identity(&Identity::default()).await),
         RouteId::ReadStampKeys => drop(client.list_stamp_keys().await),
         RouteId::AddStampKey => drop(client.add_stamp_key(&stamp_key()).await),
+        RouteId::Erase => drop(client.request_erasure(&erasure_body()).await),
+        RouteId::EncryptionKeys => drop(client.list_encryption_keys(&NamespacePath::root()).await),
+        RouteId::Reencrypt => drop(client.reencrypt(&NamespacePath::root()).await),
         RouteId::ChangeMembership => drop(client.add_member("127.0.0.1:1").await),
         RouteId::TransferLeader => drop(client.transfer_leader(None).await),
         RouteId::TakeSnapshot => drop(client.take_snapshot().await),
@@ -242,6 +245,11 @@ fn watch_options(namespace: NamespacePath) -> WatchOptions {
 
 fn issue_key_body() -> IssueKeyBody {
     serde_json::from_str("{\"name\":\"bot\",\"environment\":\"test\"}").expect("a body")
+}
+
+fn erasure_body() -> crate::erasure::ErasureBody {
+    let text = r#"{"namespace":"/","targets":[{"kind":"event","id":"evt_1_0"}]}"#;
+    serde_json::from_str(text).expect("a body")
 }
 
 fn stamp_key() -> StampKey {

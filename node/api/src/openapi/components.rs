@@ -25,6 +25,8 @@ use crate::diff::{BinaryView, DiffEntryView, DiffView};
 use crate::draft::{DraftView, DraftWrittenView};
 use crate::effective::EffectiveValueView;
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
+use crate::encryption::{EncryptionKeyView, EncryptionKeysView, KeyUsageView, ReencryptionBody};
+use crate::erasure::{CopyView, ErasureBody, ErasureView, RequestErasureView};
 use crate::history::{VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
@@ -192,6 +194,14 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<Protocol>()
         .schema_from::<DismissalBody>()
         .schema_from::<ActivationBody>()
+        .schema_from::<ErasureBody>()
+        .schema_from::<ErasureView>()
+        .schema_from::<CopyView>()
+        .schema_from::<RequestErasureView>()
+        .schema_from::<EncryptionKeysView>()
+        .schema_from::<EncryptionKeyView>()
+        .schema_from::<KeyUsageView>()
+        .schema_from::<ReencryptionBody>()
         .schema_from::<TemporaryView>()
         .schema_from::<OwnApprovalView>()
         .schema_from::<CommentBody>()

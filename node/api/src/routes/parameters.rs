@@ -63,6 +63,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "values",
         "true to add actor.type, change.previousValue and change.newValue, except secrets; not for an export",
     ),
+    parameter(
+        "erased",
+        "for an export: true to include the events whose comment was erased, instead of their stubs",
+    ),
     LIMIT,
     CURSOR,
 ];
@@ -112,6 +116,15 @@ pub(super) const SUBMIT_PARAMS: &[Parameter] = &[parameter(
     "dryRun",
     "true validates the request and returns it with status 200 and its `review`, without submitting it",
 )];
+pub(super) const ERASE_PARAMS: &[Parameter] = &[parameter(
+    "dryRun",
+    "true lists the copies with status 200, without requesting anything",
+)];
+pub(super) const ENCRYPTION_KEYS_PARAMS: &[Parameter] = &[
+    CONSISTENCY,
+    MAX_AGE,
+    parameter("namespace", "the subtree to count, by default /"),
+];
 pub(super) const PARSE_PARAMS: &[Parameter] = &[
     parameter("fileName", "name of the file, which determines its format"),
     parameter(

@@ -6,6 +6,7 @@ mod entry;
 mod namespace;
 mod request;
 mod rollout;
+mod sweep;
 
 use crate::proposal::Command;
 use crate::state::StateView;
@@ -40,6 +41,11 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::MoveRollout(command) => rollout::move_rollout::apply(context, command),
         Command::DecideRollout(command) => rollout::decide_rollout::apply(context, command),
         Command::UndoWrite(command) => rollout::undo_write::apply(context, command),
+        Command::RequestErasure(command) => sweep::request_erasure::apply(context, command),
+        Command::DecideErasure(command) => sweep::decide_erasure::apply(context, command),
+        Command::StartReencryption(command) => sweep::start_reencryption::apply(context, command),
+        Command::SweepRows(command) => sweep::sweep_rows::apply(context, command),
+        Command::FinishSweep(command) => sweep::finish_sweep::apply(context, command),
         Command::AddComment(command) => request::add_comment::apply(context, command),
         Command::ReportPullRequestCheck(command) => request::verify_pull_requests::report(context, command),
         Command::RollBackEntry(command) => entry::roll_back_entry::apply(context, command),

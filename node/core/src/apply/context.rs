@@ -314,6 +314,17 @@ pub(crate) fn load_retained_version<V: StateView>(
     })?)
 }
 
+/// Rejects restoring a version whose value was erased.
+pub(crate) fn check_not_erased(version: &Version) -> Result<(), Rejection> {
+    if version.is_erased() {
+        return Err(Rejection::VersionErased {
+            key: version.key.clone(),
+            version: version.number,
+        });
+    }
+    Ok(())
+}
+
 /// Derives a request ID from the log index, for a request that has no Kubernetes object. The ID is unique, since a log
 /// entry opens at most one request.
 pub(crate) fn new_request_id<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {

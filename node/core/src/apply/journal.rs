@@ -165,6 +165,10 @@ impl Journal {
         self.changes.extend(changes);
     }
 
+    pub(crate) fn next_event_id(&self) -> String {
+        AuditEvent::format_id(self.position.index, self.next_seq)
+    }
+
     /// Completes an audit event, links it into the hash chain and appends it.
     pub(crate) fn record_event(&mut self, builder: AuditEventBuilder) {
         let AuditEventBuilder {
@@ -176,7 +180,7 @@ impl Journal {
             comment,
         } = builder;
         let mut event = AuditEvent {
-            id: AuditEvent::format_id(self.position.index, self.next_seq),
+            id: self.next_event_id(),
             position: self.position,
             seq: self.next_seq,
             time: self.time,

@@ -23,7 +23,9 @@ pub(super) fn stage_changes<V: StateView>(
     changes: &mut Vec<Change>,
 ) -> ApplyResult<(), V> {
     let cluster = context.cluster_if_initialised();
-    if cluster.is_none_or(|cluster| cluster.version < STAGED_READS_VERSION) {
+    // A sweep writes entries, but changes no value that is served.
+    if cluster.is_none_or(|cluster| cluster.version < STAGED_READS_VERSION) || matches!(command, Command::SweepRows(_))
+    {
         return Ok(());
     }
     let (mut source, mut ended) = (None, None);

@@ -1,5 +1,7 @@
 //! Verifies the audit hash chain event by event, and reports where events were altered, reordered or removed.
 
+use std::collections::BTreeMap;
+
 use super::{AuditEvent, AuditHead, AuditStub};
 use crate::digest::Digest;
 use crate::ids::{LogPosition, Timestamp};
@@ -53,11 +55,14 @@ impl ChainError {
     }
 }
 
-/// An incremental verifier for the audit chain, fed oldest event first. Uses constant memory.
+/// An incremental verifier for the audit chain, fed oldest event first. Its memory grows only with erased events.
 #[derive(Clone, Debug, Default)]
 pub struct VerifiedChain {
     count: u64,
     last: Option<ChainLink>,
+    erased: u64,
+    /// By the position of its attestation, each erased event's ID with its stored and its computed hash.
+    unattested: BTreeMap<(u64, u32), (String, Digest, Digest)>,
 }
 
 /// The fields of an event that the next event is checked against.
@@ -75,23 +80,49 @@ impl VerifiedChain {
         Self {
             count,
             last: Some(ChainLink::from_event(last)),
+            ..Self::default()
         }
     }
 
-    /// Verifies and appends the next event.
+    /// Verifies and appends the next event. One with an erased comment is verified when its attestation follows.
     ///
     /// # Errors
     /// If the event was altered or does not follow the previous one.
     pub fn push(&mut self, event: &AuditEvent) -> Result<(), ChainError> {
         let computed = event.compute_hash();
         if computed != event.hash {
-            return Err(ChainError::Altered {
-                id: event.id.clone(),
-                given: event.hash,
-                computed,
-            });
+            let mismatch = (event.id.clone(), event.hash, computed);
+            let free = event.erased_in().filter(|at| !self.unattested.contains_key(at));
+            self.unattested
+                .insert(free.ok_or_else(|| altered(&mismatch))?, mismatch);
+            self.erased += 1;
         }
+        self.attest(event)?;
         self.append_link(&event.id, event.previous_hash, ChainLink::from_event(event))
+    }
+
+    /// Verifies the erased event that names `attestation`, if any. A caller that can look the attestation up may call
+    /// this before it is the next event.
+    ///
+    /// # Errors
+    /// If `attestation` does not have the hashes of that event.
+    pub fn attest(&mut self, attestation: &AuditEvent) -> Result<(), ChainError> {
+        let waiting = self.unattested.remove(&(attestation.position.index, attestation.seq));
+        let wrong = waiting.filter(|(_, given, computed)| attestation.attested_hashes() != Some((*given, *computed)));
+        wrong.map_or(Ok(()), |it| Err(altered(&it)))
+    }
+
+    /// Checks that every erased event so far has had its attestation.
+    ///
+    /// # Errors
+    /// For the first that has not.
+    pub fn check_attested(&self) -> Result<(), ChainError> {
+        self.unattested.values().next().map_or(Ok(()), |it| Err(altered(it)))
+    }
+
+    /// Number of events so far whose comment was erased.
+    pub const fn erased(&self) -> u64 {
+        self.erased
     }
 
     /// Appends the stub of a hidden event. Its hash cannot be recomputed, so only the links to its neighbours verify
@@ -100,6 +131,8 @@ impl VerifiedChain {
     /// # Errors
     /// If the stub does not follow the previous event.
     pub fn push_hidden(&mut self, stub: &AuditStub) -> Result<(), ChainError> {
+        // An erased event whose attestation is hidden is as unverified as a hidden one.
+        self.unattested.remove(&(stub.position.index, stub.seq));
         let link = ChainLink {
             position: stub.position,
             seq: stub.seq,
@@ -125,7 +158,7 @@ impl VerifiedChain {
     /// If events are missing at the end, or there are too many.
     pub fn finish(&self, head: &AuditHead) -> Result<(), ChainError> {
         if (self.count, self.hash()) == (head.count, head.hash) {
-            return Ok(());
+            return self.check_attested();
         }
         Err(ChainError::Truncated {
             given: self.count,
@@ -151,6 +184,14 @@ impl VerifiedChain {
         self.count += 1;
         self.last = Some(next);
         Ok(())
+    }
+}
+
+fn altered((id, given, computed): &(String, Digest, Digest)) -> ChainError {
+    ChainError::Altered {
+        id: id.clone(),
+        given: *given,
+        computed: *computed,
     }
 }
 

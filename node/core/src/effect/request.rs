@@ -29,7 +29,10 @@ impl PublishRequest {
                     (is_flipped && change.scope.replaces(&SettingsField::Inherit))
                         .then_some(Edit::Settings(&change.settings))
                 }
-                GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => None,
+                GovernanceChange::Identity(_)
+                | GovernanceChange::StampKey(_)
+                | GovernanceChange::Erasure(_)
+                | GovernanceChange::Cluster(_) => None,
             },
         }
     }

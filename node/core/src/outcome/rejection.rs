@@ -191,6 +191,10 @@ pub enum Rejection {
     /// The version never existed, or retention has dropped it.
     #[error("{key} has no retained version {version}")]
     VersionNotFound { key: ConfigKey, version: u64 },
+    #[error("version {version} of {key} was erased, and cannot be restored; submit the value that you want for review")]
+    VersionErased { key: ConfigKey, version: u64 },
+    #[error("the value cannot be erased: {detail}")]
+    ValueInUse { detail: String },
     #[error("{key} is final in {ancestor}; no namespace below may have it")]
     FinalKey { key: ConfigKey, ancestor: NamespacePath },
     #[error("the schema does not allow it (violations: {})", violations.len())]

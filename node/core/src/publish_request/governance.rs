@@ -13,6 +13,7 @@ use crate::identity::Identity;
 use crate::ids::{ClusterId, ConfigKey, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{Claim, NamespaceSettings, SettingsField};
+use crate::sweep::Erasure;
 
 /// A governance change that needs approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +33,8 @@ pub enum GovernanceChange {
     StampKey(StampKey),
     /// New cluster-wide governance; only on `/`.
     Cluster(ClusterChange),
+    /// Values and texts to remove from the history of the namespace and its descendants.
+    Erasure(Erasure),
 }
 
 impl GovernanceChange {
@@ -39,7 +42,7 @@ impl GovernanceChange {
         match self {
             Self::Identity(identity) => Some(identity),
             Self::Cluster(change) => Some(&change.governance.identity),
-            Self::Settings(_) | Self::Entry { .. } | Self::StampKey(_) => None,
+            Self::Settings(_) | Self::Entry { .. } | Self::StampKey(_) | Self::Erasure(_) => None,
         }
     }
 
@@ -48,7 +51,7 @@ impl GovernanceChange {
         match self {
             Self::Settings(change) => change.governance_stamp,
             Self::Cluster(change) => Some(change.governance_stamp),
-            Self::Entry { .. } | Self::Identity(_) | Self::StampKey(_) => None,
+            Self::Entry { .. } | Self::Identity(_) | Self::StampKey(_) | Self::Erasure(_) => None,
         }
     }
 
@@ -56,7 +59,7 @@ impl GovernanceChange {
         match self {
             Self::Settings(change) => change.stamped_at,
             Self::Cluster(change) => change.stamped_at,
-            Self::Entry { .. } | Self::Identity(_) | Self::StampKey(_) => None,
+            Self::Entry { .. } | Self::Identity(_) | Self::StampKey(_) | Self::Erasure(_) => None,
         }
     }
 
@@ -66,7 +69,7 @@ impl GovernanceChange {
         match self {
             Self::Settings(change) => &change.loosened,
             Self::Cluster(change) => &change.loosened,
-            Self::Entry { .. } | Self::Identity(_) | Self::StampKey(_) => &[],
+            Self::Entry { .. } | Self::Identity(_) | Self::StampKey(_) | Self::Erasure(_) => &[],
         }
     }
 }
@@ -159,10 +162,20 @@ impl PublishRequest {
                 GovernanceChange::Entry { .. }
                 | GovernanceChange::Identity(_)
                 | GovernanceChange::StampKey(_)
+                | GovernanceChange::Erasure(_)
                 | GovernanceChange::Cluster(_) => None,
             },
             Subject::Key(_) => None,
         }
+    }
+
+    pub fn erasure(&self) -> Option<&Erasure> {
+        if let Subject::Governance(change) = &self.subject
+            && let GovernanceChange::Erasure(erasure) = change.as_ref()
+        {
+            return Some(erasure);
+        }
+        None
     }
 
     pub fn deletes_namespace(&self) -> bool {

@@ -152,7 +152,10 @@ impl Coverage {
                 GovernanceChange::Entry { .. } => {
                     self.count("looser key metadata is approved", is_published);
                 }
-                GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) | GovernanceChange::Cluster(_) => {}
+                GovernanceChange::Identity(_)
+                | GovernanceChange::StampKey(_)
+                | GovernanceChange::Erasure(_)
+                | GovernanceChange::Cluster(_) => {}
             },
         }
     }

@@ -56,6 +56,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let scope = export::ExportScope {
             namespace,
             is_filtered: !filter.is_empty(),
+            shows_erased: ctx.bool_parameter("erased")?,
             is_visible: Box::new(move |event| filter.matches(event) && is_readable(event)),
         };
         export::export(app, scope).await?

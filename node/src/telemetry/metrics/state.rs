@@ -18,6 +18,7 @@ pub(super) struct StateMetrics {
     api_keys: IntGauge,
     overdue_expiries: IntGauge,
     invalid_standby_changes: IntGauge,
+    pending_sweeps: IntGauge,
 }
 
 impl StateMetrics {
@@ -34,12 +35,19 @@ impl StateMetrics {
                 "standby_changes_invalid",
                 "Approved standby changes that cannot be activated.",
             ),
+            pending_sweeps: builder.gauge(
+                "sweeps_pending",
+                "Unfinished erasures and re-encryptions, plus 1 while this node's files have what the last one replaced.",
+            ),
         }
     }
 
     pub(super) fn sample(&self, sample: &ScrapeInputs<'_>) {
         let state = sample.state;
         set(&self.namespaces, state.namespaces().len() as u64);
+        let running = state.cluster().map_or(0, |it| it.sweeps.pending.len() as u64);
+        let is_purged = matches!(sample.stats.pending_purge(), Ok(None));
+        set(&self.pending_sweeps, running + u64::from(!is_purged));
         set(&self.api_keys, sample.api_keys as u64);
         match state.read(|view| view.count_requests(RequestState::PendingReview, MAX_COUNTED_REQUESTS)) {
             Ok(open) => set(&self.open_requests, open as u64),

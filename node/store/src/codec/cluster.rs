@@ -29,6 +29,7 @@ impl Record for ClusterRecord {
             governance_request,
             identity_set_at,
             initial_version,
+            sweeps,
         } = self;
         ClusterRecordBody {
             cluster_id: cluster_id.to_string(),
@@ -43,6 +44,7 @@ impl Record for ClusterRecord {
             governance_request: governance_request.as_ref().map(ToString::to_string),
             identity_set_at: identity_set_at.map(Timestamp::as_millis),
             initial_version: initial_version.map(u32::from),
+            sweeps: (!sweeps.is_unused()).then(|| DocumentBody::from_value(sweeps)),
         }
     }
 
@@ -60,6 +62,7 @@ impl Record for ClusterRecord {
             governance_request: parse_optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
             identity_set_at: body.identity_set_at.map(decode_time),
             initial_version: decode_optional_u16(body.initial_version, "cluster.initialVersion")?,
+            sweeps: decode_optional_json(body.sweeps.as_ref(), "cluster.sweeps")?.unwrap_or_default(),
         })
     }
 

@@ -120,11 +120,11 @@ fn check_format(bytes: &[u8]) -> Result<(), LogError> {
     }
 }
 
-pub(super) fn log_family(database: &DB) -> &ColumnFamily {
+pub(crate) fn log_family(database: &DB) -> &ColumnFamily {
     database.cf_handle(keys::LOG_FAMILY).expect("opened with this family")
 }
 
-pub(super) fn meta_family(database: &DB) -> &ColumnFamily {
+pub(crate) fn meta_family(database: &DB) -> &ColumnFamily {
     database.cf_handle(keys::META_FAMILY).expect("opened with this family")
 }
 
@@ -151,7 +151,7 @@ pub(super) fn read_bounds_and_metadata(database: &DB) -> Result<RecoveredLog, Lo
     })
 }
 
-fn read_meta_row<R: Record>(database: &DB, key: &[u8]) -> Result<Option<R>, LogError> {
+pub(crate) fn read_meta_row<R: Record>(database: &DB, key: &[u8]) -> Result<Option<R>, LogError> {
     let row = database
         .get_pinned_cf(meta_family(database), key)
         .map_err(LogError::Access)?;

@@ -60,7 +60,7 @@ pub(crate) fn build(shared: &SharedState) -> Result<SnapshotDir, SnapshotError> 
     }
     let log_bytes = shared.counters.total_log_bytes();
     let dir = shared.snapshots_dir.join(format!("{BUILDING_PREFIX}state"));
-    let manifest = create_checkpoint(&visible.generation, &dir, current.as_ref())?;
+    let manifest = create_purged_checkpoint(&visible.generation, &dir, current.as_ref())?;
     write_manifest(&dir, &manifest)?;
     crash_point::reach("build-before-rename");
     let snapshot = promote_to_newest(shared, &dir, manifest)?;
@@ -98,6 +98,29 @@ pub(super) fn create_empty_dir(dir: &Path) -> Result<(), SnapshotError> {
         fs::remove_dir_all(dir).map_err(SnapshotError::file_error("remove", dir))?;
     }
     fs::create_dir(dir).map_err(SnapshotError::file_error("create", dir))
+}
+
+/// Creates a checkpoint without the bytes that the sweeps in it have replaced.
+fn create_purged_checkpoint(
+    generation: &Generation,
+    dir: &Path,
+    previous: Option<&SnapshotDir>,
+) -> Result<SnapshotManifest, SnapshotError> {
+    let covered = previous.and_then(|it| it.manifest().meta.last_log_id);
+    let mut purged = covered.map_or(0, |it| it.index);
+    loop {
+        let due = generation.purge_index()?;
+        if due > purged {
+            generation.compact().map_err(SnapshotError::Checkpoint)?;
+            crash_point::reach("build-after-compaction");
+            purged = due;
+        }
+        let manifest = create_checkpoint(generation, dir, previous)?;
+        // Another sweep may have finished meanwhile.
+        if generation.purge_index()? <= purged {
+            return Ok(manifest);
+        }
+    }
 }
 
 fn create_checkpoint(

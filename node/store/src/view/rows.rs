@@ -5,7 +5,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use confman_core::api_key::ApiKeyRecord;
-use confman_core::audit::AuditHead;
+use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::cluster::{ClusterRecord, StampKey};
 use confman_core::comment::Comment;
 use confman_core::digest::Digest;
@@ -272,6 +272,10 @@ impl<R: RowSource> StateView for View<R> {
 
     fn idempotency(&self, key: Digest) -> Result<Option<IdempotencyRecord>, ReadError> {
         self.0.get_record(Family::State, &keys::idempotency_record_key(key))
+    }
+
+    fn audit_event(&self, index: u64, seq: u32) -> Result<Option<AuditEvent>, ReadError> {
+        self.0.get_record(Family::Audit, &keys::audit_event_key(index, seq))
     }
 
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, ReadError> {

@@ -226,7 +226,9 @@ pub(crate) fn format_review_settings(request: &PublishRequestView) -> String {
         Some(GovernanceChange::Settings(change)) => (json!(change.settings), WORKFLOW),
         Some(GovernanceChange::Identity(identity)) => (json!(identity), &["/forges"][..]),
         Some(GovernanceChange::Cluster(change)) => (json!(change.governance), &["/identity/forges"][..]),
-        Some(GovernanceChange::Entry { .. } | GovernanceChange::StampKey(_)) | None => return String::new(),
+        Some(GovernanceChange::Entry { .. } | GovernanceChange::StampKey(_) | GovernanceChange::Erasure(_)) | None => {
+            return String::new();
+        }
     };
     let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
     let is_partly_shown = |pointer: &&&str| {

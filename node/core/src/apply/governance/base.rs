@@ -20,8 +20,8 @@ pub(crate) fn content_digest<V: StateView>(
 ) -> ApplyResult<Digest, V> {
     let base_digest = match change {
         GovernanceChange::Settings(change) => fields_digest(namespace, &change.scope),
-        // Adding a stamp key does not depend on the existing keys.
-        GovernanceChange::StampKey(_) => None,
+        // Neither depends on any settings.
+        GovernanceChange::StampKey(_) | GovernanceChange::Erasure(_) => None,
         GovernanceChange::Entry { key, meta: _ } => context.entry(&namespace.path, key)?.as_ref().map(meta_digest),
         GovernanceChange::Identity(_) => Some(Digest::of_canonical(&context.cluster()?.identity)),
         GovernanceChange::Cluster(_) => Some(ClusterGovernance::in_force(context.cluster()?, namespace).digest()),

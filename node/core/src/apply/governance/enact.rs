@@ -2,19 +2,20 @@
 //! kind of change.
 
 use crate::access::Role;
-use crate::apply::context::{ApplyResult, Context, load_retained_version};
+use crate::apply::context::{ApplyError, ApplyResult, Context, load_retained_version};
 use crate::apply::journal::Journal;
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster::{ClusterGovernance, ClusterRecord, StampKey};
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::identity::Identity;
-use crate::ids::ConfigKey;
+use crate::ids::{ConfigKey, RequestId};
 use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{ClusterChange, PublishRequest, SettingsChange};
 use crate::state::{Change, StateView};
+use crate::sweep::{Erasure, Sweep, Usage};
 
 use super::change::{GovernanceAudit, write_namespace};
 use super::delegation::check_may_declare;
@@ -223,6 +224,36 @@ pub(crate) fn apply_stamp_key<V: StateView>(
         action: AuditAction::StampKeyRegistered,
         change: AuditChange::from_digests(None, Some(Digest::of_canonical(key))),
     })
+}
+
+/// Leaves an approved erasure for the leader to carry out.
+pub(crate) fn start_erasure<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    id: &RequestId,
+    erasure: &Erasure,
+) -> ApplyResult<GovernanceAudit, V> {
+    check_erasable(context, erasure)?;
+    let mut cluster = context.cluster()?.clone();
+    cluster.sweeps.pending.insert(Sweep::Erasure(id.clone()));
+    journal.put(Change::PutCluster(cluster));
+    Ok(GovernanceAudit {
+        action: AuditAction::EntryDescribed,
+        change: AuditChange::from_digests(None, Some(Digest::of_canonical(erasure))),
+    })
+}
+
+/// Rejects an erasure of a value that is in use at the key that names it.
+pub(crate) fn check_erasable<V: StateView>(context: &Context<'_, V>, erasure: &Erasure) -> ApplyResult<(), V> {
+    let mut usage = Usage::new(context.view);
+    for (digest, places) in &erasure.values {
+        for (namespace, key) in places {
+            if let Some(detail) = usage.find(namespace, key, *digest).map_err(ApplyError::Storage)? {
+                Err(Rejection::ValueInUse { detail })?;
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The settings of `root`, with its admins replaced by the root admins in `desired`.

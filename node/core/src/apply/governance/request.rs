@@ -58,7 +58,10 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
             governance_request: Some(id.clone()),
             ..context.cluster()?.clone()
         })),
-        GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_) => None,
+        GovernanceChange::Entry { .. }
+        | GovernanceChange::Identity(_)
+        | GovernanceChange::StampKey(_)
+        | GovernanceChange::Erasure(_) => None,
     };
     let writers = change.loosenings().iter().flat_map(|loosened| &loosened.written_by);
     let contributors = writers.cloned().chain(caller.principal_and_login()).collect();

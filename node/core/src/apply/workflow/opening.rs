@@ -7,7 +7,8 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field, live_digest, load_retained_version,
+    ApplyError, ApplyResult, Context, Lineage, check_not_erased, granting_groups, invalid_field, live_digest,
+    load_retained_version,
 };
 use crate::apply::inheritance::effect_of_edit;
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -483,6 +484,7 @@ pub(crate) fn load_rollback_target<V: StateView>(
         Err(invalid_field("toVersion", format!("version {number} is live")))?;
     }
     let version = load_retained_version(context, namespace, key, number)?;
+    check_not_erased(&version)?;
     if live.is_none() && version.value.is_none() {
         let detail = format!("version {number} is a deletion, and the key is deleted already");
         Err(invalid_field("toVersion", detail))?;

@@ -240,6 +240,7 @@ fn apply_governance_change<V: StateView>(
         GovernanceChange::Entry { key, meta } => enact::apply_entry_meta(context, journal, namespace, key, meta)?,
         GovernanceChange::Identity(identity) => enact::apply_identity(context, journal, identity)?,
         GovernanceChange::StampKey(key) => enact::apply_stamp_key(context, journal, key)?,
+        GovernanceChange::Erasure(erasure) => enact::start_erasure(context, journal, &request.id, erasure)?,
         GovernanceChange::Cluster(change) => {
             enact::apply_cluster_governance(context, journal, namespace, &request.requested_by, change)?
         }

@@ -1,20 +1,17 @@
 //! Writes the next version of a key, a value or a tombstone, and prunes versions that are past retention.
 
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
 use crate::apply::journal::Journal;
 use crate::apply::validation::schema_revision;
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta, Expiry, Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, Period, RequestId};
-use crate::namespace::{HistoryRetention, effective_retention, inheritance_chain, iter_lineage};
+use crate::namespace::{effective_retention, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
+use crate::sweep::prune_versions;
 use crate::value::ConfigValue;
-
-/// Maximum versions that one publish prunes, so that a newly shortened retention cannot stall the log.
-const MAX_PRUNED_VERSIONS: u64 = 16;
-const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
 pub(crate) struct NewVersion<'a> {
     pub(crate) namespace: &'a NamespacePath,
@@ -46,6 +43,9 @@ pub(crate) fn publish_version<V: StateView>(
             entry.rotation_noted,
         )
     });
+    if new.value.as_ref().is_some_and(ConfigValue::is_erased) {
+        Err(invalid_field("value", format!("the value of {} was erased", new.key)))?;
+    }
     let retention = effective_retention(iter_lineage(lineage));
     let needs_previous = new.expires_after.is_some() || retention.is_some();
     let previous = needs_previous.then(|| context.view.version(new.namespace, new.key, last));
@@ -82,7 +82,8 @@ pub(crate) fn publish_version<V: StateView>(
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
     if let Some(retention) = retention {
-        prune_versions(context, journal, &mut entry, retention, returns_to)?;
+        let pruned = prune_versions(context.view, &mut entry, retention, returns_to, context.time);
+        journal.put_all(pruned.map_err(ApplyError::Storage)?);
     }
     journal.put(Change::PutEntry(entry));
     journal.put(Change::PutContentRevision {
@@ -91,41 +92,6 @@ pub(crate) fn publish_version<V: StateView>(
     });
     delete_published_draft(context, journal, new.namespace, new.key, head.digest)?;
     Ok(head)
-}
-
-/// Prunes unpinned versions that exceed both the count and the age limit, oldest first. Those from `returns_to` on, which
-/// an undo or an expiry restores, always stay.
-fn prune_versions<V: StateView>(
-    context: &Context<'_, V>,
-    journal: &mut Journal,
-    entry: &mut ConfigEntry,
-    retention: HistoryRetention,
-    returns_to: u64,
-) -> ApplyResult<(), V> {
-    let retained_count = u64::from(retention.versions.max(HistoryRetention::MIN_VERSIONS));
-    let newest_prunable = entry.last_version.saturating_sub(retained_count);
-    let newest_prunable = newest_prunable.min(returns_to.saturating_sub(1));
-    let end = newest_prunable.min(entry.oldest_version.saturating_add(MAX_PRUNED_VERSIONS - 1));
-    let cutoff = context.time.as_millis() - i64::from(retention.days) * MS_PER_DAY;
-    while entry.oldest_version <= end {
-        let number = entry.oldest_version;
-        let found = context.view.version(&entry.namespace, &entry.key, number);
-        let is_recent = found
-            .map_err(ApplyError::Storage)?
-            .is_some_and(|version| version.published_at.as_millis() > cutoff);
-        if is_recent {
-            break;
-        }
-        if !entry.meta.pins.contains(&number) {
-            journal.put(Change::DeleteVersion {
-                namespace: entry.namespace.clone(),
-                key: entry.key.clone(),
-                number,
-            });
-        }
-        entry.oldest_version = number + 1;
-    }
-    Ok(())
 }
 
 /// Deletes the key's draft if it is the change that was just published.

@@ -364,6 +364,10 @@ fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
 /// Checks that the reviewer's channel is open. A governance request may be reviewed over HTTP even if an object manages
 /// the namespace, unless the workflow closes HTTP explicitly.
 fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
+    if review.request.erasure().is_some() {
+        // It has no other channel.
+        return Ok(());
+    }
     let is_governance = match review.request.subject {
         Subject::Governance(_) => true,
         Subject::Key(_) => false,

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, load_retained_version,
+    ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, check_not_erased, load_retained_version,
 };
 use crate::apply::inheritance::{effect_of_edit, final_override_reason, path_or_placeholder};
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -99,6 +99,11 @@ pub(crate) fn check_undo_available<V: StateView>(
                 "{key} has changed since, to version {last}; submit the values that you want for review"
             )))?;
         }
+        let restored = context
+            .view
+            .permanent_version(&request.namespace, change.key, change.base_version);
+        let restored = restored.map_err(ApplyError::Storage)?;
+        restored.iter().try_for_each(check_not_erased)?;
     }
     Ok(end)
 }
@@ -304,10 +309,12 @@ pub(crate) fn load_restored_version<V: StateView>(
     let load = |number| (number > 0).then(|| load_retained_version(context, namespace, key, number));
     let found = load(base).transpose()?;
     let returns_to = found.as_ref().map(|it| context.view.returns_to(it)).transpose();
-    match returns_to.map_err(ApplyError::Storage)?.flatten() {
-        Some(number) => load(number).transpose(),
-        None => Ok(found),
-    }
+    let restored = match returns_to.map_err(ApplyError::Storage)?.flatten() {
+        Some(number) => load(number).transpose()?,
+        None => found,
+    };
+    restored.iter().try_for_each(check_not_erased)?;
+    Ok(restored)
 }
 
 /// Republishes the version of one key that the request replaced.

@@ -31,6 +31,8 @@ pub(super) struct ExportScope {
     pub(super) namespace: NamespacePath,
     /// Whether the query leaves out events that the caller could read.
     pub(super) is_filtered: bool,
+    /// Whether events with an erased comment are shown. Verifiers before 0.4.0 take them for altered ones.
+    pub(super) shows_erased: bool,
     /// Returns whether an event inside `namespace` matches the query's filter and may be read by the caller.
     pub(super) is_visible: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
@@ -47,6 +49,7 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
         EXPORT_MEDIA_TYPES.iter().any(|known| known.eq_ignore_ascii_case(name)) && !parts.any(is_zero_quality)
     });
     if !requested {
+        reject_parameters(ctx, &["erased"], "is for an export; a page always has such events")?;
         return Ok(false);
     }
     let reason = "is for pages; an export is always the whole chain";
@@ -69,8 +72,8 @@ fn is_zero_quality(part: &str) -> bool {
 
 /// Starts streaming an export that ends at the chain's current head.
 pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Body>, Problem> {
-    let (head, cluster) = app
-        .read_blocking(|view| Ok((view.audit_head()?, view.cluster()?)))
+    let (head, cluster, applied) = app
+        .read_blocking(|view| Ok((view.audit_head()?, view.cluster()?, view.applied_position())))
         .await?;
     let cluster = cluster.ok_or_else(|| Problem::new(ProblemType::NotInitialised, "the cluster is not initialised"))?;
     let begin = AuditLine::Begin(AuditBegin {
@@ -89,6 +92,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         permits: Arc::clone(app.audit_permits()),
         scope,
         head,
+        last_index: applied.map_or(0, |it| it.index),
         last_position: None,
         lines: first,
         exported: 0,
@@ -109,6 +113,8 @@ struct AuditExporter {
     permits: Arc<Semaphore>,
     scope: ExportScope,
     head: AuditHead,
+    /// The export has the events of every log entry up to this one.
+    last_index: u64,
     last_position: Option<AuditPosition>,
     /// Encoded lines that have not been sent yet.
     lines: Vec<u8>,
@@ -179,7 +185,8 @@ impl AuditExporter {
     fn write_event(&mut self, event: &AuditEvent) -> Result<(), serde_json::Error> {
         let namespace = &event.resource.namespace;
         let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
-        let line = if is_inside && (self.scope.is_visible)(event) {
+        let has_attestation = |(index, _)| self.scope.shows_erased && index <= self.last_index;
+        let line = if is_inside && event.erased_in().is_none_or(has_attestation) && (self.scope.is_visible)(event) {
             AuditLine::Event(Box::new(event.clone()))
         } else {
             self.hidden += 1;

@@ -143,17 +143,25 @@ impl ChainVerifier {
             walk: BATCH_SIZE,
         };
         let before = self.chain.count();
+        let mut attestations = Vec::new();
         view.audit_in_subtree(&NamespacePath::root(), range, |event| {
             if self.chain.count() == head.count || self.error.is_some() {
                 return FilterAction::End;
             }
             self.error = self.chain.push(event).err();
+            attestations.extend(event.erased_in());
             self.last_position = Some(AuditPosition {
                 index: event.position.index,
                 seq: event.seq,
             });
             FilterAction::PassOver
         })?;
+        // Look the attestations up now: a cursor does not carry the erased events along.
+        for (index, seq) in attestations {
+            let attested = view.audit_event(index, seq)?.map(|it| self.chain.attest(&it));
+            self.error = self.error.or(attested.and_then(Result::err));
+        }
+        self.error = self.error.or(self.chain.check_attested().err());
         if self.error.is_none() && self.chain.count() == before {
             self.error = self.chain.finish(head).err();
         }

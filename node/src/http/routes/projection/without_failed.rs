@@ -52,6 +52,9 @@ pub(super) fn leave_out(
                 continue;
             }
             let previous = match view.version(layer, &key, number - 1)? {
+                Some(previous) if previous.is_erased() => {
+                    return refuse(format!("the value that {key} had before was erased"));
+                }
                 Some(previous) => previous.value.map_or(0, |_| previous.number),
                 None if number == 1 => 0,
                 None => return refuse(format!("retention has dropped the value that {key} had before")),

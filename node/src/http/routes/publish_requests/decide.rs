@@ -8,8 +8,8 @@ use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{
-    ActivateStandby, AuthenticatedReview, Command, DismissApproval, Review, ReviewRequest, WithdrawCause,
-    WithdrawRequest,
+    ActivateStandby, AuthenticatedReview, Command, DecideErasure, DismissApproval, Review, ReviewRequest,
+    WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
@@ -51,7 +51,15 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         digest: reviewed_digest(decision, decision_body.digest, &request)?,
         comment: decision_body.comment,
     };
-    let result = write::propose(app, incoming, decision_command(decision, request.id, review)).await?;
+    let is_erasure = request.erasure().is_some();
+    let command = match decision_command(decision, request.id, review) {
+        Command::ApproveRequest(review) | Command::RejectRequest(review) if is_erasure => {
+            let is_approval = decision == Decision::Approve;
+            Command::DecideErasure(DecideErasure { is_approval, review })
+        }
+        other => other,
+    };
+    let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
     };

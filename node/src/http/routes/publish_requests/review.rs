@@ -265,6 +265,7 @@ fn diff_governance(
             cluster.and_then(|cluster| to_config_value(&cluster.identity)),
             to_config_value(identity),
         ),
+        GovernanceChange::Erasure(erasure) => (None, to_config_value(&erasure.targets)),
         GovernanceChange::StampKey(key) => (None, to_config_value(key)),
         GovernanceChange::Cluster(change) => {
             let root = view.namespace(&request.namespace)?;

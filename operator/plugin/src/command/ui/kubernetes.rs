@@ -225,9 +225,13 @@ async fn find_review_target(
                 find_governance_target::<ConfmanCluster>(backend, namespace, &backend.cluster.name, &request.id);
             found.await.map(Some)
         }
-        Some(GovernanceChange::Entry { .. } | GovernanceChange::Identity(_) | GovernanceChange::StampKey(_)) | None => {
-            Ok(None)
-        }
+        Some(
+            GovernanceChange::Entry { .. }
+            | GovernanceChange::Identity(_)
+            | GovernanceChange::StampKey(_)
+            | GovernanceChange::Erasure(_),
+        )
+        | None => Ok(None),
     }
 }
 

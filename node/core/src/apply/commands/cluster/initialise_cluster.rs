@@ -17,6 +17,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::InitialiseCluster;
 use crate::state::{Change, StateView};
+use crate::sweep::Sweeps;
 
 pub(crate) fn apply<V: StateView>(
     context: &Context<'_, V>,
@@ -64,6 +65,7 @@ pub(crate) fn apply<V: StateView>(
         governance_request: None,
         identity_set_at: None,
         initial_version: command.initial_version,
+        sweeps: Sweeps::default(),
     }));
     let root = root_namespace(context, command);
     let change = rules::settings_audit_change(None, &root.settings);

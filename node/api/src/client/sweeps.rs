@@ -1,0 +1,39 @@
+//! Client methods that erase and re-encrypt stored values. They need cluster version 4.
+
+use confman_core::ids::NamespacePath;
+use reqwest::Method;
+
+use super::{Client, ClientError};
+use crate::encryption::{EncryptionKeysView, ReencryptionBody};
+use crate::erasure::{ErasureBody, ErasureView};
+
+impl Client {
+    /// Lists the copies that an erasure would remove, and changes nothing.
+    pub async fn plan_erasure(&self, body: &ErasureBody) -> Result<ErasureView, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/erasures?dryRun=true".to_owned(), body)?;
+        self.send_write(&request).await
+    }
+
+    /// Opens the request for an erasure, which a second admin approves like any other.
+    pub async fn request_erasure(&self, body: &ErasureBody) -> Result<ErasureView, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/erasures".to_owned(), body)?;
+        self.send_write(&request).await
+    }
+
+    /// Counts the values of the subtree `namespace` by encryption key. The node reads its whole history for that.
+    pub async fn list_encryption_keys(&self, namespace: &NamespacePath) -> Result<EncryptionKeysView, ClientError> {
+        self.get(format!(
+            "/api/v1/admin/encryption-keys?consistency=linearizable&namespace={namespace}"
+        ))
+        .await
+    }
+
+    /// Starts re-encrypting the subtree `namespace`, and returns at once.
+    pub async fn reencrypt(&self, namespace: &NamespacePath) -> Result<ReencryptionBody, ClientError> {
+        let body = ReencryptionBody {
+            namespace: namespace.clone(),
+        };
+        let path = "/api/v1/admin/encryption-keys:reencrypt".to_owned();
+        self.send_write(&self.json_request(Method::POST, path, &body)?).await
+    }
+}

@@ -1,0 +1,91 @@
+//! Types of the routes that erase values and texts from the history.
+
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use garde::Validate;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+pub use confman_core::sweep::ErasureTarget;
+
+/// What no erasure can remove, as sentences for the person who asks for one.
+pub const BEYOND_REACH: [&str; 6] = [
+    "Rotate the secret: whoever could read it may have kept it.",
+    "Backups and audit exports from before the erasure keep it, as do volumes that were removed or set aside.",
+    "Kubernetes objects keep it: PublishRequests, ConfigSets, ConfigMaps, Events, and the backups of etcd.",
+    "Git, pull requests, webhook receivers, log collectors and the applications that read it keep it.",
+    "Digests and hashes stay, so a short or common value or text can be confirmed by guessing.",
+    "A larger value or text that only contains it is no copy: name that version or comment too.",
+];
+
+/// Asks a second admin to erase every copy of some values or texts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
+pub struct ErasureBody {
+    /// The namespace whose admins decide. The targets must be in it or below it, and only copies there are erased.
+    #[schema(value_type = String, example = "/shop")]
+    pub namespace: NamespacePath,
+    /// 1 to 32 objects, each with a `kind`: `version` (`namespace`, `key`, `version`), `values` (`requestId`, optional
+    /// `key`), `reason` (`requestId`), `comment` (`requestId`, `number`), `step` (`requestId`, `index`) or `event` (`id`).
+    #[schema(value_type = Vec<Object>)]
+    pub targets: Vec<ErasureTarget>,
+}
+
+/// An erasure that was requested, or that a dry run has planned.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ErasureView {
+    /// The request that a second admin must approve; absent in a dry run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub request_id: Option<RequestId>,
+    /// In a dry run, the first 1,000 copies in the namespaces that the caller may read.
+    #[serde(default)]
+    pub copies: Vec<CopyView>,
+    /// True if there are more copies than are listed. They are erased too.
+    #[serde(default)]
+    pub truncated: bool,
+    /// What the erasure cannot remove, and what to do about that.
+    pub beyond_reach: Vec<String>,
+}
+
+/// A place where Confman stores what is to be erased.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CopyView {
+    /// The namespace that it belongs to.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// Such as `version 3 of db.password` or `request pr-12`.
+    pub place: String,
+    /// Why it would stay, and how to change that; absent if it would be erased.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept: Option<String>,
+}
+
+/// What erasures and retention have to do with a request.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", default)]
+pub struct RequestErasureView {
+    /// If the request is an erasure, what it erases, as in `ErasureBody`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<Object>)]
+    pub targets: Vec<ErasureTarget>,
+    /// The keys whose values an erasure or retention has removed from the request.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub erased_keys: Vec<ConfigKey>,
+}
+
+impl RequestErasureView {
+    pub(crate) fn from_request(request: &confman_core::publish_request::PublishRequest) -> Option<Self> {
+        let erased = request
+            .changes()
+            .filter(|it| it.value.is_some_and(confman_core::value::ConfigValue::is_erased));
+        let view = Self {
+            targets: request.erasure().map(|it| it.targets.clone()).unwrap_or_default(),
+            erased_keys: erased.map(|it| it.key.clone()).collect(),
+        };
+        (view != Self::default()).then_some(view)
+    }
+}

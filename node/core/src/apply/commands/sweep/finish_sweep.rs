@@ -1,0 +1,51 @@
+//! Records the end of a sweep, which makes every member remove the replaced bytes from its files.
+
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyError, ApplyResult, Context};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::audit::AuditAction;
+use crate::comment::Comment;
+use crate::outcome::Outcome;
+use crate::principal::Principal;
+use crate::proposal::FinishSweep;
+use crate::state::{Change, StateView};
+use crate::sweep::{Erasure, Sweep};
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &FinishSweep) -> ApplyResult<StateUpdate, V> {
+    let (mut cluster, outcome) = (context.cluster()?.clone(), Outcome::Swept { rows: 0 });
+    if !cluster.sweeps.pending.remove(&command.sweep) && command.sweep != Sweep::Retention {
+        return Ok(StateUpdate::unchanged(outcome));
+    }
+    (cluster.sweeps.purge_index, cluster.sweeps.purged_at) = (context.position.index, Some(context.time));
+    let (mut journal, nodes) = (Journal::new(context), Principal::nodes());
+    let note = |end: &str, rest: &str| match command.skipped {
+        0 => end.to_owned(),
+        count => format!("{end}; copies that {rest}: {count}"),
+    };
+    match &command.sweep {
+        Sweep::Erasure(id) => {
+            let (request, text) = (
+                context.load_request(id)?,
+                note(Erasure::FINISHED, "stay because they are in use"),
+            );
+            let event = AuditEventBuilder::new(AuditAction::RequestCommented, &nodes, &request.namespace);
+            journal.record_event(event.for_request(&request).comment(Some(&text)));
+            let earlier = context.view.comments(id).map_err(ApplyError::Storage)?;
+            journal.put(Change::PutComment(Box::new(Comment {
+                request_id: id.clone(),
+                number: earlier.last().map_or(1, |last| last.number + 1),
+                author: nodes,
+                at: context.time,
+                key: None,
+                text,
+            })));
+        }
+        Sweep::Reencryption(path) => {
+            let event = AuditEventBuilder::new(AuditAction::EntryDescribed, &nodes, path);
+            journal.record_event(event.comment(Some(&note("re-encryption has finished", "no key can decrypt"))));
+        }
+        Sweep::Retention => {}
+    }
+    journal.put(Change::PutCluster(cluster));
+    Ok(journal.finish(outcome))
+}

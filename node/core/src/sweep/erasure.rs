@@ -1,0 +1,188 @@
+//! What an erasure is for, and which stored values and texts are copies of that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use super::{Row, Table, Usage, covers};
+use crate::digest::Digest;
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::state::StateView;
+use crate::value::ConfigValue;
+
+/// Anything shorter, such as `true` or `ok`, is a copy only under the same key or in the same request.
+const MIN_DISTINCTIVE_BYTES: usize = 8;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(
+    tag = "kind",
+    rename_all = "camelCase",
+    rename_all_fields = "camelCase",
+    deny_unknown_fields
+)]
+pub enum ErasureTarget {
+    Version {
+        namespace: NamespacePath,
+        key: ConfigKey,
+        version: u64,
+    },
+    /// The values of a closed request, or that of one of its keys.
+    Values {
+        request_id: RequestId,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        key: Option<ConfigKey>,
+    },
+    Reason {
+        request_id: RequestId,
+    },
+    Comment {
+        request_id: RequestId,
+        number: u64,
+    },
+    /// The comment on a decision. `index` counts the request's steps from 0.
+    Step {
+        request_id: RequestId,
+        index: usize,
+    },
+    /// The comment of an audit event.
+    Event {
+        id: String,
+    },
+}
+
+impl std::fmt::Display for ErasureTarget {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Version {
+                namespace,
+                key,
+                version,
+            } => write!(formatter, "version {version} of {}", namespace.join(key)),
+            Self::Values { request_id, key: None } => write!(formatter, "the values of request {request_id}"),
+            Self::Values {
+                request_id,
+                key: Some(key),
+            } => write!(formatter, "the value of {key} in request {request_id}"),
+            Self::Reason { request_id } => write!(formatter, "the reason of request {request_id}"),
+            Self::Comment { request_id, number } => write!(formatter, "comment {number} on request {request_id}"),
+            Self::Step { request_id, index } => {
+                write!(formatter, "the comment on step {index} of request {request_id}")
+            }
+            Self::Event { id } => write!(formatter, "the comment of audit event {id}"),
+        }
+    }
+}
+
+/// The subject of a request to erase. It names values and texts by digest, so that it is no copy itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Erasure {
+    pub targets: Vec<ErasureTarget>,
+    pub summary: String,
+    /// By digest, where the targets have each value.
+    pub(crate) values: BTreeMap<Digest, BTreeSet<(NamespacePath, ConfigKey)>>,
+    pub(crate) texts: Vec<ErasedText>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub(crate) struct ErasedText {
+    pub(crate) digest: Digest,
+    pub(crate) request_id: Option<RequestId>,
+}
+
+pub(crate) fn text_digest(text: &str) -> Digest {
+    Digest::of(text.as_bytes())
+}
+
+/// What an erasure has found in one row.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Erased {
+    /// The row's namespace; `None` if it has no copy.
+    pub namespace: Option<NamespacePath>,
+    pub is_changed: bool,
+    pub is_outside: bool,
+    /// Why a copy in the row stays.
+    pub kept: Option<String>,
+}
+
+impl Erasure {
+    pub const MAX_TARGETS: usize = 32;
+    /// The audit log's comment, and the node's on the request, once every copy is erased.
+    pub const FINISHED: &str = "the erasure has finished";
+
+    /// The tables that may have copies.
+    pub fn tables(&self) -> Vec<Table> {
+        let mut tables = Vec::new();
+        tables.extend(Table::WITH_VALUES.into_iter().filter(|_| !self.values.is_empty()));
+        for table in Table::WITH_TEXTS.into_iter().filter(|_| !self.texts.is_empty()) {
+            if !tables.contains(&table) {
+                tables.push(table);
+            }
+        }
+        tables
+    }
+
+    /// Erases the copies in `row` if it belongs to the subtree `scope`. Texts are replaced by `marker`.
+    pub fn erase<V: StateView>(
+        &self,
+        usage: &mut Usage<'_, V>,
+        scope: &NamespacePath,
+        row: &mut Row,
+        marker: &str,
+    ) -> Result<Erased, V::Error> {
+        let request_id = row.request_id().cloned();
+        let has_value = (row.values_mut().iter()).any(|(key, it)| self.is_copy(key, it));
+        let has_text = (row.texts_mut().iter()).any(|it| self.find_text(it, request_id.as_ref()).is_some());
+        let namespace = (has_value || has_text).then(|| row.namespace(usage.view));
+        let Some(namespace) = namespace.transpose()?.flatten() else {
+            return Ok(Erased::default());
+        };
+        let mut erased = Erased {
+            namespace: Some(namespace.clone()),
+            ..Erased::default()
+        };
+        if !covers(usage.view, scope, &namespace)? {
+            erased.is_outside = true;
+            erased.kept = Some(format!(
+                "an erasure within {scope} does not reach it; erase it within {namespace} or /"
+            ));
+            return Ok(erased);
+        }
+        for (key, value) in row.values_mut().into_iter().filter(|(key, it)| self.is_copy(key, it)) {
+            if let Some(reason) = usage.find(&namespace, &key, value.digest())? {
+                erased.kept = Some(reason);
+            } else {
+                value.erase();
+                erased.is_changed = true;
+            }
+        }
+        for text in row.texts_mut() {
+            if let Some(start) = self.find_text(text, request_id.as_ref()) {
+                text.replace_range(start.., marker);
+                erased.is_changed = true;
+            }
+        }
+        Ok(erased)
+    }
+
+    fn is_copy(&self, key: &ConfigKey, value: &ConfigValue) -> bool {
+        let is_distinctive = value.canonical_bytes().len() >= MIN_DISTINCTIVE_BYTES;
+        let places = self.values.get(&value.digest());
+        places.is_some_and(|places| is_distinctive || places.iter().any(|(_, known)| known == key))
+    }
+
+    /// Returns where a copy starts in `text`. The nodes quote a text only at the end of their own, after a colon.
+    fn find_text(&self, text: &str, request_id: Option<&RequestId>) -> Option<usize> {
+        if self.texts.is_empty() {
+            return None;
+        }
+        let quotes = text.match_indices(": ").map(|(at, separator)| at + separator.len());
+        std::iter::once(0).chain(quotes).find(|start| {
+            let rest = text.get(*start..).unwrap_or_default();
+            let (digest, is_distinctive) = (text_digest(rest), rest.len() >= MIN_DISTINCTIVE_BYTES);
+            let is_copy = |it: &ErasedText| is_distinctive || it.request_id.as_ref() == request_id;
+            self.texts.iter().any(|it| it.digest == digest && is_copy(it))
+        })
+    }
+}

@@ -1,0 +1,150 @@
+//! Decides what `historyRetention` drops: versions at each publish and, with `allCopies`, any copy at any time.
+
+use super::Row;
+use super::usage::held_versions;
+use crate::entry::{ConfigEntry, Version};
+use crate::ids::{NamespacePath, Timestamp};
+use crate::namespace::{HistoryRetention, effective_retention, iter_lineage};
+use crate::publish_request::PublishRequest;
+use crate::state::{Change, StateView};
+
+/// Maximum versions of a key that one step drops, so that a newly shortened retention cannot stall the log.
+const MAX_PRUNED_VERSIONS: u64 = 16;
+const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
+
+/// Drops the unpinned versions of `entry` that exceed both the count and the age limit, oldest first. Those from
+/// `first_needed` on always stay.
+pub(crate) fn prune_versions<V: StateView>(
+    view: &V,
+    entry: &mut ConfigEntry,
+    retention: HistoryRetention,
+    first_needed: u64,
+    now: Timestamp,
+) -> Result<Vec<Change>, V::Error> {
+    let retained_count = u64::from(retention.versions.max(HistoryRetention::MIN_VERSIONS));
+    let newest = entry.last_version.saturating_sub(retained_count);
+    prune_up_to(
+        view,
+        entry,
+        newest.min(first_needed.saturating_sub(1)),
+        cutoff(retention, now),
+    )
+}
+
+fn prune_up_to<V: StateView>(
+    view: &V,
+    entry: &mut ConfigEntry,
+    newest: u64,
+    cutoff: Timestamp,
+) -> Result<Vec<Change>, V::Error> {
+    let end = newest.min(entry.oldest_version.saturating_add(MAX_PRUNED_VERSIONS - 1));
+    let mut changes = Vec::new();
+    while entry.oldest_version <= end {
+        let number = entry.oldest_version;
+        let found = view.version(&entry.namespace, &entry.key, number)?;
+        if found.is_some_and(|version| version.published_at > cutoff) {
+            break;
+        }
+        if !entry.meta.pins.contains(&number) {
+            changes.push(Change::DeleteVersion {
+                namespace: entry.namespace.clone(),
+                key: entry.key.clone(),
+                number,
+            });
+        }
+        entry.oldest_version = number + 1;
+    }
+    Ok(changes)
+}
+
+fn cutoff(retention: HistoryRetention, now: Timestamp) -> Timestamp {
+    Timestamp::from_millis(now.as_millis() - i64::from(retention.days) * MS_PER_DAY)
+}
+
+/// Returns the changes that retention with `allCopies` makes to `row`. The oldest version of a key stands for all.
+pub fn expire<V: StateView>(view: &V, mut row: Row, now: Timestamp) -> Result<Vec<Change>, V::Error> {
+    let has_values = !row.values_mut().is_empty();
+    let namespace = row.namespace(view)?;
+    let retention = namespace.map(|path| sweeping_retention(view, &path)).transpose()?;
+    let Some(retention) = retention.flatten() else {
+        return Ok(Vec::new());
+    };
+    match row {
+        Row::Version(version) => expire_versions(view, &version, retention, now),
+        Row::Request(request) if has_values => expire_request(view, request, cutoff(retention, now)),
+        Row::Idempotency(record) if has_values && record.ends_at < now => Ok(vec![Change::DeleteIdempotency {
+            ends_at: record.ends_at,
+            key: record.key,
+        }]),
+        Row::Request(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) => Ok(Vec::new()),
+    }
+}
+
+/// What a deleted namespace has left follows its nearest ancestor.
+fn sweeping_retention<V: StateView>(view: &V, path: &NamespacePath) -> Result<Option<HistoryRetention>, V::Error> {
+    let mut lineage = Vec::new();
+    for ancestor in path.self_and_ancestors() {
+        lineage.extend(view.namespace(&ancestor)?);
+    }
+    Ok(effective_retention(iter_lineage(&lineage)).filter(|it| it.all_copies))
+}
+
+fn expire_versions<V: StateView>(
+    view: &V,
+    oldest: &Version,
+    retention: HistoryRetention,
+    now: Timestamp,
+) -> Result<Vec<Change>, V::Error> {
+    let (namespace, key, cutoff) = (&oldest.namespace, &oldest.key, cutoff(retention, now));
+    let entry = view.entry(namespace, key)?;
+    let Some(mut entry) = entry.filter(|it| it.oldest_version == oldest.number) else {
+        return Ok(Vec::new());
+    };
+    let previous = entry.last_version.saturating_sub(1);
+    let is_old = |it: Version| it.published_at <= cutoff;
+    let is_abandoned =
+        view.namespace(namespace)?.is_none() && view.version(namespace, key, entry.last_version)?.is_some_and(is_old);
+    let mut changes = if is_abandoned {
+        // The last version is a deletion, and keeps the numbers from being used again.
+        prune_up_to(view, &mut entry, previous, cutoff)?
+    } else {
+        let undo = view.permanent_version(namespace, key, previous)?;
+        let needed = held_versions(view, namespace, key)?.into_iter();
+        let first_needed = needed.fold(undo.map_or(0, |it| it.number), u64::min);
+        prune_versions(view, &mut entry, retention, first_needed, now)?
+    };
+    if entry.oldest_version > oldest.number {
+        changes.push(Change::PutEntry(entry));
+    }
+    Ok(changes)
+}
+
+fn expire_request<V: StateView>(
+    view: &V,
+    request: Box<PublishRequest>,
+    cutoff: Timestamp,
+) -> Result<Vec<Change>, V::Error> {
+    if !request.state.is_final() || request.steps.last().is_none_or(|step| step.at > cutoff) {
+        return Ok(Vec::new());
+    }
+    let mut expired = std::collections::BTreeSet::new();
+    for change in request
+        .changes()
+        .filter(|it| it.value.is_some_and(|value| !value.is_erased()))
+    {
+        let published = change.published_version.unwrap_or(0);
+        if view.version(&request.namespace, change.key, published)?.is_none() {
+            expired.insert(change.key.clone());
+        }
+    }
+    let mut row = Row::Request(request);
+    for (_, value) in row.values_mut().into_iter().filter(|(key, _)| expired.contains(key)) {
+        value.erase();
+    }
+    Ok(match row {
+        Row::Request(request) if !expired.is_empty() => vec![Change::PutRequest(request)],
+        Row::Request(_) | Row::Version(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) => {
+            Vec::new()
+        }
+    })
+}

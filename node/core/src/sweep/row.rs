@@ -1,0 +1,192 @@
+//! The kinds of rows that can hold a value or a person's text, behind one interface.
+
+use serde::{Deserialize, Serialize};
+
+use crate::audit::{AuditAction, AuditEvent};
+use crate::comment::Comment;
+use crate::digest::Digest;
+use crate::entry::{Draft, Version};
+use crate::idempotency::IdempotencyRecord;
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::outcome::Outcome;
+use crate::publish_request::{PublishRequest, Subject};
+use crate::state::StateView;
+use crate::value::ConfigValue;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Table {
+    Versions,
+    Requests,
+    Drafts,
+    Comments,
+    Audit,
+    Idempotency,
+}
+
+impl Table {
+    /// Versions come first: retention keeps a request's value as long as its version.
+    pub const WITH_VALUES: [Self; 4] = [Self::Versions, Self::Requests, Self::Drafts, Self::Idempotency];
+    pub(super) const WITH_TEXTS: [Self; 4] = [Self::Requests, Self::Comments, Self::Audit, Self::Idempotency];
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum RowId {
+    Version(NamespacePath, ConfigKey, u64),
+    Request(RequestId),
+    Draft(NamespacePath, ConfigKey),
+    Comment(RequestId, u64),
+    /// The log index and the position within that entry.
+    Event(u64, u32),
+    Idempotency(Digest),
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Row {
+    Version(Box<Version>),
+    Request(Box<PublishRequest>),
+    Draft(Box<Draft>),
+    Comment(Box<Comment>),
+    Event(Box<AuditEvent>),
+    /// The stored response to a write, which may repeat a request or a comment.
+    Idempotency(Box<IdempotencyRecord>),
+}
+
+impl Row {
+    pub(crate) fn load<V: StateView>(view: &V, id: &RowId) -> Result<Option<Self>, V::Error> {
+        Ok(match id {
+            RowId::Version(path, key, number) => view.version(path, key, *number)?.map(Box::new).map(Self::Version),
+            RowId::Request(id) => view.request(id)?.map(Box::new).map(Self::Request),
+            RowId::Draft(path, key) => view.draft(path, key)?.map(Box::new).map(Self::Draft),
+            RowId::Comment(id, number) => {
+                let comment = view.comments(id)?.into_iter().find(|it| it.number == *number);
+                comment.map(Box::new).map(Self::Comment)
+            }
+            RowId::Event(index, seq) => view.audit_event(*index, *seq)?.map(Box::new).map(Self::Event),
+            RowId::Idempotency(key) => view.idempotency(*key)?.map(Box::new).map(Self::Idempotency),
+        })
+    }
+
+    pub fn id(&self) -> RowId {
+        match self {
+            Self::Version(it) => RowId::Version(it.namespace.clone(), it.key.clone(), it.number),
+            Self::Request(it) => RowId::Request(it.id.clone()),
+            Self::Draft(it) => RowId::Draft(it.namespace.clone(), it.key.clone()),
+            Self::Comment(it) => RowId::Comment(it.request_id.clone(), it.number),
+            Self::Event(it) => RowId::Event(it.position.index, it.seq),
+            Self::Idempotency(it) => RowId::Idempotency(it.key),
+        }
+    }
+
+    /// The request that the row's texts belong to.
+    pub(crate) fn request_id(&self) -> Option<&RequestId> {
+        match self {
+            Self::Version(_) | Self::Draft(_) => None,
+            Self::Request(it) => Some(&it.id),
+            Self::Comment(it) => Some(&it.request_id),
+            Self::Event(it) => it.workflow.as_ref().map(|workflow| &workflow.request_id),
+            Self::Idempotency(it) => {
+                if let Outcome::Request(request) = &it.outcome {
+                    Some(&request.id)
+                } else if let Outcome::CommentAdded(comment) = &it.outcome {
+                    Some(&comment.request_id)
+                } else {
+                    None
+                }
+            }
+        }
+    }
+
+    /// `None` only for a row without values and texts.
+    pub(crate) fn namespace<V: StateView>(&self, view: &V) -> Result<Option<NamespacePath>, V::Error> {
+        Ok(match self {
+            Self::Version(it) => Some(it.namespace.clone()),
+            Self::Request(it) => Some(it.namespace.clone()),
+            Self::Draft(it) => Some(it.namespace.clone()),
+            Self::Event(it) => Some(it.resource.namespace.clone()),
+            Self::Comment(_) | Self::Idempotency(_) => {
+                let request = self.request_id().map(|id| view.request(id)).transpose()?;
+                request.flatten().map(|it| it.namespace)
+            }
+        })
+    }
+
+    /// The row's namespace, if a sweep of `scope` reaches it.
+    pub fn namespace_within<V: StateView>(
+        &self,
+        view: &V,
+        scope: &NamespacePath,
+    ) -> Result<Option<NamespacePath>, V::Error> {
+        let Some(namespace) = self.namespace(view)? else {
+            return Ok(None);
+        };
+        Ok(super::covers(view, scope, &namespace)?.then_some(namespace))
+    }
+
+    /// The values that are not erased, each with its key.
+    pub fn values_mut(&mut self) -> Vec<(ConfigKey, &mut ConfigValue)> {
+        let mut values = match self {
+            Self::Version(it) => Vec::from_iter(it.value.as_mut().map(|value| (it.key.clone(), value))),
+            Self::Draft(it) if !it.is_deletion => vec![(it.key.clone(), &mut it.value)],
+            Self::Request(request) => request_values(request),
+            Self::Idempotency(it) => {
+                if let Outcome::Request(request) = &mut it.outcome {
+                    request_values(request)
+                } else {
+                    Vec::new()
+                }
+            }
+            Self::Draft(_) | Self::Comment(_) | Self::Event(_) => Vec::new(),
+        };
+        values.retain(|(_, value)| !value.is_erased());
+        values
+    }
+
+    pub(crate) fn texts_mut(&mut self) -> Vec<&mut String> {
+        // Their comment says what the event is about.
+        let descriptive = [
+            AuditAction::ApiKeyIssued,
+            AuditAction::ApiKeyRevoked,
+            AuditAction::StampKeyRegistered,
+            AuditAction::ClusterRecovered,
+        ];
+        match self {
+            Self::Request(request) => request_texts(request),
+            Self::Comment(it) => vec![&mut it.text],
+            Self::Event(it) if !descriptive.contains(&it.action) => it.comment.iter_mut().collect(),
+            Self::Idempotency(it) => match &mut it.outcome {
+                Outcome::Request(request) => request_texts(request),
+                other => {
+                    let Outcome::CommentAdded(comment) = other else {
+                        return Vec::new();
+                    };
+                    vec![&mut comment.text]
+                }
+            },
+            Self::Version(_) | Self::Draft(_) | Self::Event(_) => Vec::new(),
+        }
+    }
+}
+
+fn request_values(request: &mut PublishRequest) -> Vec<(ConfigKey, &mut ConfigValue)> {
+    let Subject::Key(spec) = &mut request.subject else {
+        return Vec::new();
+    };
+    let keys: Vec<ConfigKey> = spec.keys().cloned().collect();
+    let only = keys.first().cloned().zip(request.value.as_mut());
+    let states = keys.into_iter().zip(&mut request.key_states);
+    let loaded = states.filter_map(|(key, state)| Some((key, state.value.as_mut()?)));
+    let inline = spec.values_mut().map(|(key, value)| (key.clone(), value));
+    inline.chain(only).chain(loaded).collect()
+}
+
+fn request_texts(request: &mut PublishRequest) -> Vec<&mut String> {
+    let reason = match &mut request.subject {
+        Subject::Key(spec) => spec.reason.as_mut(),
+        Subject::Governance(_) => None,
+    };
+    let steps = request.steps.iter_mut().filter_map(|step| step.comment.as_mut());
+    let undo = request.undone.as_mut().and_then(|it| it.comment.as_mut());
+    let failure = request.temporary.as_mut().and_then(|it| it.failure.as_mut());
+    steps.chain(reason).chain(undo).chain(failure).collect()
+}

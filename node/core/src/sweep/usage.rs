@@ -1,0 +1,105 @@
+//! Finds the values that are served now or will be again, which no sweep may remove.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+
+use crate::digest::Digest;
+use crate::entry::Version;
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::state::StateView;
+
+/// Answers for one state, and loads each namespace's open requests only once.
+pub struct Usage<'v, V> {
+    pub(super) view: &'v V,
+    proposed: BTreeMap<NamespacePath, BTreeMap<(ConfigKey, Digest), (RequestId, bool)>>,
+}
+
+impl<'v, V: StateView> Usage<'v, V> {
+    pub const fn new(view: &'v V) -> Self {
+        Self {
+            view,
+            proposed: BTreeMap::new(),
+        }
+    }
+
+    /// Says why the value with `digest` is in use at `key`, and how to end that.
+    pub(crate) fn find(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        digest: Digest,
+    ) -> Result<Option<String>, V::Error> {
+        let (view, path) = (self.view, namespace.join(key));
+        let is_it = |version: Option<Version>| version.is_some_and(|it| it.digest == Some(digest));
+        let live = view.live_head(namespace, key)?;
+        if live.is_some_and(|it| it.digest == Some(digest)) {
+            return Ok(Some(format!(
+                "it is the live value of {path}; publish another value or delete the key first"
+            )));
+        }
+        let last = view.entry(namespace, key)?.map_or(0, |it| it.last_version);
+        if is_it(view.permanent_version(namespace, key, last)?) {
+            return Ok(Some(format!(
+                "{path} returns to it when a temporary change ends; publish another value first"
+            )));
+        }
+        for number in held_versions(view, namespace, key)? {
+            if is_it(view.version(namespace, key, number)?) {
+                return Ok(Some(format!(
+                    "a rollout still serves it as {path}; let the rollout of its replacement finish first"
+                )));
+            }
+        }
+        Ok(self.find_request(namespace, key, digest)?.map(|(id, is_standby)| {
+            let kind = if is_standby { "standby change" } else { "open request" };
+            format!("the {kind} {id} has it for {path}; withdraw or reject that first")
+        }))
+    }
+
+    fn find_request(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        digest: Digest,
+    ) -> Result<Option<&(RequestId, bool)>, V::Error> {
+        let proposed = match self.proposed.entry(namespace.clone()) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(vacant) => {
+                let mut proposed = BTreeMap::new();
+                for id in self.view.open_requests_in(namespace)? {
+                    let Some(request) = self.view.request(&id)? else {
+                        continue;
+                    };
+                    let values = request
+                        .changes()
+                        .filter_map(|it| Some((it.key.clone(), it.value?.digest())));
+                    proposed.extend(values.map(|value| (value, (id.clone(), request.is_standby()))));
+                }
+                vacant.insert(proposed)
+            }
+        };
+        Ok(proposed.get(&(key.clone(), digest)))
+    }
+}
+
+/// The versions of `key` that any rollout serves instead of the live one, and those that they return to.
+pub(super) fn held_versions<V: StateView>(
+    view: &V,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+) -> Result<Vec<u64>, V::Error> {
+    let mut related = view.namespaces_below(namespace)?;
+    for path in namespace.self_and_ancestors() {
+        related.extend(view.namespace(&path)?);
+    }
+    let rollouts = related.iter().filter_map(|it| it.active_rollout());
+    let changes = rollouts
+        .flat_map(|it| &it.changes)
+        .filter(|it| it.namespace == *namespace);
+    let mut numbers = Vec::new();
+    for number in changes.filter_map(|it| it.versions.get(key)).filter(|it| **it > 0) {
+        numbers.push(*number);
+        numbers.extend(view.permanent_version(namespace, key, *number)?.map(|it| it.number));
+    }
+    Ok(numbers)
+}

@@ -1,0 +1,113 @@
+//! Requests an erasure, or lists the copies that it would remove.
+
+use axum::body::Body;
+use confman_api::erasure::{BEYOND_REACH, CopyView, ErasureBody, ErasureView};
+use confman_api::problem::Problem;
+use confman_core::access::Action;
+use confman_core::ids::NamespacePath;
+use confman_core::outcome::Outcome;
+use confman_core::proposal::{Command, RequestErasure};
+use confman_core::sweep::{Erasure, Row, Usage};
+use confman_store::SnapshotView;
+use http::{Response, StatusCode};
+
+use super::{tables, write};
+use crate::auth::access::is_allowed;
+use crate::auth::caller::AuthenticatedCaller;
+use crate::http::App;
+use crate::http::extract::body;
+use crate::http::extract::context::RequestContext;
+use crate::http::response::reply;
+use crate::validate::ValidationError;
+
+const MAX_LISTED_COPIES: usize = 1_000;
+
+pub(crate) async fn erase(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let caller = ctx.authenticated()?;
+    let is_dry_run = ctx.bool_parameter("dryRun")?;
+    body::expect_json(ctx.headers())?;
+    let bytes = body::read(ctx, body).await?;
+    let ErasureBody { namespace, targets } = body::parse_request(&bytes)?;
+    let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &namespace).await?;
+    let command = Command::RequestErasure(RequestErasure {
+        actor: incoming.actor.clone(),
+        namespace: namespace.clone(),
+        targets,
+    });
+    let mut view = ErasureView {
+        request_id: None,
+        copies: Vec::new(),
+        truncated: false,
+        beyond_reach: BEYOND_REACH.map(str::to_owned).to_vec(),
+    };
+    if is_dry_run {
+        let erasure = plan(app, command).await?;
+        let search = Search {
+            scope: namespace,
+            caller: caller.clone(),
+            view,
+            erasure,
+        };
+        let search = tables::fold(app, &search.erasure.tables(), search, find_copies).await?;
+        return reply::json(&search.view);
+    }
+    let result = write::propose(app, incoming, command).await?;
+    let Outcome::GovernancePending { request_id, .. } = result.outcome else {
+        return Err(reply::unexpected_outcome(&result.outcome));
+    };
+    view.request_id = Some(request_id);
+    write::json_response(StatusCode::ACCEPTED, &view, result.index)
+}
+
+async fn plan(app: &App, command: Command) -> Result<Erasure, Problem> {
+    app.read_barrier().await?;
+    let validator = app.validator().clone();
+    validator
+        .check_cluster_version(&command)
+        .map_err(Problem::from_rejection)?;
+    let outcome = app.read_blocking(move |view| validator.dry_run(view, command)).await?;
+    let outcome = outcome.map_err(Problem::from_rejection)?;
+    let Outcome::ErasurePlanned(erasure) = outcome else {
+        return Err(reply::unexpected_outcome(&outcome));
+    };
+    Ok(*erasure)
+}
+
+struct Search {
+    erasure: Erasure,
+    scope: NamespacePath,
+    caller: AuthenticatedCaller,
+    view: ErasureView,
+}
+
+fn find_copies(state: &SnapshotView<'_>, rows: Vec<Row>, search: &mut Search) -> Result<(), ValidationError> {
+    let mut usage = Usage::new(state);
+    for mut row in rows {
+        let found = search.erasure.erase(&mut usage, &search.scope, &mut row, "")?;
+        let may_read = |it: &NamespacePath| is_allowed(state.namespaces(), &search.caller, Action::ReadPublished, it);
+        let Some(namespace) = found.namespace.filter(may_read) else {
+            continue;
+        };
+        if search.view.copies.len() == MAX_LISTED_COPIES {
+            search.view.truncated = true;
+            break;
+        }
+        search.view.copies.push(CopyView {
+            namespace,
+            place: describe(&row),
+            kept: found.kept,
+        });
+    }
+    Ok(())
+}
+
+fn describe(row: &Row) -> String {
+    match row {
+        Row::Version(it) => format!("version {} of {}", it.number, it.key),
+        Row::Request(it) => format!("request {}", it.id),
+        Row::Draft(it) => format!("the draft of {}", it.key),
+        Row::Comment(it) => format!("comment {} on request {}", it.number, it.request_id),
+        Row::Event(it) => format!("audit event {}", it.id),
+        Row::Idempotency(it) => format!("the response to write {}, kept for retries", it.position.index),
+    }
+}

@@ -1,0 +1,248 @@
+//! Carries out sweeps on the leader: approved erasures, re-encryptions, and hourly retention.
+//!
+//! A step reads one page of rows and proposes those that the sweep would change. No cursor is stored: a new leader
+//! reads from the start, and finds only what is left to do.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use confman_core::causes::with_causes;
+use confman_core::ids::{NamespacePath, Period};
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::{Command, FinishSweep, SweepRows};
+use confman_core::sweep::{Erasure, Row, Sweep, Table, Usage, expire};
+use confman_store::{NamespaceMap, Page, PageBudget, SnapshotView, StateReader};
+use tokio::sync::watch;
+use tokio_util::sync::CancellationToken;
+
+use crate::raft::propose::{ProposeError, Proposer};
+use crate::time::now;
+use crate::validate::{ValidationError, Validator};
+
+const CHECK_INTERVAL: Duration = Duration::from_millis(500);
+const RETENTION_INTERVAL: Duration = Duration::from_hours(1);
+/// A purge rewrites the whole state, which is too much for every hour.
+const RETENTION_PURGE_INTERVAL: Period = Period::from_secs(86_400);
+const PAGE: PageBudget = PageBudget {
+    items: 128,
+    bytes: 512 << 10,
+};
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum SweepError {
+    #[error(transparent)]
+    Read(#[from] ValidationError),
+    #[error(transparent)]
+    Propose(#[from] ProposeError),
+    #[error(transparent)]
+    Rejected(#[from] Rejection),
+    #[error("the node is stopping")]
+    Stopped(#[from] tokio::task::JoinError),
+}
+
+/// Runs `read` on the page of `table` that follows `after`, on a blocking thread. Also returns the next cursor.
+pub(crate) async fn read_page<T: Send + 'static>(
+    state: &StateReader,
+    (table, after): (Table, Option<Vec<u8>>),
+    read: impl FnOnce(&SnapshotView<'_>, Vec<Row>) -> Result<T, ValidationError> + Send + 'static,
+) -> Result<(T, Option<Vec<u8>>), SweepError> {
+    let state = state.clone();
+    let task = tokio::task::spawn_blocking(move || {
+        state.read(|view| {
+            let Page { items, next } = view.list_rows(table, after, PAGE)?;
+            Ok::<_, ValidationError>((read(view, items)?, next))
+        })
+    });
+    Ok(task.await??)
+}
+
+#[derive(Clone)]
+pub(crate) struct Sweeper {
+    pub(crate) validator: Validator,
+    pub(crate) proposer: Proposer,
+}
+
+/// A sweep with what it needs to select rows.
+enum Selector {
+    Erasure(NamespacePath, Erasure),
+    Reencryption(NamespacePath),
+    Retention,
+}
+
+/// The rows that one pass over the tables has changed, and those that it had to leave.
+#[derive(Default)]
+struct Totals {
+    changed: u64,
+    skipped: u64,
+}
+
+impl Sweeper {
+    /// Sweeps while this node leads. An erasure waits neither for retention nor for a re-encryption.
+    pub(crate) async fn run(self, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
+        let lead = async {
+            while is_leader.wait_for(|it| *it).await.is_ok() {
+                tokio::select! {
+                    () = self.run_pending(|it| matches!(it, Sweep::Erasure(_))) => {}
+                    () = self.run_pending(|it| matches!(it, Sweep::Reencryption(_))) => {}
+                    () = self.run_retention() => {}
+                    _ = is_leader.wait_for(|it| !*it) => {}
+                }
+            }
+        };
+        stop.run_until_cancelled(lead).await;
+    }
+
+    async fn run_pending(&self, is_wanted: fn(&Sweep) -> bool) {
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let Some(cluster) = self.validator.state.cluster() else {
+                continue;
+            };
+            for sweep in cluster.sweeps.pending.iter().filter(|it| is_wanted(it)) {
+                if let Err(error) = self.complete(sweep).await {
+                    tracing::warn!(?sweep, error = with_causes(&error), "a sweep is postponed");
+                }
+            }
+        }
+    }
+
+    async fn complete(&self, sweep: &Sweep) -> Result<(), SweepError> {
+        // A rollback or a request may have copied a value to a row that the pass had left behind.
+        let mut totals = self.pass(sweep).await?;
+        while totals.changed > 0 {
+            totals = self.pass(sweep).await?;
+        }
+        self.finish(sweep, totals.skipped).await
+    }
+
+    /// Applies retention hourly, and at once when its settings change.
+    async fn run_retention(&self) {
+        let mut last = None;
+        // An earlier leader may have left bytes to purge.
+        let mut needs_purge = true;
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            let settings = retention_settings(&self.validator.state.namespaces());
+            let is_done = |(at, known): &(Instant, _)| at.elapsed() < RETENTION_INTERVAL && *known == settings;
+            if settings.is_empty() || last.as_ref().is_some_and(is_done) {
+                continue;
+            }
+            match self.apply_retention(&mut needs_purge).await {
+                Ok(()) => last = Some((Instant::now(), settings)),
+                Err(error) => tracing::warn!(error = with_causes(&error), "retention is postponed"),
+            }
+        }
+    }
+
+    async fn apply_retention(&self, needs_purge: &mut bool) -> Result<(), SweepError> {
+        let purged_at = || self.validator.state.cluster()?.sweeps.purged_at;
+        *needs_purge &= purged_at().is_some();
+        *needs_purge |= self.pass(&Sweep::Retention).await?.changed > 0;
+        if *needs_purge && purged_at().is_none_or(|at| RETENTION_PURGE_INTERVAL.end_from(at) <= now()) {
+            self.finish(&Sweep::Retention, 0).await?;
+            *needs_purge = false;
+        }
+        Ok(())
+    }
+
+    async fn finish(&self, sweep: &Sweep, skipped: u64) -> Result<(), SweepError> {
+        let sweep = sweep.clone();
+        let command = Command::FinishSweep(FinishSweep { sweep, skipped });
+        self.propose(command).await.map(drop)
+    }
+
+    /// Returns the number of rows that `command` has changed.
+    async fn propose(&self, command: Command) -> Result<u64, SweepError> {
+        let outcome = self.proposer.propose_as_leader(command).await?.verdict?;
+        Ok(if let Outcome::Swept { rows } = outcome { rows } else { 0 })
+    }
+
+    async fn pass(&self, sweep: &Sweep) -> Result<Totals, SweepError> {
+        let (selector, mut totals) = (Arc::new(self.selector(sweep)?), Totals::default());
+        let tables = match &*selector {
+            Selector::Erasure(_, erasure) => erasure.tables(),
+            Selector::Reencryption(_) | Selector::Retention => Table::WITH_VALUES.to_vec(),
+        };
+        for table in tables {
+            let mut after = None;
+            loop {
+                let (selector, validator, started) = (Arc::clone(&selector), self.validator.clone(), Instant::now());
+                let step = SweepRows {
+                    sweep: sweep.clone(),
+                    rows: Vec::new(),
+                };
+                let select = move |view: &SnapshotView<'_>, rows| selector.select(&validator, view, rows, step);
+                let ((step, skipped), next) = read_page(&self.validator.state, (table, after.clone()), select).await?;
+                let changed = if step.rows.is_empty() {
+                    0
+                } else {
+                    self.propose(Command::SweepRows(step)).await?
+                };
+                if *sweep == Sweep::Retention {
+                    // Nobody waits for retention, so it leaves most of the time to others.
+                    tokio::time::sleep(started.elapsed() * 3).await;
+                }
+                totals.changed += changed;
+                // A step is bounded, so the page is read again until it needs none.
+                if changed == 0 {
+                    totals.skipped += skipped;
+                    let Some(next) = next else { break };
+                    after = Some(next);
+                }
+            }
+        }
+        Ok(totals)
+    }
+
+    fn selector(&self, sweep: &Sweep) -> Result<Selector, SweepError> {
+        Ok(match sweep {
+            Sweep::Erasure(id) => {
+                let request = self.validator.state.get_request(id).map_err(ValidationError::from)?;
+                let selector =
+                    request.and_then(|it| Some(Selector::Erasure(it.namespace.clone(), it.erasure()?.clone())));
+                selector.ok_or_else(|| Rejection::RequestNotFound { request_id: id.clone() })?
+            }
+            Sweep::Reencryption(scope) => Selector::Reencryption(scope.clone()),
+            Sweep::Retention => Selector::Retention,
+        })
+    }
+}
+
+/// The namespaces that set `allCopies`, each with its limits.
+fn retention_settings(namespaces: &NamespaceMap) -> Vec<(NamespacePath, confman_core::namespace::HistoryRetention)> {
+    let settings = namespaces.values().filter_map(|it| {
+        let retention = it.settings.governance.history_retention.filter(|it| it.all_copies)?;
+        Some((it.path.clone(), retention))
+    });
+    settings.collect()
+}
+
+impl Selector {
+    /// Adds the `rows` that the sweep would change to `step`, and counts those that it must leave.
+    fn select(
+        &self,
+        validator: &Validator,
+        view: &SnapshotView<'_>,
+        rows: Vec<Row>,
+        mut step: SweepRows,
+    ) -> Result<(SweepRows, u64), ValidationError> {
+        let (mut usage, mut skipped, time) = (Usage::new(view), 0, now());
+        for mut row in rows {
+            let (id, mut envelopes) = (row.id(), Vec::new());
+            let (is_selected, is_skipped) = match self {
+                Self::Erasure(scope, erasure) => {
+                    let found = erasure.erase(&mut usage, scope, &mut row, "")?;
+                    (found.is_changed, !found.is_outside && found.kept.is_some())
+                }
+                Self::Reencryption(scope) => {
+                    let is_complete = validator.reencrypt_row(view, scope, &mut row, &mut envelopes)?;
+                    (!envelopes.is_empty(), !is_complete)
+                }
+                Self::Retention => (!expire(view, row, time)?.is_empty(), false),
+            };
+            step.rows.extend(is_selected.then_some((id, envelopes)));
+            skipped += u64::from(is_skipped);
+        }
+        Ok((step, skipped))
+    }
+}
