@@ -297,4 +297,10 @@ pub struct HistoryRetention {
     /// Minimum number of days to retain a version.
     #[garde(range(min = 0, max = 36_500))]
     pub days: i32,
+    /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+    /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+    /// Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[garde(skip)]
+    pub all_copies: bool,
 }

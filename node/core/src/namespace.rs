@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::cluster_version::{
-    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION,
-    STAGED_READS_VERSION,
+    ALL_COPIES_VERSION, COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION,
+    REVIEW_RULES_VERSION, STAGED_READS_VERSION,
 };
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
@@ -175,11 +175,19 @@ pub struct HistoryRetention {
     pub versions: u32,
     /// Minimum days to keep a version.
     pub days: u32,
+    /// Whether the leader applies the limits by itself, to deleted keys and the values of closed requests too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_copies: bool,
 }
 
 impl HistoryRetention {
     /// The lowest allowed value of `versions`: the live version and the one before it are always kept.
     pub const MIN_VERSIONS: u32 = 2;
+
+    /// The minimum cluster version that supports the fields in use.
+    pub const fn min_cluster_version(self) -> u16 {
+        if self.all_copies { ALL_COPIES_VERSION } else { 1 }
+    }
 }
 
 /// The schema that a namespace's values, taken as one JSON object, must satisfy.
@@ -385,7 +393,8 @@ impl Governance {
         let rules = (!self.review_rules.is_empty()).then_some(REVIEW_RULES_VERSION);
         let others = rules
             .into_iter()
-            .chain(self.workflow.map(Workflow::min_cluster_version));
+            .chain(self.workflow.map(Workflow::min_cluster_version))
+            .chain(self.history_retention.map(HistoryRetention::min_cluster_version));
         others.fold(1 + u16::from(self.freeze.is_some()), u16::max)
     }
 

@@ -16,6 +16,7 @@ use confman_core::causes::with_causes;
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION};
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::ids::ClusterId;
+use confman_core::namespace::HistoryRetention;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, InitialiseCluster};
 use confman_replication::progress::matched_index;
@@ -135,7 +136,8 @@ impl Bootstrap {
             let needed = body
                 .identity
                 .min_cluster_version()
-                .max(body.workflow.min_cluster_version());
+                .max(body.workflow.min_cluster_version())
+                .max(body.history_retention.map_or(1, HistoryRetention::min_cluster_version));
             if needed > version {
                 return Err(Problem::from_rejection(Rejection::NewerClusterVersion {
                     needed,

@@ -52,6 +52,7 @@ mod reading;
 mod recovery;
 mod released;
 mod renewal;
+mod retention_setting;
 mod rollouts;
 mod room;
 mod routes;

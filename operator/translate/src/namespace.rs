@@ -221,6 +221,7 @@ pub(super) fn convert_retention(field: &str, given: &RetentionSpec) -> Result<Hi
     Ok(HistoryRetention {
         versions: to_u32("versions", given.versions)?,
         days: to_u32("days", given.days)?,
+        all_copies: given.all_copies,
     })
 }
 

@@ -205,7 +205,7 @@ pub struct SchemaReferenceSchema {
 
 /// Retention of old versions. A version is deleted only when it exceeds both the `versions` and the `days` limit.
 #[derive(ToSchema)]
-#[schema(as = HistoryRetention)]
+#[schema(as = HistoryRetention, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct HistoryRetentionSchema {
     /// Minimum number of versions to keep per key: 2 or more.
@@ -213,6 +213,11 @@ pub struct HistoryRetentionSchema {
     versions: u32,
     /// Minimum number of days to keep a version.
     days: u32,
+    /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+    /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+    /// Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+    #[schema(required = false)]
+    all_copies: bool,
 }
 
 /// A webhook that receives the events of a namespace.

@@ -50,7 +50,11 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
                 omitted: confman_core::namespace::OmittedFields::None,
             }),
             schema: Some(schema),
-            history_retention: Some(HistoryRetention { versions: 20, days: 90 }),
+            history_retention: Some(HistoryRetention {
+                versions: 20,
+                days: 90,
+                all_copies: true,
+            }),
             goes_with_object: true,
             freeze: Some(Freeze {
                 from: Some(Timestamp::from_millis(1)),

@@ -43,7 +43,8 @@ impl InitialiseCluster {
         let needed = self
             .identity
             .min_cluster_version()
-            .max(self.workflow.min_cluster_version());
+            .max(self.workflow.min_cluster_version())
+            .max(self.history_retention.map_or(1, HistoryRetention::min_cluster_version));
         needed.max(self.initial_version.unwrap_or(needed))
     }
 }

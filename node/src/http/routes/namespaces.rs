@@ -82,8 +82,8 @@ fn namespace_view(
         effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
     }
     if released_clients::is_released_client(ctx) {
-        released_clients::hide_new_fields(view.settings.governance.workflow.as_mut());
-        released_clients::hide_new_fields(view.effective.as_mut().map(|it| &mut it.workflow));
+        released_clients::hide_new_fields(&mut view.settings);
+        released_clients::hide_new_workflow_fields(view.effective.as_mut().map(|it| &mut it.workflow));
     }
     view
 }

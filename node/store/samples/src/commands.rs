@@ -43,7 +43,11 @@ pub fn commands() -> Vec<(&'static str, Command)> {
     }
     let mut retaining = initialise(true);
     if let Command::InitialiseCluster(initialise) = &mut retaining {
-        initialise.history_retention = Some(HistoryRetention { versions: 5, days: 30 });
+        initialise.history_retention = Some(HistoryRetention {
+            versions: 5,
+            days: 30,
+            all_copies: false,
+        });
     }
     let register = RegisterStampKey {
         key: signed(StampKeyStatement {

@@ -116,7 +116,11 @@ fn settings() -> NamespaceSettings {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,
             schema: Some(SchemaBinding::Inline("{\"type\":\"object\"}".to_owned())),
-            history_retention: Some(HistoryRetention { versions: 10, days: 90 }),
+            history_retention: Some(HistoryRetention {
+                versions: 10,
+                days: 90,
+                all_copies: false,
+            }),
             goes_with_object: false,
             freeze: None,
             roles: BTreeMap::from([

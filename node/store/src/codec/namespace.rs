@@ -23,14 +23,34 @@ tags!(RollbackMode, "rollback mode": Instant = 1, Reviewed = 2);
 tags!(WarningMode, "warning mode": Warn = 1, Deny = 2);
 
 impl From<HistoryRetention> for RetentionBody {
-    fn from(HistoryRetention { versions, days }: HistoryRetention) -> Self {
-        Self { versions, days }
+    fn from(
+        HistoryRetention {
+            versions,
+            days,
+            all_copies,
+        }: HistoryRetention,
+    ) -> Self {
+        Self {
+            versions,
+            days,
+            all_copies,
+        }
     }
 }
 
 impl From<RetentionBody> for HistoryRetention {
-    fn from(RetentionBody { versions, days }: RetentionBody) -> Self {
-        Self { versions, days }
+    fn from(
+        RetentionBody {
+            versions,
+            days,
+            all_copies,
+        }: RetentionBody,
+    ) -> Self {
+        Self {
+            versions,
+            days,
+            all_copies,
+        }
     }
 }
 

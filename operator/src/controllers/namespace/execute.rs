@@ -72,7 +72,9 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_key_limit = workflow_has(|it| it.max_keys_per_request.is_some());
     let has_approvers = workflow_has(|it| !it.approvers.is_empty());
     let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
+    let has_all_copies = spec.history_retention.as_ref().is_some_and(|it| it.all_copies);
     let newest_first = [
+        (4, "spec.historyRetention.allCopies", has_all_copies),
         (4, "spec.rollout", spec.rollout.is_some()),
         (4, "spec.workflow.autoUndo", workflow_has(|it| it.auto_undo.is_some())),
         (3, "spec.workflow.approvers", has_approvers),
@@ -117,6 +119,14 @@ mod tests {
                 Some("spec.workflow.pullRequests"),
             ),
             (json!({"workflow": {}}), None),
+            (
+                json!({"historyRetention": {"versions": 2, "days": 0, "allCopies": false}}),
+                None,
+            ),
+            (
+                json!({"historyRetention": {"versions": 2, "days": 0, "allCopies": true}}),
+                Some("spec.historyRetention.allCopies"),
+            ),
             (
                 json!({"workflow": {"warnings": "deny"}}),
                 Some("spec.workflow.warnings"),

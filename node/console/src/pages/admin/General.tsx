@@ -9,9 +9,28 @@ import { urls } from "../../urls";
 import { deleteNamespace } from "./api";
 import { SettingsForm } from "./SettingsForm";
 
+/** Empty limits are inherited. */
+function retentionOf({
+  versions,
+  days,
+  allCopies,
+}: {
+  versions: string;
+  days: string;
+  allCopies: boolean;
+}): object | null {
+  if (!versions && !days && !allCopies) return null;
+  return { versions: Number(versions), days: Number(days), allCopies: allCopies || undefined };
+}
+
 export function General({ namespace }: { namespace: Namespace }): ReactNode {
   const { path, settings, managedBy, effective } = namespace;
   const { governance } = settings;
+  const retention = {
+    versions: String(governance.historyRetention?.versions ?? ""),
+    days: String(governance.historyRetention?.days ?? ""),
+    allCopies: governance.historyRetention?.allCopies ?? false,
+  };
   const [, navigate] = useLocation();
   const remove = useMutation({
     mutationFn: deleteNamespace,
@@ -29,19 +48,21 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
           description: settings.description ?? "",
           owner: governance.owner ?? "",
           inherit: governance.inherit ?? true,
+          ...retention,
         }}
-        toBody={({ description, owner, inherit }) => ({
+        toBody={({ description, owner, inherit, ...limits }) => ({
           ...settings,
           description: description || null,
-          governance: { ...governance, owner: owner || null, inherit },
+          governance: { ...governance, owner: owner || null, inherit, historyRetention: retentionOf(limits) },
         })}
-        toSpec={({ description, owner, inherit }) => ({
+        toSpec={({ description, owner, inherit, ...limits }) => ({
           description: description || null,
           owner: owner || null,
           inherit,
+          historyRetention: JSON.stringify(limits) === JSON.stringify(retention) ? undefined : retentionOf(limits),
         })}
       >
-        {({ text, check }) => (
+        {({ input, text, check }) => (
           <>
             <Textarea label="Description" {...text("description")} />
             <TextInput label="Owner" description="How to reach the team." {...text("owner")} />
@@ -52,6 +73,31 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
                 {...check("inherit")}
               />
             )}
+            <div className="fields">
+              <TextInput
+                label="Versions to keep"
+                type="number"
+                min={2}
+                max={1_000_000}
+                placeholder="Inherited, else all"
+                required={retentionOf(input) !== null}
+                {...text("versions")}
+              />
+              <TextInput
+                label="Days to keep"
+                type="number"
+                min={0}
+                max={36_500}
+                placeholder="Inherited, else forever"
+                required={retentionOf(input) !== null}
+                {...text("days")}
+              />
+            </div>
+            <Checkbox
+              label="Apply retention to all copies"
+              description="Every hour, and also to deleted keys and closed requests. Keeping less needs another admin's approval."
+              {...check("allCopies")}
+            />
           </>
         )}
       </SettingsForm>

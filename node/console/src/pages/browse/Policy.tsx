@@ -70,7 +70,11 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
                     ? "Protected: its approvals and freezes apply"
                     : "Not protected: changes above bypass its approvals and freezes"),
               ],
-              ["Retention", retention && `${count(retention.versions, "version")}, ${count(retention.days, "day")}`],
+              [
+                "Retention",
+                retention &&
+                  `${count(retention.versions, "version")}, ${count(retention.days, "day")}${retention.allCopies ? ", all copies" : ""}`,
+              ],
               ["Owner", owner && <Visible text={owner} />],
               ["Managed by", managedBy && `ConfigNamespace ${managedBy.kubernetesNamespace}/${managedBy.name}`],
               ["Your role", me.roles.find((each) => each.namespace === path)?.role],

@@ -74,11 +74,13 @@ pub(crate) fn create_namespace<V: StateView>(
     let cuts_off_readers = !governance.inherit
         && context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
-    let reason = if is_recreated || cuts_off_readers {
+    let reason = if is_recreated || cuts_off_readers || shortens_all_copies(governance, ancestors) {
         let cause = if is_recreated {
             "existed before"
-        } else {
+        } else if cuts_off_readers {
             "may be read as a Spring profile"
+        } else {
+            "is new"
         };
         withhold_loosenings(context, desired, &mut namespace, ancestors)?.then(|| format!("{} {cause}", desired.path))
     } else {
@@ -110,6 +112,13 @@ pub(crate) fn create_namespace<V: StateView>(
     change.loosens = format!("{reason}: {}", change.loosens);
     let change = GovernanceChange::Settings(change);
     open_governance_request(context, journal, desired.caller, &lineage_of(&namespace), change)
+}
+
+/// Whether a new namespace keeps less than it would inherit, with `allCopies`. That reaches the history of deleted
+/// namespaces below it, even if its own path was never used.
+fn shortens_all_copies(governance: &Governance, ancestors: &Lineage) -> bool {
+    let own = governance.history_retention.filter(|own| own.all_copies);
+    rules::retention_loosening(effective_retention(iter_lineage(ancestors)), own).is_some()
 }
 
 /// Takes out of the settings of the new `namespace` whatever an update of an inheriting one would need approval for.

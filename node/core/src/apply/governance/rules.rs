@@ -522,9 +522,19 @@ fn schema_loosening(before: Option<&SchemaBinding>, after: Option<&SchemaBinding
 /// Describes the change if it shortens the effective retention. `None` as a retention means forever.
 pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
     let after = after?;
-    let is_shorter = before.is_none_or(|before| after.versions < before.versions || after.days < before.days);
-    let HistoryRetention { versions, days } = after;
-    is_shorter.then(|| format!("historyRetention drops all but {versions} versions after {days} days"))
+    let HistoryRetention {
+        versions,
+        days,
+        all_copies,
+    } = after;
+    let is_shorter = before
+        .is_none_or(|before| versions < before.versions || days < before.days || (all_copies && !before.all_copies));
+    let copies = if all_copies {
+        ", and with allCopies also those of idle and deleted keys, and the values of closed requests"
+    } else {
+        ""
+    };
+    is_shorter.then(|| format!("historyRetention drops all but {versions} versions after {days} days{copies}"))
 }
 
 /// Describes each subject that gains a role, strongest role first. Empty if roles only shrink.

@@ -155,6 +155,7 @@ impl<'a> Step<'a> {
         self.number("keep").map(|versions| HistoryRetention {
             versions: u32::try_from(versions).expect("a few versions"),
             days: 0,
+            all_copies: self.has("all-copies"),
         })
     }
 
