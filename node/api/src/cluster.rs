@@ -1,6 +1,8 @@
 //! Request and response types of the cluster administration routes: status, membership, leadership, snapshots, backups
 //! and stamp keys.
 
+use std::collections::BTreeMap;
+
 use confman_core::cluster::StampKey;
 use confman_core::ids::{ClusterId, Timestamp};
 use garde::Validate;
@@ -31,6 +33,10 @@ pub struct ClusterStatusView {
     pub committed_index: u64,
     /// All members of the cluster.
     pub members: Vec<ClusterMemberView>,
+    /// Estimated bytes on disk of each table of the responding node's state: `versions`, `requests`, `comments`,
+    /// `audit`, `idempotency` and `other`. Excludes unflushed writes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub table_bytes: BTreeMap<String, u64>,
 }
 
 /// One member of the cluster.

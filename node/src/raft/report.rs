@@ -120,6 +120,7 @@ impl Reporter {
             role: member_role(&metrics, *id),
             report: report.map(|report| to_report_view(report, committed_index)),
         };
+        let tables = self.stats.state_bytes_by_table();
         ClusterStatusView {
             cluster_id: cluster.cluster_id.clone(),
             cluster_version: cluster.version,
@@ -128,6 +129,7 @@ impl Reporter {
             leader: metrics.current_leader.map(|id| id.to_string()),
             committed_index,
             members: membership.nodes().zip(reports).map(member).collect(),
+            table_bytes: tables.map(|(table, bytes)| (table.to_owned(), bytes)).into(),
         }
     }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use confman_core::proposal::Checkpoint;
 use rocksdb::statistics::Ticker;
-use rocksdb::{DB, properties};
+use rocksdb::{DB, Range, properties};
 
 use crate::apply_observer::ApplyObserver;
 use crate::counters::Counters;
@@ -15,6 +15,14 @@ use crate::keys::{self, Family};
 use crate::state::SharedState;
 
 const TOTAL_BLOB_FILE_SIZE: &CStr = c"rocksdb.total-blob-file-size";
+/// The key prefixes of requests and their indexes.
+const REQUEST_PREFIXES: [u8; 5] = [
+    keys::REQUESTS_PREFIX,
+    keys::REQUESTS_BY_STATE_PREFIX,
+    keys::REQUESTS_BY_SUBTREE_PREFIX,
+    keys::OPEN_REQUESTS_PREFIX,
+    keys::OPEN_REQUESTS_BY_SUBTREE_PREFIX,
+];
 
 /// A handle to the store's counters and sizes. Cheap to clone.
 #[derive(Clone)]
@@ -102,6 +110,35 @@ impl StoreStats {
         sum_property(generation.database(), properties::TOTAL_SST_FILES_SIZE)
             + sum_property(generation.database(), TOTAL_BLOB_FILE_SIZE)
     }
+
+    /// Estimates how [`Self::state_disk_bytes`] divides among the tables, each with its indexes. Reads no rows.
+    pub fn state_bytes_by_table(&self) -> [(&'static str, u64); 6] {
+        let generation = self.state.visible_state().generation.clone();
+        let database = generation.database();
+        let family_bytes = |family: Family| -> u64 {
+            let family = generation.column_family(family);
+            let read = |name: &CStr| database.property_int_value_cf(family, name).ok().flatten().unwrap_or(0);
+            read(properties::TOTAL_SST_FILES_SIZE) + read(TOTAL_BLOB_FILE_SIZE)
+        };
+        let prefix_bytes = |prefixes: &[u8]| -> u64 {
+            let bounds: Vec<_> = prefixes.iter().map(|&prefix| ([prefix], [prefix + 1])).collect();
+            let ranges: Vec<_> = bounds.iter().map(|(start, end)| Range::new(start, end)).collect();
+            let sizes = database.get_approximate_sizes_cf(generation.column_family(Family::State), &ranges);
+            sizes.into_iter().sum()
+        };
+        let requests = prefix_bytes(&REQUEST_PREFIXES);
+        let comments = prefix_bytes(&[keys::COMMENTS_PREFIX]);
+        let idempotency = prefix_bytes(&[keys::IDEMPOTENCY_PREFIX, keys::IDEMPOTENCY_BY_EXPIRY_PREFIX]);
+        let other = family_bytes(Family::State).saturating_sub(requests + comments + idempotency);
+        [
+            ("versions", family_bytes(Family::History)),
+            ("requests", requests),
+            ("comments", comments),
+            ("audit", family_bytes(Family::Audit)),
+            ("idempotency", idempotency),
+            ("other", other),
+        ]
+    }
 }
 
 fn memory_excluding_block_cache(database: &DB) -> u64 {
@@ -122,6 +159,12 @@ pub(crate) fn sum_property(database: &DB, name: &CStr) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use confman_core::publish_request::RequestState;
+    use confman_core::state::Change;
+    use confman_store_samples::{audit_event, request, version};
+
     use super::*;
     use crate::test_store::{dump, temp_store, write};
 
@@ -138,5 +181,30 @@ mod tests {
             + memory_excluding_block_cache(stats.state.visible_state().generation.database());
         assert!(cached > 0);
         assert_eq!(stats.rocksdb_memory_bytes(), unshared + cached);
+    }
+
+    #[test]
+    fn table_sizes_follow_what_is_written_and_add_up() {
+        let (_dir, store) = temp_store();
+        let sizes_after = |index, changes| {
+            write(&store, index, changes);
+            // A snapshot flushes the state.
+            crate::snapshot::build(&store.stats.state).expect("a snapshot");
+            BTreeMap::from(store.stats.state_bytes_by_table())
+        };
+        let closed = |number| request(&format!("request-{number}"), RequestState::Rejected, number);
+        let requests = (0..2_000).map(|number| Change::PutRequest(Box::new(closed(number))));
+        let sizes = sizes_after(1, requests.collect());
+        assert!(sizes["requests"] > store.stats.state_disk_bytes() / 2, "{sizes:?}");
+        assert_eq!((sizes["versions"], sizes["audit"]), (0, 0));
+
+        let changes = vec![
+            Change::PutVersion(Box::new(version("/a", "k", 1, &"x".repeat(10_000)))),
+            Change::AppendAudit(Box::new(audit_event("/a", 2, 0))),
+        ];
+        let sizes = sizes_after(2, changes);
+        assert!(sizes["versions"] > 0 && sizes["audit"] > 0, "{sizes:?}");
+        let total = store.stats.state_disk_bytes();
+        assert!(sizes.values().sum::<u64>().abs_diff(total) < total / 10, "{sizes:?}");
     }
 }

@@ -163,6 +163,7 @@ fn is_bounded(label: &str, value: &str) -> bool {
             one_of(&["accepted", "refused", "fault", "delivered"])
                 || one_of(&["verified", "not-covered", "forge-unavailable", "error"])
         }
+        "table" => one_of(&["versions", "requests", "comments", "audit", "idempotency", "other"]),
         "outcome" => value == "ok",
         "cause" => one_of(&[
             "no-leader",

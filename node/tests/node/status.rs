@@ -37,6 +37,7 @@ async fn status_reports_member_progress_and_unreachable_members() {
     cluster.wait_all_applied(index).await;
     let status = admin.get_cluster_status().await.expect("the status is served");
     assert_eq!(status.cluster_id, cluster.id);
+    assert!(status.table_bytes.contains_key("requests"), "{status:?}");
     assert!(status.committed_index >= index, "{status:?}");
     assert_eq!(status.node_id, member_at(&status, &cluster.peer_address(0)).node_id);
     for node in 0..3 {

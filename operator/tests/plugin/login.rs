@@ -89,6 +89,7 @@ async fn certificates_exec_plugins_and_tokens_authenticate_their_user() {
         "ok       the API server enforces the admission policies",
         "ok       the nodes accept your Kubernetes login as user:dan",
         "WARNING  user:dan has no Confman role",
+        "skipped  disk use is shown to admins of /",
     ];
     assert_shows(&output, 0, &parts);
     let strict = "kubectl confman doctor --strict --context dan";

@@ -5,13 +5,14 @@ use std::sync::atomic::Ordering;
 use prometheus_client::metrics::counter::Counter;
 
 use super::ScrapeInputs;
-use super::register::{IntGauge, RegistryBuilder, set};
+use super::register::{GaugeVec, IntGauge, RegistryBuilder, set};
 
 pub(super) struct StoreMetrics {
     free_bytes: IntGauge,
     is_full: IntGauge,
     log_bytes: IntGauge,
     state_bytes: IntGauge,
+    table_bytes: GaugeVec<1>,
     memory_bytes: IntGauge,
     tail_cache_bytes: IntGauge,
     queued_bytes: IntGauge,
@@ -31,6 +32,11 @@ impl StoreMetrics {
             ),
             log_bytes: builder.gauge("log_disk_bytes", "Size of the log on disk."),
             state_bytes: builder.gauge("state_disk_bytes", "Size of the state on disk."),
+            table_bytes: builder.gauge_vec(
+                "state_table_bytes",
+                ["table"],
+                "Estimated size of each table of the state on disk.",
+            ),
             memory_bytes: builder.gauge("rocksdb_memory_bytes", "Memory used by RocksDB."),
             tail_cache_bytes: builder.gauge("log_tail_cache_bytes", "Size of the log entries cached in memory."),
             queued_bytes: builder.gauge(
@@ -50,6 +56,9 @@ impl StoreMetrics {
         set(&self.is_full, u64::from(sample.is_storage_full));
         set(&self.log_bytes, stats.log_disk_bytes());
         set(&self.state_bytes, stats.state_disk_bytes());
+        for (table, bytes) in stats.state_bytes_by_table() {
+            self.table_bytes.set([table], bytes);
+        }
         set(&self.memory_bytes, stats.rocksdb_memory_bytes());
         set(&self.tail_cache_bytes, stats.tail_cache_bytes());
         set(&self.queued_bytes, stats.queued_bytes());

@@ -1,5 +1,5 @@
-//! `doctor`: checks the installation, the caller's RBAC, admission, identity, inheritance and the objects in the
-//! Kubernetes namespace, and suggests a fix for each problem. It changes nothing apart from logging in.
+//! `doctor`: checks the installation, the caller's RBAC, admission, identity, inheritance, storage and the objects in
+//! the Kubernetes namespace, and suggests a fix for each problem. It changes nothing apart from logging in.
 
 mod admission;
 mod bindings;
@@ -9,6 +9,7 @@ mod inheritance;
 mod install;
 mod namespace;
 mod rbac;
+mod storage;
 mod workloads;
 
 use confman_crds::ConfmanCluster;
@@ -33,7 +34,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, (identity, inheritance), namespace) = tokio::join!(
+    let (install, rbac, admission, [identity, inheritance, storage], namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
@@ -47,6 +48,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         ("Admission", admission),
         ("Identity", identity),
         ("Inheritance", inheritance),
+        ("Storage", storage),
         ("Namespace", namespace),
     ]
     .map(|(name, checks)| Section { name, checks });
@@ -75,16 +77,17 @@ async fn check_admission(
     }
 }
 
-/// Runs the identity and inheritance checks, which share one login to the nodes. Returns their findings in that order.
-async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> (Vec<Finding>, Vec<Finding>) {
+/// Returns the findings on identity, inheritance and storage, which share one login to the nodes.
+async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 3] {
     let Some(cluster) = cluster else {
-        return (skipped_without_cluster(), skipped_without_cluster());
+        return std::array::from_fn(|_| skipped_without_cluster());
     };
     let nodes = NodeConnection::for_cluster(connection, cluster, None).await;
-    (
+    [
         identity::check(nodes.as_ref(), cluster).await,
         inheritance::check(nodes.as_ref().ok()).await,
-    )
+        storage::check(nodes.as_ref().ok()).await,
+    ]
 }
 
 fn skipped_without_cluster() -> Vec<Finding> {
