@@ -273,6 +273,11 @@ bench-node: prepare ## Benchmark validation, authorization, paging and watches o
 	@$(STEP) "pages of 100,000 keys" $(LOAD) pages
 	@$(STEP) "10,000 watches" $(LOAD) watches
 
+.PHONY: bench-retention
+bench-retention: prepare ## Compare a history of publish requests with a tenth of it, with retention on (REQUESTS=1000000; release build)
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+	@$(LOAD) retention --requests $(or $(REQUESTS),1000000)
+
 .PHONY: bench-fanout
 bench-fanout: prepare ## Measure one publish to many ConfigMaps, and many new namespaces (COUNT=1000; release build, or CONFMAN_BINARIES=DIR)
 	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator)

@@ -24,6 +24,7 @@ pub mod plot;
 pub mod pods;
 pub mod publish;
 pub mod report;
+pub mod retention;
 pub mod views;
 pub mod watches;
 

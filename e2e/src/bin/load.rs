@@ -9,7 +9,7 @@ use confman_e2e::load::compare::{Findings, LoadOptions, STALE_READS, System, TAS
 use confman_e2e::load::cpu::{self, CpuOptions};
 use confman_e2e::load::growth::{self, GrowthOptions};
 use confman_e2e::load::{
-    activity, bare, change_sets, limits, memory, pages, pods, report, scratch_dir, views, watches,
+    activity, bare, change_sets, limits, memory, pages, pods, report, retention, scratch_dir, views, watches,
 };
 
 /// Measures on the loopback address only, unless `confman --url` names another.
@@ -47,6 +47,15 @@ enum Command {
     Etcd(LoadOptions),
     /// Scaling with the number of nodes, value size and number of keys.
     Growth(GrowthOptions),
+    /// Growth with retention on: a node with a history of publish requests, compared with one that has a tenth of them.
+    Retention {
+        /// Number of requests in the longer history.
+        #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1_000..=1_000_000))]
+        requests: u32,
+        /// Duration of each round of each query, in seconds.
+        #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=120))]
+        seconds: u64,
+    },
     /// Idle watches of one node: memory use, and the latency until a write reaches all of them.
     Watches {
         /// Number of watches.
@@ -143,6 +152,10 @@ async fn main() -> anyhow::Result<()> {
             let growth_report = growth::measure(&growth, dir.path(), print).await?;
             print(&growth_report.to_markdown());
             return arguments.report.map_or(Ok(()), |report| growth_report.write(&report));
+        }
+        Command::Retention { requests, seconds } => {
+            let measured = Box::pin(retention::measure(dir.path(), requests, seconds, print)).await;
+            return measured.map(|tables| print(&tables));
         }
         Command::Watches { count, writes } => {
             let options = nodes::Options::new(dir.path(), 1)?;

@@ -221,7 +221,7 @@ fn target(cluster: &LocalNodes) -> Target<'_> {
 
 /// Waits until the nodes are idle. The database compacts for a while after a bulk fill, unlike in a cluster whose
 /// history grew slowly.
-async fn wait_until_idle(processes: &[Process]) {
+pub(super) async fn wait_until_idle(processes: &[Process]) {
     let cpu_time = || processes.iter().map(Process::cpu_time).sum::<Duration>();
     let since = Instant::now();
     let mut before = cpu_time();
