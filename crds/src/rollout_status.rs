@@ -101,8 +101,28 @@ pub struct RolloutStatus {
     /// Why the operator cannot read or write the projected content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub blocked: Option<String>,
+    /// Outcomes that the audit log does not have yet, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pending_outcomes: Vec<PendingOutcome>,
     /// The progress of each stage, in order.
     pub stages: Vec<StageStatus>,
+}
+
+/// How the rollout or watch of a change has ended.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct PendingOutcome {
+    /// Log index of the publish.
+    pub revision: i64,
+    /// ID of the publish request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request_id: Option<String>,
+    /// The outcome, as a reason of the `Delivered` condition.
+    pub reason: String,
+    /// Where the change was delivered, or why it was not.
+    pub message: String,
+    /// Time at which the operator saw the outcome.
+    pub ended_at: String,
 }
 
 /// A change whose rollout has failed.
@@ -366,6 +386,9 @@ pub struct WatchProgress {
     /// Whether the newest publish is an undo.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub undone: bool,
+    /// Outcomes that the audit log does not have yet, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pending_outcomes: Vec<PendingOutcome>,
     /// The stage and the pending changes of `spec.rollout`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<ReaderProgress>,

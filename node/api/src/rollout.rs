@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
-pub use confman_core::proposal::{MoveRollout, RolloutStep};
+pub use confman_core::proposal::{MoveRollout, RolloutOutcome, RolloutResult, RolloutStep};
 pub use confman_core::rollout::{SelectedPod, direct_write_index};
 use garde::Validate;
 use serde::{Deserialize, Serialize};

@@ -2,6 +2,7 @@
 
 mod decisions;
 mod histories;
+mod outcomes;
 mod reads;
 mod undo;
 mod urgent;

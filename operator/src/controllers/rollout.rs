@@ -26,6 +26,7 @@ mod health;
 mod history;
 mod observe;
 mod observed;
+mod outcomes;
 mod plan;
 mod pod;
 mod progress;
@@ -155,6 +156,8 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         let initial = watch::initial_progress(&connected.cluster_id, 0);
         results.push(Box::pin(advance_readers(&owner, spec, initial, &mut progress)).await);
     }
+    let has_unsent = Box::pin(outcomes::send_all(&owner, &mut progress)).await;
+    results.push(has_unsent.map(|has_unsent| has_unsent.then_some(RETRY_DELAY)));
     execute::delete_unused(&owner, &rollouts_before, &progress.rollouts).await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
@@ -189,9 +192,13 @@ async fn advance_rollout(
             Err(failure) => return Ok(Err(failure)),
         };
         let workloads: Vec<_> = stages.iter().flat_map(|stage| stage.workloads.clone()).collect();
-        let (status, actions) = owner
+        let (mut status, actions) = owner
             .plan_with_facts(&workloads, |facts| plan::plan(&observed, facts))
             .await?;
+        if let Some(old) = progress.rollout(name) {
+            let publications = observed.held.iter().chain(&observed.publications);
+            outcomes::queue_for_rollout(old, &mut status, publications, jiff::Timestamp::now());
+        }
         execute::execute_rollout(owner, &observed, status, actions.steps, progress).await?;
         Ok(Ok(actions.requeue))
     };
@@ -230,9 +237,11 @@ async fn advance_watch(
         stored_progress,
         publications: publications.map_err(Error::node("list what was published"))?,
     };
-    let (next, actions) = owner
+    let (mut next, actions) = owner
         .plan_with_facts(&settings.workloads, |facts| watch::plan(&observed, facts))
         .await?;
+    let now = jiff::Timestamp::now();
+    outcomes::queue_for_watch(&observed.stored_progress, &mut next, &observed.publications, now);
     execute::execute_watch(owner, &observed.stored_progress, next, actions.steps, progress).await?;
     Ok(actions.requeue)
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::Actor;
 use crate::rollout::{Batch, SelectedPod};
 use crate::verdict::Verdict;
@@ -39,6 +39,41 @@ pub enum RolloutStep {
         has_soaked: bool,
         blocked: Option<String>,
     },
+    /// Audits the end of a projection's rollout or of a watch, which the operator runs by itself. It moves nothing, and
+    /// ignores the revision.
+    Record(RolloutOutcome),
+}
+
+/// How the rollout of one change has ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct RolloutOutcome {
+    /// Log index of the publish.
+    pub index: u64,
+    /// `None` for a direct write.
+    pub request_id: Option<RequestId>,
+    /// Which of the namespace's rollouts it was, such as `projection shop`.
+    pub target: String,
+    pub result: RolloutResult,
+    /// The cause, at most 2 KiB.
+    pub detail: String,
+    /// Tells a second attempt with the same result from a repeated report.
+    pub ended_at: Timestamp,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
+#[serde(rename_all = "camelCase")]
+#[strum(serialize_all = "kebab-case")]
+pub enum RolloutResult {
+    Succeeded,
+    /// Delivered, but a stage had no pod to test it on.
+    Untested,
+    Failed,
+    Aborted,
+    /// A later publish replaced it first.
+    Replaced,
+    /// It has only secrets, which are never projected.
+    Skipped,
 }
 
 /// A publisher's decision on a rollout.

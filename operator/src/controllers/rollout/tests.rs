@@ -3,6 +3,7 @@
 mod checks;
 mod health;
 mod ordering;
+mod outcomes;
 mod properties;
 mod simulation;
 mod watch;

@@ -3,4 +3,5 @@
 pub(super) mod decide_rollout;
 pub(super) mod move_rollout;
 mod moving;
+mod outcome;
 pub(super) mod undo_write;

@@ -15,9 +15,9 @@ use confman_core::namespace::{
 };
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    ActivateStandby, Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, Precondition,
-    PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins, RegisterStampKey, ReleaseNamespace, RetireStampKey,
-    SubmitRequest, UndoRollout,
+    ActivateStandby, Command, DeclareNamespace, DismissApproval, FailedRollout, GovernCluster, MoveRollout,
+    Precondition, PublishHeld, PutEntry, RaiseClusterVersion, RecoverAdmins, RegisterStampKey, ReleaseNamespace,
+    RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep, SubmitRequest, UndoRollout,
 };
 use confman_core::publish_request::{Decision, Terms};
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
@@ -249,6 +249,7 @@ impl<'a> Step<'a> {
                 },
                 verdict: self.request_verdict(world),
             }),
+            "observes" => self.record_outcome(world),
             "loses" => Command::WithdrawRequest(confman_core::proposal::WithdrawRequest {
                 request_id: request_id(self.target),
                 cause: confman_core::proposal::WithdrawCause::ObjectDeleted,
@@ -438,6 +439,28 @@ impl<'a> Step<'a> {
             review.verdict = verdict;
         }
         command
+    }
+
+    /// Reports that the rollout of the request has failed at second `ended`.
+    fn record_outcome(&self, world: &World) -> Command {
+        let request = world.request(self.target).expect("a request");
+        let published = request.steps.last().expect("a step").position.index;
+        let outcome = RolloutOutcome {
+            index: self
+                .option("index")
+                .map_or(published, |it| it.parse().expect("an index")),
+            request_id: Some(request.id),
+            target: "projection shop".to_owned(),
+            result: RolloutResult::Failed,
+            detail: "the canary crashes".to_owned(),
+            ended_at: seconds(self.option_or("ended", "0").parse().expect("a number of seconds")),
+        };
+        Command::MoveRollout(MoveRollout {
+            namespace: path(self.option_or("in", "/payments")),
+            revision: 0,
+            step: RolloutStep::Record(outcome),
+            batch: None,
+        })
     }
 
     fn write(&self, world: &World) -> Command {

@@ -19,7 +19,7 @@ use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Wor
 use crate::controllers::rollout::failed::LeftOut;
 use crate::controllers::rollout::observed::Observed;
 use crate::controllers::rollout::plan::{plan, record_restart, record_undo};
-use crate::controllers::rollout::{blame, failed, watch};
+use crate::controllers::rollout::{blame, failed, outcomes, watch};
 use crate::reason::Reason;
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::prometheus::Query;
@@ -310,7 +310,12 @@ impl World {
             held,
             config_maps: self.config_maps.clone(),
         };
-        self.with_facts(|facts| plan(&observed, facts))
+        let (mut status, actions) = self.with_facts(|facts| plan(&observed, facts));
+        if let Some(old) = &self.status {
+            let publications = observed.held.iter().chain(&observed.publications);
+            outcomes::queue_for_rollout(old, &mut status, publications, at(self.now));
+        }
+        (status, actions)
     }
 
     /// Runs one reconcile, stopping early at `write_limit`.
@@ -373,6 +378,12 @@ impl World {
             stored_progress,
         };
         let (mut next, actions) = self.with_facts(|facts| watch::plan(&observed, facts));
+        outcomes::queue_for_watch(
+            &observed.stored_progress,
+            &mut next,
+            &observed.publications,
+            at(self.now),
+        );
         for step in actions.steps {
             let Step::Undo { id, cause, .. } = step else {
                 unreachable!("a watch only undoes: {step:?}")

@@ -9,7 +9,7 @@ use crate::apply::journal::AuditEventBuilder;
 use crate::audit::AuditAction;
 use crate::ids::Timestamp;
 use crate::outcome::Rejection;
-use crate::proposal::{DecideRollout, RolloutDecision};
+use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
 use crate::publish_request::Terms;
 use crate::rollout::{HeldState, Promotion};
 use crate::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK, ReaderStageRules};
@@ -25,11 +25,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
     command.revision.map_or(Ok(()), |it| moving.check_revision(it))?;
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     let description = match command.decision {
-        RolloutDecision::Abort => abort(
-            context,
-            &mut moving,
-            &format!("aborted by {}{reason}", caller.principal()),
-        )?,
+        RolloutDecision::Abort => abort(context, &mut moving, &caller, &reason)?,
         RolloutDecision::Promote { is_full, is_retry } => {
             let is_person = context
                 .cluster()?
@@ -44,7 +40,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
     };
     let groups = granting_groups(&caller.actor, Action::Publish, &moving.lineage);
     let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, caller.principal(), path).caller(&caller, groups);
-    Ok(moving.finish(Some((event, description))))
+    moving.finish(Some((event, description)))
 }
 
 /// Returns when the bake's own period is over; `None` before the bake.
@@ -56,7 +52,8 @@ fn end_of_bake<V: StateView>(moving: &MovingRollout<'_, '_, V>) -> Option<Timest
 fn abort<V: StateView>(
     context: &Context<'_, V>,
     moving: &mut MovingRollout<'_, '_, V>,
-    cause: &str,
+    caller: &Caller,
+    reason: &str,
 ) -> ApplyResult<String, V> {
     const WAY_OUT: &str = "undo the request, or submit a revert for review";
     // The operator begins the bake anew when pods turn unhealthy.
@@ -73,7 +70,9 @@ fn abort<V: StateView>(
         }
         moving.rollout.begin(&queued, context.position.index);
     }
-    moving.fail(cause)
+    let by = format!("by {}", caller.principal());
+    moving.end_running(RolloutResult::Aborted, &by);
+    moving.fail(&format!("aborted {by}{reason}"))
 }
 
 /// Whether the running stage has had its soak. The nodes can tell that themselves if there is no health to observe.

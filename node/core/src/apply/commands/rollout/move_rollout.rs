@@ -2,13 +2,14 @@
 //! waits for a publisher.
 
 use super::moving::{MovingRollout, refuse};
+use super::outcome;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, check_kubernetes_name, check_length, invalid_field};
 use crate::apply::journal::AuditEventBuilder;
 use crate::audit::AuditAction;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
-use crate::proposal::{MoveRollout, RolloutStep};
+use crate::proposal::{MoveRollout, RolloutResult, RolloutStep};
 use crate::rollout::{HeldState, Rollout, SelectedPod};
 use crate::safeguards::{PodCount, ReaderStageRules};
 use crate::stamp::ReviewStatement;
@@ -20,6 +21,9 @@ const MAX_NAMED_PODS: usize = 10;
 const MAX_POD_ADDRESSES: usize = 2;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollout) -> ApplyResult<StateUpdate, V> {
+    if let RolloutStep::Record(ended) = &command.step {
+        return outcome::record(context, command, ended);
+    }
     let mut moving = MovingRollout::load(context, &command.namespace)?;
     moving.check_revision(command.revision)?;
     let index = context.position.index;
@@ -63,6 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         RolloutStep::Fail { cause } => {
             check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
             position?;
+            moving.end_running(RolloutResult::Failed, cause);
             moving.fail(cause)?
         }
         RolloutStep::Retry => {
@@ -81,15 +86,16 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             if let Some(attempt) = &mut moving.rollout.attempt {
                 (attempt.ends_at, attempt.has_soaked) = (*ends_at, *has_soaked);
             }
-            return Ok(moving.finish(None));
+            return moving.finish(None);
         }
+        RolloutStep::Record(_) => return moving.finish(None),
     };
     let event = AuditEventBuilder::new(
         AuditAction::NamespaceUpdated,
         &Principal::operator(),
         &command.namespace,
     );
-    Ok(moving.finish(Some((event, description))))
+    moving.finish(Some((event, description)))
 }
 
 fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64) -> Result<String, Rejection> {

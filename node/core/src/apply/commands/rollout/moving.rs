@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use super::outcome;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -10,6 +11,8 @@ use crate::effect::inheriting_descendants;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::proposal::{RolloutOutcome, RolloutResult};
 use crate::rollout::{Batch, HeldChange, HeldState, Rollout};
 use crate::safeguards::ReaderRules;
 use crate::state::{Change, StateView};
@@ -30,6 +33,8 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     pub(super) rollout: Rollout,
     /// The descendants whose own rollouts the command stops.
     stopped: Vec<Change>,
+    /// The changes whose rollout the command ends.
+    ended: Vec<RolloutOutcome>,
 }
 
 impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
@@ -47,6 +52,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             rules,
             rollout,
             stopped: Vec::new(),
+            ended: Vec::new(),
         })
     }
 
@@ -127,8 +133,35 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     pub(super) fn accept(&mut self, batch: &BTreeSet<u64>) -> String {
         let description = format!("delivered {}", self.describe(batch));
+        let before = self.rollout.changes.clone();
         self.rollout.accept(batch, self.context.position.index);
+        for change in &before {
+            if batch.contains(&change.index) {
+                self.end(change, RolloutResult::Succeeded, "every reader has it");
+            } else if self.rollout.changes.iter().all(|it| it.index != change.index) {
+                self.end(change, RolloutResult::Replaced, "a later change has replaced its keys");
+            }
+        }
         description
+    }
+
+    /// Notes the outcome of the running changes for the audit log.
+    pub(super) fn end_running(&mut self, result: RolloutResult, detail: &str) {
+        let changes = self.rollout.changes.clone();
+        for change in changes.iter().filter(|it| it.is_running()) {
+            self.end(change, result, detail);
+        }
+    }
+
+    fn end(&mut self, change: &HeldChange, result: RolloutResult, detail: &str) {
+        self.ended.push(RolloutOutcome {
+            index: change.index,
+            request_id: change.request_id.clone(),
+            target: "HTTP readers".to_owned(),
+            result,
+            detail: detail.to_owned(),
+            ended_at: self.context.time,
+        });
     }
 
     /// Holds the running changes back from every reader, including those of descendants that are rolling them out.
@@ -178,20 +211,27 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
-    pub(super) fn finish(self, event: Option<(AuditEventBuilder, String)>) -> StateUpdate {
+    pub(super) fn finish(self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
         let outcome = Outcome::RolloutMoved {
             revision: self.rollout.revision,
         };
         if self.namespace.active_rollout() == Some(&self.rollout) {
-            return StateUpdate::unchanged(outcome);
+            return Ok(StateUpdate::unchanged(outcome));
         }
         let mut journal = Journal::new(self.context);
         if let Some((event, description)) = event {
             journal.record_event(event.comment(Some(&format!("rollout: {description}"))));
         }
+        let path = &self.namespace.path;
+        for ended in &self.ended {
+            // The event of the move already names a direct write.
+            if let Some(request) = outcome::find_request(self.context, path, ended)? {
+                journal.record_event(outcome::to_event(&Principal::nodes(), path, Some(&request), ended));
+            }
+        }
         journal.put(put_rollout(&self.namespace, self.rollout));
         journal.put_all(self.stopped);
-        journal.finish(outcome)
+        Ok(journal.finish(outcome))
     }
 }
 
