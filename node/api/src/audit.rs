@@ -4,6 +4,7 @@
 //! the caller may read. An export (`application/x-ndjson`) is the whole chain as [`AuditLine`]s, with a stub for each
 //! hidden event, so that every export can be verified. `docs/reference/audit-format.md` describes both.
 
+mod bookmark;
 mod values;
 
 use confman_core::audit::{AuditEvent, AuditStub};
@@ -16,6 +17,7 @@ use utoipa::ToSchema;
 
 pub use confman_core::audit::{AuditAction, ChainError, VerifiedChain};
 
+pub use self::bookmark::{AuditBookmark, InvalidBookmark};
 pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
 pub use crate::compat::audit::*;
 use crate::config::PositionView;

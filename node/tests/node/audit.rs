@@ -232,3 +232,26 @@ pub(crate) fn assert_verify(arguments: &[&str], input: &str, code: i32, part: &s
     assert!(printed.contains(part), "{printed}");
     printed
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn after_resumes_behind_event_or_log_index() {
+    let cluster = setup().await;
+    let read = |query: String| audit(&cluster, &format!("/apps?order=oldest&{query}"), &cluster.stranger_key);
+    let all = read("after=0".to_owned()).await;
+    assert!(!all.header("confman-cluster-id").is_empty());
+    let events = all.json()["items"].as_array().expect("items").clone();
+    assert!(events.len() > 3, "{events:?}");
+    for (position, event) in events.iter().enumerate() {
+        let rest = read(format!("after={}", event["id"].as_str().expect("an ID"))).await;
+        assert_eq!(rest.json()["items"], Value::from(events[position + 1..].to_vec()));
+    }
+    for index in [all.header("confman-index").to_owned(), u64::MAX.to_string()] {
+        assert!(actions(&read(format!("after={index}")).await).is_empty());
+    }
+    read("after=evt_1".to_owned()).await.assert_status(400);
+    let export = read("after=0".to_owned()).header("accept", "application/jsonl");
+    export.await.assert_status(400);
+    audit(&cluster, "/apps?after=0", &cluster.stranger_key)
+        .await
+        .assert_status(400);
+}

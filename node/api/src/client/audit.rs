@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 use confman_core::audit::AuditAction;
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use reqwest::Response;
 use tokio::time::timeout;
 
-use super::public::resource_path;
+use super::public::{required_header, resource_path};
 use super::query::Query;
-use super::transport::TimeoutMode;
+use super::transport::{INDEX_HEADER, RequestKind, TimeoutMode, read_json};
 use super::{Client, ClientError};
-use crate::audit::{AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyView};
+use crate::audit::{AuditBookmark, AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyView};
 use crate::limits;
 use crate::listing::{Page, Paging};
 
@@ -64,6 +64,17 @@ impl AuditQuery {
             .with("from", *from)
             .with("to", *to)
     }
+}
+
+/// A page of the events after an [`AuditBookmark`].
+#[derive(Debug)]
+pub struct AuditTail {
+    /// The events, oldest first. They are plain JSON, which keeps the members that a later release adds.
+    pub page: Page<serde_json::Value>,
+    /// The cluster whose log this is. A bookmark means nothing in another one.
+    pub cluster_id: ClusterId,
+    /// The last page has every matching event up to this log index.
+    pub index: u64,
 }
 
 /// A streaming audit export, which is read one line at a time to bound memory use.
@@ -133,6 +144,27 @@ impl Client {
     ) -> Result<Page<AuditEventWithValues>, ClientError> {
         let query = self.audit_page_query(query, order, paging).with_flag("values", true);
         self.get(query.into_path(&resource_path("audit", namespace))).await
+    }
+
+    /// Returns one page of the events after `after`, oldest first. Nodes before 0.4.0 reject the request with
+    /// `invalid-parameter`.
+    pub async fn list_audit_events_after(
+        &self,
+        namespace: &NamespacePath,
+        query: &AuditQuery,
+        after: AuditBookmark,
+        paging: &Paging,
+    ) -> Result<AuditTail, ClientError> {
+        let query = self.audit_page_query(query, AuditOrder::OldestFirst, paging);
+        let path = query
+            .with("after", Some(after))
+            .into_path(&resource_path("audit", namespace));
+        let response = self.transport.send(&self.read_request(path)).await?;
+        Ok(AuditTail {
+            cluster_id: required_header(&response, "confman-cluster-id", |id| ClusterId::parse(id).ok())?,
+            index: required_header(&response, INDEX_HEADER, |index| index.parse().ok())?,
+            page: read_json(response, RequestKind::Read).await?,
+        })
     }
 
     fn audit_page_query(&self, query: &AuditQuery, order: AuditOrder, paging: &Paging) -> Query {

@@ -80,6 +80,11 @@ pub(super) fn response_headers(route: &Route) -> impl Iterator<Item = (&'static 
             "Confman-Deprecated",
             "for a deprecated key: what to use instead, with non-ASCII characters percent-encoded",
         ),
+        (
+            is_one_of(&[Id::AuditRoot, Id::Audit, Id::AdminAuditRoot, Id::AdminAudit]),
+            "Confman-Cluster-Id",
+            "the cluster that the event IDs belong to; it changes with a recovery",
+        ),
         (has_location, "Location", "path of the created resource"),
     ];
     headers

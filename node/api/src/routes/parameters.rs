@@ -51,6 +51,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     MAX_AGE,
     parameter("order", "newest (default) or oldest first"),
     parameter(
+        "after",
+        "with order=oldest: only events after this event ID or log index, up to Confman-Index; not for an export",
+    ),
+    parameter(
         "actor",
         "only events of this principal, e.g. user:ada, and the pull requests that they approved",
     ),

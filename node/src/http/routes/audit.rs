@@ -9,7 +9,7 @@ pub mod verify;
 use std::ops::Bound;
 
 use axum::body::Body;
-use confman_api::audit::AuditEventView;
+use confman_api::audit::{AuditBookmark, AuditEventView};
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
@@ -18,7 +18,7 @@ use confman_core::access::Action;
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder};
-use http::Response;
+use http::{HeaderName, HeaderValue, Response};
 
 use self::filter::AuditFilter;
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
@@ -26,6 +26,8 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
+
+const CLUSTER_ID_HEADER: HeaderName = HeaderName::from_static("confman-cluster-id");
 
 /// Returns a page of the matching events that the caller may read, or an export if `Accept` asks for one.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -37,8 +39,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         Some(_) => return Err(bad_parameter("order", "must be newest or oldest")),
     };
     let limit = ctx.page_limit()?;
-    let range = page_range(ctx, order, limit)?;
     let is_export = export::is_requested(ctx)?;
+    let after = parse_after(ctx, order, is_export)?;
+    let range = page_range(ctx, order, limit, after)?;
     let with_values = ctx.bool_parameter("values")?;
     let actor = ctx.authenticated()?.clone();
     let may_read = |namespaces: &Namespaces| {
@@ -65,8 +68,10 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             let is_inherited = inherited_by(view.namespaces(), &namespace);
             view.audit_events_with_inherited(&namespace, range, |event| {
                 let is_visible = is_inherited(event) || is_readable(event);
+                // A newer event may be in a namespace that `namespaces` lacks. Whoever resumes after it would miss it.
+                let is_too_new = after.is_some() && event.position.index > read_point.index;
                 match (
-                    filter.is_past_time_range(event, order),
+                    is_too_new || filter.is_past_time_range(event, order),
                     filter.matches(event) && is_visible,
                 ) {
                     (true, _) => FilterAction::End,
@@ -86,7 +91,24 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         listing::respond_with_json(ctx.headers(), json).await?
     };
     reply::set_freshness_headers(&mut response, read_point);
+    let cluster = app.reader.state().cluster();
+    if let Some(id) = cluster.and_then(|it| HeaderValue::try_from(it.cluster_id.to_string()).ok()) {
+        response.headers_mut().insert(CLUSTER_ID_HEADER, id);
+    }
     Ok(response)
+}
+
+fn parse_after(ctx: &RequestContext, order: ScanOrder, is_export: bool) -> Result<Option<AuditPosition>, Problem> {
+    let Some(text) = ctx.parameter("after") else {
+        return Ok(None);
+    };
+    if is_export || order == ScanOrder::NewestFirst {
+        return Err(bad_parameter("after", "is for pages with order=oldest"));
+    }
+    match text.parse::<AuditBookmark>() {
+        Ok(AuditBookmark { index, seq }) => Ok(Some(AuditPosition { index, seq })),
+        Err(error) => Err(bad_parameter("after", &error.to_string())),
+    }
 }
 
 /// Returns a test for the ancestors' events in the audit index of `namespace`, which changed its effective view. Its
@@ -102,9 +124,14 @@ fn build_page<T>(ctx: &RequestContext, limit: usize, items: Vec<T>, next: Option
     Page::new(items, limit, next_cursor)
 }
 
-fn page_range(ctx: &RequestContext, order: ScanOrder, limit: usize) -> Result<AuditRange, Problem> {
+fn page_range(
+    ctx: &RequestContext,
+    order: ScanOrder,
+    limit: usize,
+    after: Option<AuditPosition>,
+) -> Result<AuditRange, Problem> {
     let last = cursor::decode(ctx)?.map(|text| parse_position(&text)).transpose()?;
-    let (from, to) = match (last, order) {
+    let (from, to) = match (last.or(after), order) {
         (None, _) => (Bound::Unbounded, Bound::Unbounded),
         (Some(last), ScanOrder::OldestFirst) => (Bound::Excluded(last), Bound::Unbounded),
         (Some(last), ScanOrder::NewestFirst) => (Bound::Unbounded, Bound::Excluded(last)),

@@ -16,6 +16,7 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::{Api, ResourceExt as _};
 use tokio::io::copy_bidirectional;
 use tokio::net::TcpListener;
+use tokio::task::AbortHandle;
 use tokio_rustls::rustls::pki_types::ServerName;
 
 use crate::client::connection::{Connection, Options};
@@ -43,6 +44,8 @@ pub(crate) struct NodeConnection {
     credential: Credential,
     /// The reason why the Kubernetes login is not in use. `None` if it is, or if a credential was given.
     login_failure: Option<Failure>,
+    /// The task that accepts connections for the port-forward.
+    port_forward: Option<AbortHandle>,
 }
 
 impl NodeConnection {
@@ -63,8 +66,10 @@ impl NodeConnection {
         cluster: &ConfmanCluster,
         location: Option<&ConfigLocation>,
     ) -> Result<Self, Failure> {
+        let (client, port_forward) = Box::pin(open_client(connection, cluster)).await?;
         let nodes = Self {
-            client: Box::pin(open_client(connection, cluster)).await?,
+            client,
+            port_forward,
             cluster: cluster.name_any(),
             cluster_id: cluster.status.as_ref().and_then(|status| status.cluster_id.clone()),
             object_uid: cluster.uid(),
@@ -84,6 +89,7 @@ impl NodeConnection {
         }
         let nodes = Self {
             client: build_client(options, options.url.clone())?,
+            port_forward: None,
             cluster: options.url.join(", "),
             cluster_id: None,
             object_uid: None,
@@ -91,6 +97,13 @@ impl NodeConnection {
             login_failure: None,
         };
         Ok(nodes.with_credential(credential::from_options(options).unwrap_or(Credential::Anonymous), None))
+    }
+
+    /// Frees the local port, for a command that connects many times.
+    pub(crate) fn close_port_forward(&self) {
+        if let Some(task) = &self.port_forward {
+            task.abort();
+        }
     }
 
     fn with_credential(&self, credential: Credential, login_failure: Option<Failure>) -> Self {
@@ -217,14 +230,18 @@ fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
 }
 
 /// Builds an anonymous client for `--url`, or else for a new port-forward.
-async fn open_client(connection: &Connection, cluster: &ConfmanCluster) -> Result<Client, Failure> {
+async fn open_client(
+    connection: &Connection,
+    cluster: &ConfmanCluster,
+) -> Result<(Client, Option<AbortHandle>), Failure> {
     let options = &connection.options;
-    let endpoints = if options.url.is_empty() {
-        vec![format!("http://{}", start_port_forward(connection, cluster).await?)]
+    let (endpoints, task) = if options.url.is_empty() {
+        let (address, task) = start_port_forward(connection, cluster).await?;
+        (vec![format!("http://{address}")], Some(task))
     } else {
-        options.url.clone()
+        (options.url.clone(), None)
     };
-    build_client(options, endpoints)
+    Ok((build_client(options, endpoints)?, task))
 }
 
 fn build_client(options: &Options, endpoints: Vec<String>) -> Result<Client, Failure> {
@@ -283,8 +300,11 @@ pub(crate) async fn collect_pages<T>(
     Ok(items)
 }
 
-/// Forwards a loopback port to a node until the process exits. The local side is plain HTTP even if the node uses TLS.
-async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -> Result<SocketAddr, Failure> {
+/// Forwards a loopback port to a node until the task is aborted. The local side is plain HTTP even if the node uses TLS.
+async fn start_port_forward(
+    connection: &Connection,
+    cluster: &ConfmanCluster,
+) -> Result<(SocketAddr, AbortHandle), Failure> {
     let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
     let pod = find_ready_pod(&pods, cluster).await?;
     let what = format!("forward a port to pod {pod}");
@@ -300,7 +320,7 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
     let tls_error = |error| FailureKind::Runtime.with_message(format!("cannot set up TLS: {error}"));
     let tls = cluster.spec.tls.as_ref().map(|_| port_forward::tls_connector());
     let tls = tls.transpose().map_err(tls_error)?;
-    tokio::spawn(async move {
+    let task = tokio::spawn(async move {
         while let Ok((mut local, _)) = listener.accept().await {
             let forwarder = match opened.take() {
                 Some(forwarder) => Ok(forwarder),
@@ -321,7 +341,7 @@ async fn start_port_forward(connection: &Connection, cluster: &ConfmanCluster) -
             });
         }
     });
-    Ok(address)
+    Ok((address, task.abort_handle()))
 }
 
 /// Returns a ready pod, preferring the leader, which has the latest state. Pods are read by name because RBAC may allow

@@ -1,7 +1,13 @@
-//! `audit`: lists audit events, or verifies the audit log's hash chain.
+//! `audit`: lists or follows audit events, or verifies the audit log's hash chain.
+
+mod follow;
+mod source;
+mod state;
+
+use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::audit::{AuditEnd, AuditEventView, AuditLine, VerifiedChain};
+use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventView, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::listing::Paging;
@@ -28,10 +34,23 @@ pub(crate) struct Audit {
     /// Verify the hash chain of the whole audit log: no event was altered, dropped or moved.
     #[arg(long, conflicts_with = "limit")]
     verify: bool,
+    /// Print every event as a line of JSON, oldest first, and then wait for new ones.
+    #[arg(long, conflicts_with_all = ["limit", "verify"])]
+    follow: bool,
+    /// With --follow: start after this event, not at the first. A state file that exists takes precedence.
+    #[arg(long, value_name = "EVENT_ID", requires = "follow", conflicts_with_all = ["limit", "verify"])]
+    after: Option<AuditBookmark>,
+    /// With --follow: keep the position in this file, and resume from it.
+    #[arg(long, value_name = "FILE", requires = "follow", conflicts_with_all = ["limit", "verify"])]
+    state_file: Option<PathBuf>,
 }
 
 pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Failure> {
     let location = ConfigLocation::find_or_default(connection, args.location.as_deref()).await?;
+    if args.follow {
+        let (after, state_file) = (args.after.unwrap_or_default(), args.state_file.as_deref());
+        return Box::pin(follow::run(connection, location, after, state_file)).await;
+    }
     let nodes = NodeConnection::for_location(connection, &location).await?;
     if args.verify {
         return verify_chain(connection, &nodes, &location).await;

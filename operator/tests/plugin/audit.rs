@@ -1,0 +1,127 @@
+//! `kubectl confman audit --follow`.
+
+use std::process::Stdio;
+use std::time::Duration;
+
+use confman_operator_testing::wait::{ensure, eventually};
+use serde_json::{Value, json};
+use tokio::io::{AsyncBufReadExt as _, BufReader, Lines};
+use tokio::process::{Child, ChildStdout};
+use tokio::time::timeout;
+
+use crate::cluster::Cluster;
+use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
+
+const PATIENCE: Duration = Duration::from_mins(1);
+
+struct Follower {
+    process: Child,
+    lines: Lines<BufReader<ChildStdout>>,
+}
+
+impl Follower {
+    fn start(terminal: &Terminal, arguments: &str) -> Self {
+        let line = format!("exec kubectl-confman audit --follow {arguments}");
+        let mut process = terminal.start_with(&line, Stdio::piped());
+        let lines = BufReader::new(process.stdout.take().expect("it is piped")).lines();
+        Self { process, lines }
+    }
+
+    /// Returns the events up to the first whose line contains `part`.
+    async fn read_until(&mut self, part: &str) -> Vec<Value> {
+        let mut events = Vec::new();
+        loop {
+            let line = timeout(PATIENCE, self.lines.next_line()).await.expect(part);
+            let line = line.expect("it is text").expect("it keeps running");
+            events.push(serde_json::from_str(&line).expect("every line is JSON"));
+            if line.contains(part) {
+                return events;
+            }
+        }
+    }
+
+    async fn close(self) {
+        let Self { mut process, lines } = self;
+        drop(lines);
+        let status = timeout(PATIENCE, process.wait()).await.expect("it notices");
+        assert!(status.expect("it has run").success());
+    }
+}
+
+fn publish(terminal: &Terminal, value: &str) {
+    assert_shows(
+        &terminal.capture(&format!("kubectl confman submit payments/colour {value}")),
+        0,
+        &[],
+    );
+    let approved = terminal.capture_confirmed("kubectl confman approve --context bob");
+    assert_shows(&approved, 0, &["published"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn follow_resumes_without_gap_or_duplicate() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let mut first = Follower::start(&terminal, "payments --state-file state");
+    assert_eq!(first.read_until("namespace.created").await.len(), 1);
+    publish(&terminal, "red");
+    let seen = first.read_until("config.published").await;
+    first.close().await;
+
+    publish(&terminal, "green");
+    let last = seen.last().expect("an event");
+    let after = format!("payments/colour --after {}", last["id"].as_str().expect("an ID"));
+    for arguments in ["payments --state-file state", after.as_str()] {
+        let mut resumed = Follower::start(&terminal, arguments);
+        let events = resumed.read_until("config.published").await;
+        let actions: Vec<_> = events.iter().filter_map(|event| event["action"].as_str()).collect();
+        assert_eq!(actions, ["request.submitted", "request.approved", "config.published"]);
+        assert_eq!(events[2]["change"]["newVersion"], 2);
+        resumed.close().await;
+    }
+
+    let follow = "kubectl confman audit payments --follow";
+    let recovered = json!({"clusterId": "lost", "path": "/teams/payments", "after": "evt_1_0"});
+    let line = format!("echo '{recovered}' > state; {follow} --state-file state");
+    assert_shows(
+        &terminal.capture(&line),
+        2,
+        &["belongs to cluster lost", "remove state"],
+    );
+    assert_shows(
+        &terminal.capture(&format!("{follow} --after 999999")),
+        2,
+        &["beyond the log"],
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn operator_records_outcome_of_watch() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let patch = json!({"spec": {"watch": {"checks": [{"name": "errors", "query": "up", "min": 0.5}]}}});
+    let kubectl = "kubectl --context platform";
+    let patch = format!("{kubectl} patch confignamespace/payments --type merge --patch '{patch}'");
+    assert_shows(&terminal.capture(&patch), 0, &[]);
+    let wait_for_status = async |what: &str, holds: fn(&str) -> bool| {
+        eventually(what, async || {
+            let (screen, _) = terminal.capture(&format!("{kubectl} get confignamespace/payments -o yaml"));
+            ensure(holds(&screen), screen)
+        })
+        .await;
+    };
+    wait_for_status("the watch begins", |screen| screen.contains("suspectsAfter")).await;
+    publish(&terminal, "red");
+    publish(&terminal, "green");
+    let mut follower = Follower::start(&terminal, "payments");
+    let events = follower.read_until("rollout replaced: ").await;
+    let published = events.iter().find(|event| event["action"] == "config.published");
+    let outcome = events.last().expect("an event");
+    assert_eq!(outcome["actor"]["principal"], "user:system:confman-courier");
+    assert_eq!(
+        outcome["workflow"]["requestId"],
+        published.expect("it is published")["workflow"]["requestId"]
+    );
+    wait_for_status("the queue is empty", |screen| !screen.contains("pendingOutcomes")).await;
+}
