@@ -19,6 +19,4 @@ pub const STAGED_READS_VERSION: u16 = 4;
 /// From this cluster version on, a request can be urgent, expiring or on standby, and scheduled requests compose.
 pub(crate) const TEMPORARY_CHANGES_VERSION: u16 = 4;
 /// From this cluster version on, sweeps erase, expire and re-encrypt stored values.
-pub const SWEEPS_VERSION: u16 = 4;
-/// From this cluster version on, retention can cover every copy of a value.
-pub(crate) const ALL_COPIES_VERSION: u16 = 4;
+pub(crate) const SWEEPS_VERSION: u16 = 4;

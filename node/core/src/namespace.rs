@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::cluster_version::{
-    ALL_COPIES_VERSION, COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION,
-    REVIEW_RULES_VERSION, STAGED_READS_VERSION,
+    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION,
+    STAGED_READS_VERSION, SWEEPS_VERSION,
 };
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
@@ -186,7 +186,7 @@ impl HistoryRetention {
 
     /// The minimum cluster version that supports the fields in use.
     pub const fn min_cluster_version(self) -> u16 {
-        if self.all_copies { ALL_COPIES_VERSION } else { 1 }
+        if self.all_copies { SWEEPS_VERSION } else { 1 }
     }
 }
 

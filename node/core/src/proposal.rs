@@ -37,8 +37,8 @@ pub use request::{
     ReportPullRequestCheck, Review, ReviewRequest, SubmitRequest, UndoRollout, VerifyPullRequests, WithdrawCause,
     WithdrawRequest,
 };
-pub use sweep::{DecideErasure, FinishSweep, RequestErasure, StartReencryption, SweepRows};
 pub use rollout::{DecideRollout, MoveRollout, RolloutDecision, RolloutOutcome, RolloutResult, RolloutStep, UndoWrite};
+pub use sweep::{DecideErasure, FinishSweep, RequestErasure, StartReencryption, SweepRows};
 
 /// A command that the leader proposes to the Raft log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -112,6 +112,8 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::IssueKey => r#"{"name":"apps/bot","environment":"test","scope":{"namespace":"/apps"}}"#,
         RouteId::DescribeConfig | RouteId::WriteSchema | RouteId::WriteIdentity => "{}",
         RouteId::AddComment => r#"{"comment":"why?"}"#,
+        RouteId::Erase => r#"{"namespace":"/apps","targets":[{"kind":"event","id":"evt_1_0"}]}"#,
+        RouteId::Reencrypt => r#"{"namespace":"/apps"}"#,
         RouteId::ActivateStandby => r#"{"for":"1m"}"#,
         RouteId::DismissApproval => r#"{"approver":"user:bob"}"#,
         RouteId::DecideRollout | RouteId::DecideRolloutRoot => r#"{"action":"abort"}"#,
@@ -152,6 +154,8 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ConsulRoot
         | RouteId::DismissApproval
         | RouteId::ActivateStandby
+        | RouteId::Erase
+        | RouteId::Reencrypt
         | RouteId::DecideRollout
         | RouteId::IssueKey => 403,
         // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema or rollout exists.
@@ -169,6 +173,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ReadIdentity
         | RouteId::WriteIdentity
         | RouteId::ReadStampKeys
+        | RouteId::EncryptionKeys
         | RouteId::AddStampKey
         | RouteId::ChangeMembership
         | RouteId::TransferLeader

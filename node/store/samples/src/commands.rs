@@ -158,12 +158,69 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
         comment: Some("payments time out".to_owned()),
         verdict: None,
     };
-    vec![
+    let mut commands = sweep_commands(&promote.actor);
+    commands.extend([
         ("activate-standby", Command::ActivateStandby(activate)),
         ("move-rollout", Command::MoveRollout(select)),
         ("decide-rollout", Command::DecideRollout(promote)),
         ("undo-write", Command::UndoWrite(undo)),
         ("declare-auto-undo", Command::DeclareNamespace(undoing)),
+    ]);
+    commands
+}
+
+fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, Command)> {
+    use confman_core::proposal::{
+        AuthenticatedReview, DecideErasure, FinishSweep, RequestErasure, Review, ReviewRequest, StartReencryption,
+        SweepRows,
+    };
+    use confman_core::sweep::{ErasureTarget, RowId, Sweep};
+    let namespace = confman_core::ids::NamespacePath::parse("/payments").expect("a path");
+    let request_id = confman_core::ids::RequestId::parse("pr-7").expect("an ID");
+    let version = ErasureTarget::Version {
+        namespace: namespace.clone(),
+        key: key("limit"),
+        version: 3,
+    };
+    let erase = RequestErasure {
+        actor: actor.clone(),
+        namespace: namespace.clone(),
+        targets: vec![
+            version,
+            ErasureTarget::Event {
+                id: "evt_4_0".to_owned(),
+            },
+        ],
+    };
+    let review = ReviewRequest {
+        request_id: request_id.clone(),
+        review: Review::Authenticated(AuthenticatedReview {
+            actor: actor.clone(),
+            digest: confman_core::digest::Digest::ZERO,
+            comment: None,
+        }),
+        verdict: None,
+    };
+    let value = confman_core::value::ConfigValue::from_text("1").expect("a value");
+    let envelope = value.with_envelope(vec![7; 29], "k2", confman_core::digest::Digest::ZERO);
+    let row = RowId::Version(namespace.clone(), key("limit"), 3);
+    let step = SweepRows {
+        sweep: Sweep::Reencryption(namespace.clone()),
+        rows: vec![(row, vec![(key("limit"), envelope.expect("an envelope"))])],
+    };
+    let (actor, sweep, is_approval) = (actor.clone(), Sweep::Erasure(request_id), true);
+    vec![
+        ("request-erasure", Command::RequestErasure(erase)),
+        (
+            "decide-erasure",
+            Command::DecideErasure(DecideErasure { is_approval, review }),
+        ),
+        (
+            "start-reencryption",
+            Command::StartReencryption(StartReencryption { actor, namespace }),
+        ),
+        ("sweep-rows", Command::SweepRows(step)),
+        ("finish-sweep", Command::FinishSweep(FinishSweep { sweep, skipped: 1 })),
     ]
 }
 

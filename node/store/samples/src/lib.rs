@@ -499,6 +499,7 @@ pub fn cluster_record() -> ClusterRecord {
         governance_request: None,
         identity_set_at: None,
         initial_version: None,
+        sweeps: confman_core::sweep::Sweeps::default(),
     }
 }
 
