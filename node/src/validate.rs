@@ -193,6 +193,7 @@ impl Validator {
         Ok(())
     }
 
+    #[expect(clippy::too_many_lines, reason = "one line for each command")]
     fn prepare_in(&self, view: &SnapshotView<'_>, command: &mut Command) -> Result<(), ValidationError> {
         match command {
             Command::PutEntry(put) => {

@@ -658,6 +658,14 @@ pub struct StepView {
     pub dismissed_at: Option<Timestamp>,
 }
 
+/// Leaves out what released clients would reject: an erasure, and the scope of a settings change.
+fn for_released_clients(mut change: GovernanceChange) -> Option<GovernanceChange> {
+    if let GovernanceChange::Settings(settings) = &mut change {
+        settings.scope = SettingsScope::All;
+    }
+    Some(change).filter(|it| !matches!(it, GovernanceChange::Erasure(_)))
+}
+
 impl PublishRequestView {
     /// Builds the view of `request`, hiding secrets. Returns `None` if its value is not JSON, which means a corrupt
     /// record.
@@ -711,15 +719,7 @@ impl PublishRequestView {
         let (to_version, expected_version, governance) = match subject {
             Subject::Key(spec) if spec.is_change_set() => (None, None, None),
             Subject::Key(spec) => (spec.to_version, spec.expected_version, None),
-            // Released clients do not know this kind of change.
-            Subject::Governance(change) if matches!(*change, GovernanceChange::Erasure(_)) => (None, None, None),
-            Subject::Governance(mut change) => {
-                if let GovernanceChange::Settings(settings) = change.as_mut() {
-                    // Released clients reject a member that they do not know here.
-                    settings.scope = SettingsScope::All;
-                }
-                (None, None, Some(*change))
-            }
+            Subject::Governance(change) => (None, None, for_released_clients(*change)),
         };
         Some(Self {
             id,

@@ -89,7 +89,7 @@ impl Sweeper {
                 }
             }
         };
-        stop.run_until_cancelled(lead).await;
+        stop.run_until_cancelled(Box::pin(lead)).await;
     }
 
     async fn run_pending(&self, is_wanted: fn(&Sweep) -> bool) {

@@ -154,15 +154,16 @@ impl Row {
             Self::Request(request) => request_texts(request),
             Self::Comment(it) => vec![&mut it.text],
             Self::Event(it) if !descriptive.contains(&it.action) => it.comment.iter_mut().collect(),
-            Self::Idempotency(it) => match &mut it.outcome {
-                Outcome::Request(request) => request_texts(request),
-                other => {
-                    let Outcome::CommentAdded(comment) = other else {
-                        return Vec::new();
-                    };
+            Self::Idempotency(it) => {
+                let outcome = &mut it.outcome;
+                if let Outcome::Request(request) = outcome {
+                    request_texts(request)
+                } else if let Outcome::CommentAdded(comment) = outcome {
                     vec![&mut comment.text]
+                } else {
+                    Vec::new()
                 }
-            },
+            }
             Self::Version(_) | Self::Draft(_) | Self::Event(_) => Vec::new(),
         }
     }

@@ -8,10 +8,13 @@ use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::state::StateView;
 
+/// The open request that has each value, and whether that is a standby change.
+type ProposedValues = BTreeMap<(ConfigKey, Digest), (RequestId, bool)>;
+
 /// Answers for one state, and loads each namespace's open requests only once.
 pub struct Usage<'v, V> {
     pub(super) view: &'v V,
-    proposed: BTreeMap<NamespacePath, BTreeMap<(ConfigKey, Digest), (RequestId, bool)>>,
+    proposed: BTreeMap<NamespacePath, ProposedValues>,
 }
 
 impl<'v, V: StateView> Usage<'v, V> {
@@ -51,7 +54,7 @@ impl<'v, V: StateView> Usage<'v, V> {
             }
         }
         Ok(self.find_request(namespace, key, digest)?.map(|(id, is_standby)| {
-            let kind = if is_standby { "standby change" } else { "open request" };
+            let kind = if *is_standby { "standby change" } else { "open request" };
             format!("the {kind} {id} has it for {path}; withdraw or reject that first")
         }))
     }

@@ -52,13 +52,11 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         comment: decision_body.comment,
     };
     let is_erasure = request.erasure().is_some();
-    let command = match decision_command(decision, request.id, review) {
-        Command::ApproveRequest(review) | Command::RejectRequest(review) if is_erasure => {
-            let is_approval = decision == Decision::Approve;
-            Command::DecideErasure(DecideErasure { is_approval, review })
-        }
-        other => other,
-    };
+    let mut command = decision_command(decision, request.id, review);
+    if is_erasure && let Command::ApproveRequest(review) | Command::RejectRequest(review) = command {
+        let is_approval = decision == Decision::Approve;
+        command = Command::DecideErasure(DecideErasure { is_approval, review });
+    }
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
