@@ -154,8 +154,9 @@ pub struct ConfmanClusterSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub auth: Option<Auth>,
-    /// TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-    /// Default: plain HTTP.
+    /// TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+    /// Setting it closes plain HTTP, unless `keepPlainHttp` is true. Default: plain HTTP on port 8080, and TLS with a
+    /// `managed` certificate on port 8443.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub tls: Option<Tls>,
@@ -185,6 +186,13 @@ pub struct ConfmanClusterSpec {
     #[schemars(regex(pattern = r"^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}(-[0-9]+)?$"))]
     #[garde(length(chars, max = 64))]
     pub adopt_cluster_id: Option<String>,
+}
+
+impl ConfmanClusterSpec {
+    /// Whether port 8080 serves plain HTTP rather than TLS.
+    pub fn serves_plain_http(&self) -> bool {
+        self.tls.as_ref().is_none_or(|tls| tls.keep_plain_http)
+    }
 }
 
 fn default_replicas() -> i32 {
@@ -334,6 +342,13 @@ pub struct ConfmanClusterStatus {
     /// URL of the HTTP API for clients inside Kubernetes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
+    /// URL of the HTTP API on port 8443, which always uses TLS. Set once every node serves that port.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls_endpoint: Option<String>,
+    /// Digest of the CAs that clients verify the nodes with. Absent if the certificate comes without a CA.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 71))]
+    pub server_ca_digest: Option<String>,
     /// A change that loosens `rootAdmins`, `identity` or `delegations` and awaits another root admin's approval. The
     /// previous settings stay in effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -67,7 +67,8 @@ pub use delegation::Delegation;
 pub use identity::{ConsoleClient, Forge, ForgeKind, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
 pub use login::{ConfmanLogin, ConfmanLoginSpec, ConfmanLoginStatus, LoginUser};
 pub use namespace::{
-    ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, DeletionPolicy, PendingGovernance, Roles,
+    ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, Connection, DeletionPolicy,
+    PendingGovernance, Roles,
 };
 pub use network::{EgressProxy, NetworkSettings};
 pub use operation::{

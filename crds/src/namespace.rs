@@ -188,7 +188,7 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-    /// `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+    /// `Delivered`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -206,6 +206,9 @@ pub struct ConfigNamespaceStatus {
     /// Number of open publish requests, including those submitted over HTTP; capped at 10000.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pending_requests: Option<i64>,
+    /// How applications in this Kubernetes namespace reach the nodes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub connection: Option<Connection>,
     /// The projections in effect: those of the last spec that the nodes accepted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -247,6 +250,18 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
+}
+
+/// The address of a cluster's HTTP API, and the CA to verify it with.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Connection {
+    /// Base URL inside Kubernetes, without `/api/v1`. It uses `https` if the cluster offers TLS.
+    pub url: String,
+    /// Name of the `ConfigMap` in this Kubernetes namespace whose `ca.crt` verifies the nodes. Absent for plain HTTP,
+    /// for a certificate that comes without a CA, and while the condition `CaPublished` is false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_config_map: Option<String>,
 }
 
 /// A governance change that awaits approval and is not yet in effect.

@@ -13,7 +13,7 @@ pub struct SecretRef {
     pub name: String,
 }
 
-/// TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+/// TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 #[serde(rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [
@@ -46,6 +46,10 @@ pub struct Tls {
     /// names. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub include_service_names: Option<bool>,
+    /// Keeps plain HTTP on port 8080, and uses the certificate only on port 8443, while readers move to TLS. Default:
+    /// false, so both ports use TLS.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_plain_http: bool,
 }
 
 /// The source of the certificate that nodes serve to clients.

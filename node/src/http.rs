@@ -37,7 +37,7 @@ use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::auth::credential::Credential;
 pub use crate::compat::http::*;
-use crate::net::remote::RemoteAddress;
+use crate::net::remote::{OverTls, RemoteAddress};
 use crate::raft::Raft;
 use crate::raft::bootstrap::Bootstrap;
 use crate::raft::disk_space::DiskSpace;
@@ -101,6 +101,8 @@ pub struct App {
     /// Cancelled when shutdown begins, which makes the node report not ready.
     pub stopping: tokio_util::sync::CancellationToken,
     pub(crate) cut_off_lease: CutOffLease,
+    /// Whether the second public port is open.
+    pub(crate) serves_https: bool,
 }
 
 impl App {
@@ -222,6 +224,10 @@ impl App {
             Caller::Known(..) | Caller::Anonymous(_) | Caller::Anyone | Caller::Courier => None,
         };
         let (principal, protocol) = (&ctx.authenticated().ok()?.person.principal, ctx.route.protocol());
+        let is_tls = ctx.head().extensions.get::<OverTls>().is_some();
+        if !is_tls {
+            self.metrics.record_plain_http_read();
+        }
         Some(self.reader_log.entry(Read {
             namespace,
             principal,
@@ -229,6 +235,7 @@ impl App {
             address: RemoteAddress::from_head(ctx.head()).to_canonical(),
             protocol,
             scope,
+            is_tls,
         }))
     }
 

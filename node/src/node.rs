@@ -21,7 +21,7 @@ use crate::http::SharedApp;
 use crate::raft::{Raft, leader_transfer};
 
 pub use error::StartError;
-pub use options::{ApiKeySource, NodeOptions};
+pub use options::{ApiKeySource, HttpsOptions, NodeOptions};
 
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(3);
@@ -29,6 +29,8 @@ const TASK_STOP_TIMEOUT: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Addresses {
     pub http: SocketAddr,
+    /// The address of the second public port; `None` if it is disabled.
+    pub https: Option<SocketAddr>,
     /// The address of the internal port, which serves the operator's API; `None` if it is disabled.
     pub internal: Option<SocketAddr>,
     pub peer: SocketAddr,

@@ -39,6 +39,7 @@ pub(crate) struct Read<'r> {
     pub(crate) address: IpAddr,
     pub(crate) protocol: Protocol,
     pub(crate) scope: ReadScope,
+    pub(crate) is_tls: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -47,6 +48,10 @@ pub(crate) struct ReaderId {
     pub(crate) principal: String,
     pub(crate) pod: Option<String>,
     pub(crate) protocol: Protocol,
+    /// Part of the identity, so that a pod on TLS hides no plain reader with the same API key. `None` from a node
+    /// before version 0.4.
+    #[serde(default)]
+    pub(crate) tls: Option<bool>,
 }
 
 /// A reader as one node reports it to another. A reader has a record for each token and address that it has used.
@@ -135,6 +140,7 @@ impl ReaderLog {
             read.address,
             read.protocol,
             read.scope,
+            read.is_tls,
         ));
         self.entries.get(&key).unwrap_or_else(|| {
             let (pod, pod_uid) = token.and_then(TokenPod::parse).map(|it| (it.name, it.uid)).unzip();
@@ -144,6 +150,7 @@ impl ReaderLog {
                     principal: read.principal.to_string(),
                     pod,
                     protocol: read.protocol,
+                    tls: Some(read.is_tls),
                 },
                 scope: read.scope,
                 last_read: AtomicI64::new(0),
@@ -211,6 +218,7 @@ mod tests {
                 address: [127, 0, 0, 1].into(),
                 protocol: Protocol::Http,
                 scope: ReadScope::Own,
+                is_tls: false,
             };
             log.entry(read).update(1, Timestamp::from_millis(0));
         }

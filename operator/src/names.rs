@@ -10,6 +10,10 @@ const UID_LEN: usize = 36;
 const SERVER_CA_SUFFIX: &str = "-server-ca";
 const SERVICE_ACCOUNTS_SUFFIX: &str = "-service-accounts";
 
+/// The copy of a cluster's CAs in a team's Kubernetes namespace. The operator's RBAC allows this one name everywhere. It
+/// has a reserved suffix, and a dot, which no cluster's name has.
+pub(crate) const SHARED_CA_CONFIG_MAP: &str = "confman.io-server-ca";
+
 pub const FIELD_MANAGER: &str = "confman-operator";
 
 /// Whether `name` could be that of a cluster's own `ConfigMap`, whether or not that cluster exists.
@@ -130,6 +134,11 @@ impl ClusterNames {
     /// The `ConfigMap` that publishes the CA of the serving certificate to clients.
     pub fn server_ca_config_map(&self) -> String {
         format!("{}{SERVER_CA_SUFFIX}", self.cluster)
+    }
+
+    /// The copy of the CAs in a Kubernetes namespace where [`SHARED_CA_CONFIG_MAP`] is taken.
+    pub(crate) fn ca_copy_config_map(&self) -> String {
+        format!("{}.{}{SERVER_CA_SUFFIX}", self.cluster, self.namespace)
     }
 
     /// The `ConfigMap` with the issuer and keys of `ServiceAccount` tokens.

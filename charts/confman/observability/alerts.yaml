@@ -86,7 +86,7 @@ groups:
       - alert: ConfmanClientsCertificateEnds
         # Whoever renews certificates does it with a third of their time left: of three months, of a day.
         expr: >-
-          confman_tls_certificate_end_timestamp_seconds{port="http"} - time() < 7 * 86400
+          confman_tls_certificate_end_timestamp_seconds{port=~"https?"} - time() < 7 * 86400
           and confman_tls_certificate_end_timestamp_seconds - time()
           < 0.3 * (confman_tls_certificate_end_timestamp_seconds - confman_tls_certificate_start_timestamp_seconds)
         labels: {severity: warning}

@@ -1,4 +1,4 @@
-# What the operator may do everywhere: read our kinds and write their status. It reads no Secret outside of the Kubernetes
+# What the operator may do everywhere: read our kinds, write their status and publish a CA. It reads no Secret outside of the Kubernetes
 # namespaces that bind confman-cluster-host to it, above all not the one with the stamp keys.
 apiVersion: v1
 kind: ServiceAccount
@@ -35,6 +35,11 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get, list, watch]
+  # The copy of a cluster's CA beside each ConfigNamespace. Changing its owners needs delete on some platforms.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [confman.io-server-ca]
+    verbs: [get, create, update, patch, delete]
   # Whether a node that does not answer can come back.
   - apiGroups: [""]
     resources: [nodes]
@@ -133,7 +138,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, list, watch, create, update, delete]
+    verbs: [get, list, watch, create, update, patch, delete]
 ---
 # What a team binds to the operator where rollouts restart or watch its workloads. The policy confman-rollout limits the writes.
 #   kubectl -n NAMESPACE create rolebinding confman-rollout --clusterrole=confman-rollout \

@@ -60,8 +60,12 @@ impl ReaderStats {
 }
 
 pub(super) fn reader_stats(demo: &DemoContext<'_>) -> anyhow::Result<ReaderStats> {
+    stats_of_pod(demo, POD)
+}
+
+pub(super) fn stats_of_pod(demo: &DemoContext<'_>, pod: &str) -> anyhow::Result<ReaderStats> {
     demo.console.wait_for("the reader", STEP_TIMEOUT, || {
-        let log = demo.kubectl.run_silently(&["logs", POD, "--tail=1"])?;
+        let log = demo.kubectl.run_silently(&["logs", pod, "--tail=1"])?;
         Ok(parse_stats(&log).map_or_else(|| PollResult::NotYet(format!("it logged {log:?}")), PollResult::Found))
     })
 }

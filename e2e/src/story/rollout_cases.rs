@@ -14,6 +14,7 @@ mod on_call;
 mod prometheus;
 mod readiness;
 mod retry;
+mod tls;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
@@ -68,6 +69,7 @@ const SOLITARY_CASES: &[NamedCase] = &[
     ("checks-consul-kill-operator", consul_readers::operator_is_killed),
     ("on-call-urgent", on_call::urgent_fix_passes_freeze_and_bake),
     ("on-call-standby", on_call::activation_ends_without_its_leader),
+    ("tls-move", tls::reader_moves_and_plain_http_closes),
 ];
 /// The groups run one after the other, each with that many cases at a time.
 const GROUPS: [(&[NamedCase], usize); 3] = [(CASES, MAX_CONCURRENT_CASES), (CONSUL_CASES, 2), (SOLITARY_CASES, 1)];

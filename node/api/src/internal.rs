@@ -216,6 +216,9 @@ pub struct NodeStatus {
     /// have a quorum. Nodes before version 0.4 omit it.
     #[serde(default)]
     pub is_cut_off: bool,
+    /// Whether the node serves the public API on its second port, over TLS. Nodes before version 0.4 omit it.
+    #[serde(default)]
+    pub serves_https: bool,
 }
 
 /// The backup results that a node has seen since it started. The leader takes scheduled backups; any node takes one on

@@ -95,10 +95,17 @@ pub struct RunArgs {
     /// Base name of this node's `NAME.crt` and `NAME.key`, if several nodes share `--tls-dir`.
     #[arg(long, env = "CONFMAN_TLS_NAME", default_value = "tls")]
     pub tls_name: String,
-    /// Directory with `tls.crt` and `tls.key` for the HTTP API. Without it, the node serves plain HTTP and accepts no
-    /// client certificates.
+    /// Directory with `tls.crt` and `tls.key` for `--http-address`. Without it, that port serves plain HTTP and accepts
+    /// no client certificates.
     #[arg(long, env = "CONFMAN_HTTP_TLS_DIR")]
     pub http_tls_dir: Option<PathBuf>,
+    /// Directory with `tls.crt` and `tls.key` for a second port that serves the HTTP API over TLS. Both ports share all
+    /// limits. Reloaded on change.
+    #[arg(long, env = "CONFMAN_HTTPS_TLS_DIR")]
+    pub https_tls_dir: Option<PathBuf>,
+    /// Listen address of that second port. Without `--https-tls-dir` it stays closed.
+    #[arg(long, env = "CONFMAN_HTTPS_ADDRESS", default_value = "0.0.0.0:8443")]
+    pub https_address: SocketAddr,
     /// Failed logins from one address before its invalid credentials get 429. Valid credentials still work.
     #[arg(long, env = "CONFMAN_LOGIN_FAILURES", default_value_t = default_login_failures())]
     pub login_failures: u32,

@@ -122,6 +122,7 @@ async fn start_with_forges(
         advertised: None,
         tls: None,
         http_tls_dir: None,
+        https: None,
         login_failures: crate::cli::args::default_login_failures(),
         trusted_proxies: TrustedProxies::default(),
         connection_limits: ConnectionLimits::default(),

@@ -13,7 +13,7 @@ pub use crate::compat::cli_run::*;
 use crate::egress::EgressProxy;
 use crate::net::serve::connections::ConnectionLimits;
 use crate::net::tls::TlsDirectory;
-use crate::node::{Addresses, ApiKeySource, Node, NodeOptions};
+use crate::node::{Addresses, ApiKeySource, HttpsOptions, Node, NodeOptions};
 use crate::raft::RaftTiming;
 use crate::tasks::watch::WatchLimits;
 use crate::tasks::webhooks::address::local_ipv6_networks;
@@ -42,12 +42,14 @@ pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
         let node = Node::start(options).await.context("the node cannot start")?;
         let Addresses {
             http,
+            https: second,
             internal,
             peer,
             metrics,
         } = node.addresses();
         let internal = internal.map(tracing::field::display);
-        tracing::info!(%http, internal, %peer, %metrics, "the node has started");
+        let second = second.map(tracing::field::display);
+        tracing::info!(%http, https = second, internal, %peer, %metrics, "the node has started");
         tokio::select! {
             _ = terminate.recv() => tracing::info!("told to stop"),
             _ = interrupt.recv() => tracing::info!("interrupted"),
@@ -90,6 +92,10 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
             name: args.tls_name,
         }),
         http_tls_dir: args.http_tls_dir,
+        https: args.https_tls_dir.map(|tls_dir| HttpsOptions {
+            address: args.https_address,
+            tls_dir,
+        }),
         login_failures: args.login_failures,
         trusted_proxies: args.trusted_proxies.into(),
         connection_limits: ConnectionLimits {

@@ -21,3 +21,7 @@ impl RemoteAddress {
 /// The client's certificate chain from the TLS handshake, attached to each request on the connection.
 #[derive(Clone, Debug)]
 pub struct PeerCertificates(pub CertificateChain);
+
+/// Marks a request that reached the node over TLS.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct OverTls;

@@ -34,7 +34,7 @@ use self::takeover::{LongLived, Takeover};
 use self::write_timeout::WriteTimeout;
 use super::linger;
 use super::proxies::{TrustedProxies, is_sidecar};
-use super::remote::{PeerCertificates, RemoteAddress};
+use super::remote::{OverTls, PeerCertificates, RemoteAddress};
 use super::tls::{Reloadable, handshake_failure_reason};
 use crate::auth::certificates::CertificateChain;
 pub use crate::compat::net_serve::*;
@@ -102,6 +102,7 @@ struct ClientInfo {
     remote: RemoteAddress,
     proxies: TrustedProxies,
     connection: Connection,
+    is_tls: bool,
     certificates: Option<PeerCertificates>,
     /// How long the connection may stay idle. Does not apply to clients that presented a certificate.
     idle_timeout: Duration,
@@ -116,18 +117,28 @@ pub async fn bind(address: SocketAddr) -> io::Result<(TcpListener, SocketAddr)> 
 
 /// Accepts connections until `stop` is cancelled, then lets each finish its current requests. `tasks` tracks them.
 pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationToken) {
+    let pool = ConnectionPool::new(listener.limits);
+    serve_in_pool(listener, pool, tasks, stop).await;
+}
+
+/// Like [`serve`], with connection slots that other ports may share.
+pub(crate) async fn serve_in_pool(
+    listener: Listener,
+    pool: ConnectionPool,
+    tasks: TaskTracker,
+    stop: CancellationToken,
+) {
     let Listener {
         name,
         socket,
         tls,
         router,
         metrics,
-        limits,
+        limits: _,
         proxies,
         windows,
         disconnector,
     } = listener;
-    let pool = ConnectionPool::new(limits);
     let mut overflow = OverflowConnections::default();
     let builder = Arc::new(connection_builder(STALL_TIMEOUT, windows));
     loop {
@@ -160,6 +171,7 @@ pub async fn serve(listener: Listener, tasks: TaskTracker, stop: CancellationTok
             remote: RemoteAddress(address),
             proxies: proxies.clone(),
             connection,
+            is_tls: tls.is_some(),
             certificates: None,
             idle_timeout: if is_over_limit { OVERFLOW_TIMEOUT } else { IDLE_TIMEOUT },
         };
@@ -275,6 +287,9 @@ async fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         let address = client.proxies.client_address(client.remote.0, request.headers());
         request.extensions_mut().insert(RemoteAddress(address));
         request.extensions_mut().insert(client.connection.clone());
+        if client.is_tls {
+            request.extensions_mut().insert(OverTls);
+        }
         if let Some(certificates) = client.certificates.clone() {
             request.extensions_mut().insert(certificates);
         }

@@ -150,6 +150,7 @@ impl Components {
             started: Instant::now(),
             stopping,
             cut_off_lease: CutOffLease::default(),
+            serves_https: options.https.is_some(),
         });
         Ok(Self {
             store,

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use confman_api::routes::Port;
+use tokio::net::TcpListener;
 use tonic::service::interceptor::InterceptedService;
 
 use super::components::Components;
@@ -10,7 +11,7 @@ use super::ports::Sockets;
 use super::{NodeOptions, StartError, TaskGroup};
 use crate::http::router::build_router;
 use crate::net::proxies::TrustedProxies;
-use crate::net::serve::connections::{ConnectionLimits, Disconnector};
+use crate::net::serve::connections::{ConnectionLimits, ConnectionPool, Disconnector};
 use crate::net::serve::{self, FlowControlWindows, Listener};
 use crate::net::tls::{NodeCertificate, PublicCertificate};
 use crate::raft::peer_auth::PeerAuthInterceptor;
@@ -43,29 +44,14 @@ impl Components {
         };
         let peer_tls = tls.as_ref().map(|tls| Arc::clone(&tls.peer_server));
         let peer = listener("peer", sockets.peer, peer_tls, self.peer_router(local_node));
-        let public = build_router(Arc::clone(&self.app), Port::Public);
         let metrics = build_router(Arc::clone(&self.app), Port::Metrics);
         spawn_listener(&self.background_tasks, peer);
         spawn_listener(
             &self.background_tasks,
             listener("metrics", sockets.metrics, None, metrics),
         );
-        let client_ca = self.app.authenticator.client_ca();
-        let load = |dir| PublicCertificate::load(dir, client_ca);
-        let public_tls = options.http_tls_dir.clone().map(load).transpose()?;
-        let server = public_tls.as_ref().map(|tls| Arc::clone(&tls.server));
-        let http = Listener {
-            limits: options.connection_limits,
-            proxies: options.trusted_proxies.clone(),
-            windows: FlowControlWindows::NARROW,
-            disconnector: self.app.cut_off_lease.disconnector.clone(),
-            ..listener("http", sockets.http, server, public)
-        };
-        spawn_listener(&self.client_tasks, http);
+        self.serve_public(sockets.http, sockets.https, options)?;
         let TaskGroup { tracker, stop } = &self.background_tasks;
-        if let Some(public_tls) = public_tls {
-            tracker.spawn(public_tls.reload_periodically(self.app.metrics.clone(), stop.clone()));
-        }
         // Without TLS the operator cannot be authenticated, so the internal port stays closed.
         let Some(tls) = tls else {
             return Ok(());
@@ -76,6 +62,48 @@ impl Components {
             spawn_listener(&self.client_tasks, listener("internal", socket, server, internal));
         }
         tracker.spawn(tls.reload_periodically(self.app.metrics.clone(), stop.clone()));
+        Ok(())
+    }
+
+    /// Serves the public API on one or two ports. They share the router and the connection slots, so that the second
+    /// port raises no limit.
+    fn serve_public(
+        &self,
+        first: TcpListener,
+        second: Option<TcpListener>,
+        options: &NodeOptions,
+    ) -> Result<(), StartError> {
+        let router = build_router(Arc::clone(&self.app), Port::Public);
+        let pool = ConnectionPool::new(options.connection_limits);
+        let second = second.zip(options.https.as_ref());
+        let second = second.map(|(socket, port)| ("https", socket, Some(port.tls_dir.clone())));
+        let first = ("http", first, options.http_tls_dir.clone());
+        for (name, socket, tls_dir) in std::iter::once(first).chain(second) {
+            let load = |dir| PublicCertificate::load(dir, self.app.authenticator.client_ca());
+            let certificate = tls_dir.map(load).transpose()?;
+            let listener = Listener {
+                name,
+                socket,
+                tls: certificate.as_ref().map(|it| Arc::clone(&it.server)),
+                router: router.clone(),
+                metrics: self.app.metrics.clone(),
+                limits: options.connection_limits,
+                proxies: options.trusted_proxies.clone(),
+                windows: FlowControlWindows::NARROW,
+                disconnector: self.app.cut_off_lease.disconnector.clone(),
+            };
+            let TaskGroup { tracker, stop } = &self.client_tasks;
+            tracker.spawn(serve::serve_in_pool(
+                listener,
+                pool.clone(),
+                tracker.clone(),
+                stop.clone(),
+            ));
+            if let Some(certificate) = certificate {
+                let TaskGroup { tracker, stop } = &self.background_tasks;
+                tracker.spawn(certificate.reload_for_port(name, self.app.metrics.clone(), stop.clone()));
+            }
+        }
         Ok(())
     }
 

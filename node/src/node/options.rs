@@ -24,6 +24,14 @@ pub enum ApiKeySource {
     Fixed(Vec<(String, String)>),
 }
 
+/// A second public port, which always uses TLS.
+#[derive(Clone, Debug)]
+pub struct HttpsOptions {
+    pub address: SocketAddr,
+    /// Directory with the port's certificate.
+    pub tls_dir: PathBuf,
+}
+
 #[derive(Clone, Debug)]
 pub struct NodeOptions {
     pub data_dir: PathBuf,
@@ -38,6 +46,7 @@ pub struct NodeOptions {
     pub tls: Option<TlsDirectory>,
     /// Directory with the public port's certificate; `None` for plain HTTP.
     pub http_tls_dir: Option<PathBuf>,
+    pub https: Option<HttpsOptions>,
     pub api_keys: ApiKeySource,
     /// Directory with the `ServiceAccount` token issuer's files; it need not exist. With `None`, such an issuer can
     /// only come from the cluster's identity settings.
@@ -54,7 +63,7 @@ pub struct NodeOptions {
     pub login_failures: u32,
     /// Reverse proxies in front of the public port.
     pub trusted_proxies: TrustedProxies,
-    /// Connection limits of the public port.
+    /// Connection limits of the public ports together.
     pub connection_limits: ConnectionLimits,
     pub watch_limits: WatchLimits,
     /// File with the single-use bootstrap token.

@@ -10,6 +10,7 @@ use crate::net::serve;
 /// The bound sockets, before anything is served on them.
 pub(super) struct Sockets {
     pub(super) http: TcpListener,
+    pub(super) https: Option<TcpListener>,
     pub(super) internal: Option<TcpListener>,
     pub(super) peer: TcpListener,
     pub(super) metrics: TcpListener,
@@ -18,6 +19,10 @@ pub(super) struct Sockets {
 /// Binds all of the node's ports and returns their addresses. Port 0 picks a free port.
 pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), StartError> {
     let (http, http_address) = bind_port("http", options.http_address).await?;
+    let second = match &options.https {
+        Some(second) => Some(bind_port("https", second.address).await?),
+        None => None,
+    };
     let internal = match options.internal_address {
         Some(address) => Some(bind_port("internal", address).await?),
         None => None,
@@ -26,6 +31,7 @@ pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), 
     let (metrics, metrics_address) = bind_port("metrics", options.metrics_address).await?;
     let addresses = Addresses {
         http: http_address,
+        https: second.as_ref().map(|(_, address)| *address),
         internal: internal.as_ref().map(|(_, address)| *address),
         peer: peer_address,
         metrics: metrics_address,
@@ -33,6 +39,7 @@ pub(super) async fn bind(options: &NodeOptions) -> Result<(Sockets, Addresses), 
     let internal = internal.map(|(socket, _)| socket);
     let sockets = Sockets {
         http,
+        https: second.map(|(socket, _)| socket),
         internal,
         peer,
         metrics,

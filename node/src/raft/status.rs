@@ -56,6 +56,7 @@ pub async fn node_status(raft: &Raft, cluster_id: Option<ClusterId>) -> NodeStat
         sealing_key: None,
         is_current: false,
         is_cut_off: false,
+        serves_https: false,
     }
 }
 

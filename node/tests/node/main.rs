@@ -28,6 +28,7 @@ mod egress;
 mod failover;
 mod hostile;
 mod http;
+mod https;
 mod hung_disks;
 mod identity;
 mod inbox;

@@ -9,6 +9,7 @@
 //! `cut_off` runs in a loop of its own, and takes nodes that are cut off out of the client Service.
 
 mod backup;
+mod client_tls;
 pub(crate) mod cut_off;
 mod execute;
 pub mod governance;

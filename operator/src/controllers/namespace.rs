@@ -3,9 +3,10 @@
 //! 1. `observe` reads the namespace from the cluster, and its schema from a `ConfigMap` if it has one.
 //! 2. `plan` compares that with the spec.
 //! 3. `execute` declares the namespace in the cluster, with the signed stamp of the spec's author.
-//! 4. `sync` relays reviews, and writes the projected `ConfigMap`s and the webhook secrets.
+//! 4. `sync` relays reviews, and writes the projected `ConfigMap`s, the webhook secrets and the cluster's CA.
 //! 5. `status` writes the conditions and counts.
 
+mod connection;
 mod execute;
 mod freeze;
 mod model;
@@ -83,6 +84,7 @@ pub async fn run(
     tokio::select! {
         () = reconciling => {}
         () = context.backlog.dispatch(&store, &trigger) => {}
+        () = connection::follow_offers(&context) => {}
     }
 }
 

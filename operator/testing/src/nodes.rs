@@ -75,6 +75,11 @@ impl LocalNodes {
         (self.inner.network.ip(ordinal), self.inner.port).into()
     }
 
+    /// The address of the second client port.
+    pub fn https_address(&self, ordinal: u8) -> SocketAddr {
+        (self.inner.network.ip(ordinal), self.inner.port + 4).into()
+    }
+
     pub fn http_url(&self, ordinal: u8) -> String {
         format!("http://{}", self.http_address(ordinal))
     }
@@ -192,9 +197,12 @@ impl LocalNodes {
         let mut command = Command::new(binary.expect("the node is built"));
         command.args(arguments).envs(config.into_env());
         command.env("CONFMAN_TLS_NAME", format!("demo-{ordinal}"));
+        command.env("CONFMAN_HTTPS_ADDRESS", self.https_address(ordinal).to_string());
         for (directory, variable, value_path) in [
             ("sealing", "CONFMAN_SEALING_KEYS", "sealing/keys"),
             ("http-tls", "CONFMAN_HTTP_TLS_DIR", "http-tls"),
+            ("https-tls", "CONFMAN_HTTPS_TLS_DIR", "https-tls"),
+            ("http-tls", "CONFMAN_HTTPS_TLS_DIR", "http-tls"),
         ] {
             if self.path(directory).exists() {
                 command.env(variable, self.path(value_path));

@@ -5,6 +5,7 @@ use confman_api::internal::Decision;
 use confman_crds::{ConfigNamespace, ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION};
 use confman_operator_testing::api::{ApiExt as _, assert_condition, has_condition};
 use confman_operator_testing::wait::eventually;
+use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::api::{Patch, PatchParams, PostParams};
 use kube::{Api, ResourceExt as _};
@@ -85,6 +86,27 @@ async fn wait_event(world: &World, note: &str) {
 
 fn applied_stamp(cluster: &ConfmanCluster) -> Option<String> {
     cluster.status.as_ref()?.governance_stamp.clone()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ca_reaches_tenant_namespace_without_a_role_binding() {
+    let client = confman_operator_testing::kubernetes::client("admin").await;
+    let namespace = confman_operator_testing::kubernetes::create_namespace(&client).await;
+    let delegation = json!({"kubernetesNamespace": namespace, "paths": ["/teams/payments"]});
+    let world = World::bootstrapped(1, json!({"delegations": [delegation]})).await;
+    world.wait_cluster("Ready", "True").await;
+    let _operator = world.start_tenant_operator(&namespace).await;
+    let maps = Api::<ConfigMap>::namespaced(client, &namespace);
+    let tenant = TenantNamespace {
+        world: &world,
+        namespace,
+    };
+    tenant
+        .declare("payments", "/teams/payments", "platform", Value::Null)
+        .await;
+    tenant.wait_condition("payments", "Ready", "Declared").await;
+    let source = world.api::<ConfigMap>().must_get("demo-server-ca").await;
+    assert_eq!(maps.must_get("confman.io-server-ca").await.data, source.data);
 }
 
 #[tokio::test(flavor = "multi_thread")]

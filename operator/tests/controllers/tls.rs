@@ -1,13 +1,14 @@
 //! Client-facing TLS in each certificate mode, and the encryption keys for secret values.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
-use confman_crds::ConfmanCluster;
+use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_operator::certificates::Authority;
 use confman_operator_testing::api::ApiExt as _;
-use confman_operator_testing::wait::eventually;
+use confman_operator_testing::wait::{ensure, eventually};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, Secret, Service};
 use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
 use kube::api::{ApiResource, DynamicObject, PostParams};
 use kube::core::GroupVersionKind;
@@ -43,6 +44,10 @@ async fn server_ca(world: &World) -> String {
 /// Requests `/health` from node 0 with server name `host`, trusting `ca`. Returns the certificate that the node
 /// presents.
 async fn probe_tls(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
+    probe_address(world.nodes.http_address(0), host, ca).await
+}
+
+async fn probe_address(address: SocketAddr, host: &str, ca: &str) -> std::io::Result<Vec<u8>> {
     let mut roots = RootCertStore::empty();
     let ca = CertificateDer::from_pem_slice(ca.as_bytes()).expect("a certificate");
     roots.add(ca).expect("a CA");
@@ -53,7 +58,7 @@ async fn probe_tls(world: &World, host: &str, ca: &str) -> std::io::Result<Vec<u
         .with_root_certificates(roots)
         .with_no_client_auth();
     let name = ServerName::try_from(host.to_owned()).expect("a name");
-    let stream = TcpStream::connect(world.nodes.http_address(0)).await?;
+    let stream = TcpStream::connect(address).await?;
     let mut stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
     let certificate = stream.get_ref().1.peer_certificates().expect("a peer certificate")[0].to_vec();
     let request = format!("GET /health HTTP/1.1\r\nhost: {host}\r\nconnection: close\r\n\r\n");
@@ -96,6 +101,65 @@ async fn managed_certificate_is_served_and_renewed() {
         (certificate != first).then_some(()).ok_or("the first one")
     })
     .await;
+}
+
+const CA_COPY: &str = "confman.io-server-ca";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn default_cluster_offers_tls_and_its_ca_follows_rotation() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let status = world.wait_cluster("Ready", "True").await.status.unwrap_or_default();
+    let host = format!("demo.{}.svc", world.namespace);
+    assert_eq!(status.endpoint, Some(format!("http://{host}:8080")));
+    assert_eq!(status.tls_endpoint, Some(format!("https://{host}:8443")));
+    let service = json!(world.api::<Service>().must_get(CLUSTER).await);
+    assert_eq!(service["spec"]["ports"][1]["port"], 8443);
+
+    world.declare_payments(json!({})).await;
+    let object = json!(world.api::<ConfigNamespace>().must_get("payments").await);
+    let expected = json!({"url": status.tls_endpoint, "caConfigMap": CA_COPY});
+    assert_eq!(object["status"]["connection"], expected);
+    let maps = world.api::<ConfigMap>();
+    let copy = json!(maps.must_get(CA_COPY).await);
+    assert_eq!(copy["metadata"]["ownerReferences"][0]["uid"], object["metadata"]["uid"]);
+    let old = copy["data"]["ca.crt"].as_str().expect("a CA");
+    let probed = probe_address(world.nodes.https_address(0), &host, old).await;
+    probed.expect("the copy verifies the second port");
+
+    let authority = Authority::new("ours").expect("a CA");
+    let leaf = authority.issue_leaf("demo", &[host], None, std::time::Duration::from_hours(1));
+    let (leaf, new) = (leaf.expect("a certificate"), authority.certificate_pem());
+    let entries = json!({"tls.crt": leaf.certificate_pem, "tls.key": leaf.key_pem, "ca.crt": new});
+    make_secret(&world, "own", entries).await;
+    let tls = json!({"mode": "secret", "secretRef": {"name": "own"}, "keepPlainHttp": true});
+    patch_cluster_spec(&world, json!({ "tls": tls })).await;
+    eventually("the copy has both CAs", async || {
+        let data = json!(maps.must_get(CA_COPY).await.data);
+        ensure(data["ca.crt"] == format!("{new}{old}"), data)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn foreign_config_map_is_not_overwritten_with_the_ca() {
+    let world = World::bootstrapped(1, json!({})).await;
+    world.wait_cluster("Ready", "True").await;
+    let (maps, fallback) = (world.api::<ConfigMap>(), format!("demo.{}-server-ca", world.namespace));
+    for name in [CA_COPY, fallback.as_str()] {
+        maps.must_create(json!({"metadata": {"name": name}, "data": {"ca.crt": "theirs"}}))
+            .await;
+    }
+    world.declare_payments(json!({})).await;
+    world
+        .wait_namespace_reason("payments", "CaPublished", "NameTaken")
+        .await;
+    maps.must_delete(&fallback).await;
+    let uses_fallback = |object: &ConfigNamespace| json!(object.status)["connection"]["caConfigMap"] == fallback;
+    let objects = world.api::<ConfigNamespace>();
+    objects
+        .wait_until("payments", "the other name is used", uses_fallback)
+        .await;
+    assert_eq!(json!(maps.must_get(CA_COPY).await.data), json!({"ca.crt": "theirs"}));
 }
 
 async fn mounted_tls_secret(world: &World) -> Option<String> {

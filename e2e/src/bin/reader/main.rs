@@ -1,5 +1,5 @@
-//! `reader`: the sample client service that the demo's pods run. Reads over plain HTTP with an API key from the
-//! environment.
+//! `reader`: the sample client service that the demo's pods run. Reads with an API key from the environment, and
+//! verifies an `https` URL with the CAs in `CONFMAN_CA_FILE`.
 
 mod serve;
 
@@ -7,6 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use clap::Parser;
+use confman_api::client::{Client, ClientOptions, Credential};
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_e2e::harness::http::Connection;
 
 /// Reads one URL, `http://host:port/path`; the API key is in `CONFMAN_API_KEY`.
@@ -74,6 +76,9 @@ async fn main() -> anyhow::Result<()> {
 }
 
 async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> {
+    if url.starts_with("https://") {
+        return Box::pin(read_over_tls(url, api_key)).await;
+    }
     let (address, path) = split_url(url)?;
     let request = format!(
         "GET {path} HTTP/1.1\r\nhost: {address}\r\naccept: {accept}\r\nx-api-key: {api_key}\r\nconnection: close\r\n\r\n"
@@ -85,6 +90,22 @@ async fn read(url: &str, api_key: &str, accept: &str) -> anyhow::Result<String> 
     Ok(body)
 }
 
+/// Reads one value as JSON, over a new connection and with the CAs that the file has now.
+async fn read_over_tls(url: &str, api_key: &str) -> anyhow::Result<String> {
+    let (base, path) = url.split_once("/api/v1/config").context("the URL must name a value")?;
+    let (namespace, key) = path.rsplit_once('/').context("the URL must name a key")?;
+    let ca_file = std::env::var("CONFMAN_CA_FILE").context("CONFMAN_CA_FILE is not set")?;
+    let client = Client::new(&ClientOptions {
+        endpoints: vec![base.to_owned()],
+        credential: Credential::ApiKey(api_key.to_owned()),
+        ca_pem: Some(std::fs::read(ca_file).context("read the CA")?),
+        timeout: READ_TIMEOUT,
+    })?;
+    let (namespace, key) = (NamespacePath::parse(namespace)?, ConfigKey::parse(key)?);
+    let found = client.get_value(&namespace, &key).await?;
+    Ok(found.context("there is no such value")?.value.get().to_owned())
+}
+
 /// Splits a URL into `host:port` and path.
 fn split_url(url: &str) -> anyhow::Result<(&str, &str)> {
     let rest = url.strip_prefix("http://").context("the URL must begin with http://")?;
@@ -93,7 +114,9 @@ fn split_url(url: &str) -> anyhow::Result<(&str, &str)> {
 }
 
 async fn read_loop(url: &str, api_key: &str) -> anyhow::Result<()> {
-    split_url(url)?;
+    if !url.starts_with("https://") {
+        split_url(url)?;
+    }
     let (mut reads, mut failures) = (0_u64, 0_u64);
     let (mut last_success, mut longest_gap) = (None::<Instant>, Duration::ZERO);
     let mut last_report = Instant::now();

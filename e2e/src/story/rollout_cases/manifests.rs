@@ -74,7 +74,7 @@ pub(super) fn canary_name(name: &str) -> String {
 }
 
 /// A `null` in `fields` removes the field.
-fn set_fields(document: &mut Value, pointer: &str, fields: Value) {
+pub(super) fn set_fields(document: &mut Value, pointer: &str, fields: Value) {
     match (document.pointer_mut(pointer), fields) {
         (Some(Value::Object(object)), Value::Object(fields)) => {
             object.extend(fields);

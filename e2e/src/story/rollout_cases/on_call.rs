@@ -97,7 +97,7 @@ pub(super) fn activation_ends_without_its_leader(case: &Case<'_>) -> anyhow::Res
 }
 
 /// Returns the name of the leader's pod.
-fn await_ready_cluster(case: &Case<'_>) -> anyhow::Result<String> {
+pub(super) fn await_ready_cluster(case: &Case<'_>) -> anyhow::Result<String> {
     case.wait("a ready cluster with a leader", || {
         let cluster = case.demo.kubectl.get(NAMESPACE, "confmancluster", CLUSTER)?;
         let cluster = cluster.context("the cluster is gone")?;

@@ -48,6 +48,7 @@ pub async fn read_status(app: &App) -> Result<Response<Body>, Problem> {
     reply::json(&NodeStatus {
         is_current: !is_cut_off && health::local_not_ready_reason(app).is_none(),
         is_cut_off,
+        serves_https: app.serves_https,
         backup: app.backups.status(),
         sealing_key: app.validator().secrets().current_key_name(),
         ..node_status(&app.raft, id).await

@@ -34,9 +34,9 @@ impl Default for ConnectionLimits {
     }
 }
 
-/// The connection slots of one port. Cheap to clone.
+/// The connection slots of one or more ports. Cheap to clone.
 #[derive(Clone, Debug)]
-pub(super) struct ConnectionPool {
+pub(crate) struct ConnectionPool {
     slots: Shares<IpAddr>,
     limits: ConnectionLimits,
 }
@@ -50,7 +50,7 @@ pub(super) struct Peer {
 }
 
 impl ConnectionPool {
-    pub(super) fn new(limits: ConnectionLimits) -> Self {
+    pub(crate) fn new(limits: ConnectionLimits) -> Self {
         Self {
             slots: Shares::new(limits.total),
             limits,

@@ -24,6 +24,7 @@ fn connect(router: &Router) -> DuplexStream {
         remote: RemoteAddress(address),
         proxies: TrustedProxies::default(),
         connection: Connection::new(&pool, Peer { address, is_proxy }),
+        is_tls: false,
         certificates: None,
         idle_timeout: SHORT_TIMEOUT,
     };

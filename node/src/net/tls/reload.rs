@@ -95,13 +95,18 @@ impl PublicCertificate {
     }
 
     pub async fn reload_periodically(self, metrics: Metrics, stop: CancellationToken) {
+        self.reload_for_port("http", metrics, stop).await;
+    }
+
+    /// `port` labels the certificate's metrics.
+    pub(crate) async fn reload_for_port(self, port: &'static str, metrics: Metrics, stop: CancellationToken) {
         let apply = move |material: &TlsMaterial| {
             self.server
                 .store(public_server_config(material, Arc::clone(&self.client_ca))?);
             Ok(())
         };
         let read = move || TlsMaterial::read_pair(&self.dir, "tls");
-        reload_loop(read, self.material, apply, metrics, "http", stop).await;
+        reload_loop(read, self.material, apply, metrics, port, stop).await;
     }
 }
 

@@ -1,8 +1,9 @@
-//! TLS metrics: the validity period of this node's certificates, and rejected client certificates.
+//! TLS metrics: the validity period of this node's certificates, rejected client certificates, and reads without TLS.
 
 use std::ops::Range;
 
 use confman_core::ids::Timestamp;
+use prometheus_client::metrics::counter::Counter;
 
 use super::register::{CounterVec, GaugeVec, RegistryBuilder};
 
@@ -13,6 +14,7 @@ pub(super) struct TlsMetrics {
     not_before: GaugeVec<1>,
     not_after: GaugeVec<1>,
     rejected: CounterVec<2>,
+    plain_reads: Counter,
 }
 
 impl TlsMetrics {
@@ -31,7 +33,7 @@ impl TlsMetrics {
                 "tls_certificate_end_timestamp_seconds",
                 ["port"],
                 "Expiry of the certificate served on a port, as Unix time: `peer` (also served to the operator), and \
-                 `http` where clients use TLS.",
+                 `http` and `https` where those client ports use TLS.",
             ),
             not_before: builder.gauge_vec(
                 "tls_certificate_start_timestamp_seconds",
@@ -39,11 +41,19 @@ impl TlsMetrics {
                 "Start of that certificate's validity (notBefore), as Unix time.",
             ),
             rejected,
+            plain_reads: builder.counter(
+                "plain_http_reads",
+                "Reads of values, and watches opened, over plain HTTP. `kubectl confman readers` names the readers.",
+            ),
         }
     }
 }
 
 impl super::Metrics {
+    pub(crate) fn record_plain_http_read(&self) {
+        self.inner.tls.plain_reads.inc();
+    }
+
     pub(crate) fn set_certificate_validity(&self, port: &'static str, validity: &Range<Timestamp>) {
         let seconds = |at: Timestamp| u64::try_from(at.as_millis() / 1000).unwrap_or(0);
         self.inner.tls.not_before.set([port], seconds(validity.start));

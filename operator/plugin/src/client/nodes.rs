@@ -306,7 +306,8 @@ async fn start_port_forward(
     cluster: &ConfmanCluster,
 ) -> Result<(SocketAddr, AbortHandle), Failure> {
     let pods = Api::<Pod>::namespaced(connection.client.clone(), &cluster.namespace().unwrap_or_default());
-    let pod = find_ready_pod(&pods, cluster).await?;
+    let found = find_ready_pod(&pods, cluster).await?;
+    let (pod, has_tls) = (found.name_any(), uses_tls(&found));
     let what = format!("forward a port to pod {pod}");
     // Open the first connection now, so that an RBAC error is reported immediately.
     let first = pods.portforward(&pod, &[NODE_HTTP_PORT]).await;
@@ -318,7 +319,7 @@ async fn start_port_forward(
         .map_err(listen_error)?;
     let address = listener.local_addr().map_err(listen_error)?;
     let tls_error = |error| FailureKind::Runtime.with_message(format!("cannot set up TLS: {error}"));
-    let tls = cluster.spec.tls.as_ref().map(|_| port_forward::tls_connector());
+    let tls = has_tls.then(port_forward::tls_connector);
     let tls = tls.transpose().map_err(tls_error)?;
     let task = tokio::spawn(async move {
         while let Ok((mut local, _)) = listener.accept().await {
@@ -346,7 +347,7 @@ async fn start_port_forward(
 
 /// Returns a ready pod, preferring the leader, which has the latest state. Pods are read by name because RBAC may allow
 /// only those names.
-async fn find_ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<String, Failure> {
+async fn find_ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<Pod, Failure> {
     let name = cluster.name_any();
     let leader = cluster.status.as_ref().and_then(|status| status.leader.clone());
     let mut candidates: Vec<_> = (0..cluster.spec.replicas)
@@ -356,13 +357,20 @@ async fn find_ready_pod(pods: &Api<Pod>, cluster: &ConfmanCluster) -> Result<Str
     for candidate in candidates {
         let found = pods.get_opt(&candidate).await;
         let found = found.map_err(|error| kube_failure(&format!("find the pods of {name}"), &error))?;
-        if found.is_some_and(|pod| is_node_of(&pod, &name) && is_ready(&pod)) {
-            return Ok(candidate);
+        if let Some(pod) = found.filter(|pod| is_node_of(pod, &name) && is_ready(pod)) {
+            return Ok(pod);
         }
     }
     Err(FailureKind::Runtime.with_message(format!(
         "no node of {name} is ready: `{KUBECTL_CONFMAN} status` shows the cluster's health"
     )))
+}
+
+/// Whether the pod serves TLS on [`NODE_HTTP_PORT`]. The cluster's spec does not tell while a change rolls out.
+fn uses_tls(pod: &Pod) -> bool {
+    let containers = pod.spec.iter().flat_map(|spec| &spec.containers);
+    let mut variables = containers.flat_map(|container| container.env.iter().flatten());
+    variables.any(|variable| variable.name == "CONFMAN_HTTP_TLS_DIR")
 }
 
 fn is_node_of(pod: &Pod, cluster: &str) -> bool {

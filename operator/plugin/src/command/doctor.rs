@@ -1,5 +1,5 @@
-//! `doctor`: checks the installation, the caller's RBAC, admission, identity, inheritance, storage and the objects in
-//! the Kubernetes namespace, and suggests a fix for each problem. It changes nothing apart from logging in.
+//! `doctor`: checks the installation, the caller's RBAC, admission, identity, inheritance, storage, TLS and the objects
+//! in the Kubernetes namespace, and suggests a fix for each problem. It changes nothing apart from logging in.
 
 mod admission;
 mod bindings;
@@ -10,6 +10,7 @@ mod install;
 mod namespace;
 mod rbac;
 mod storage;
+mod tls;
 mod workloads;
 
 use confman_crds::ConfmanCluster;
@@ -34,7 +35,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, [identity, inheritance, storage], namespace) = tokio::join!(
+    let (install, rbac, admission, [identity, inheritance, storage, tls], namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
@@ -50,6 +51,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         ("Inheritance", inheritance),
         ("Storage", storage),
         ("Namespace", namespace),
+        ("TLS", tls),
     ]
     .map(|(name, checks)| Section { name, checks });
     let findings = sections.iter().flat_map(|section| &section.checks);
@@ -77,8 +79,8 @@ async fn check_admission(
     }
 }
 
-/// Returns the findings on identity, inheritance and storage, which share one login to the nodes.
-async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 3] {
+/// Returns the findings on identity, inheritance, storage and TLS, which share one login to the nodes.
+async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 4] {
     let Some(cluster) = cluster else {
         return std::array::from_fn(|_| skipped_without_cluster());
     };
@@ -87,6 +89,7 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
         identity::check(nodes.as_ref(), cluster).await,
         inheritance::check(nodes.as_ref().ok()).await,
         storage::check(nodes.as_ref().ok()).await,
+        vec![tls::check(nodes.as_ref().ok(), cluster).await],
     ]
 }
 

@@ -53,13 +53,26 @@ pub(crate) async fn run(options: &Options, args: &Readers) -> Result<(), Failure
 }
 
 fn format_table(readers: &ReadersView) -> String {
-    let mut table = Table::new(&["NAMESPACE", "PRINCIPAL", "POD", "PROTOCOL", "LAST READ", "FETCHED"]);
+    let mut table = Table::new(&[
+        "NAMESPACE",
+        "PRINCIPAL",
+        "POD",
+        "PROTOCOL",
+        "TLS",
+        "LAST READ",
+        "FETCHED",
+    ]);
     for reader in &readers.items {
         table.add_row([
             reader.namespace.as_str().into(),
             reader.principal.as_str().into(),
             reader.pod.as_deref().unwrap_or("<none>").into(),
             reader.protocol.to_string().into(),
+            match reader.tls {
+                Some(true) => "yes".into(),
+                Some(false) => Cell::styled("no", WARNING),
+                None => Cell::styled("<unknown>", DIM),
+            },
             Cell::styled(reader.last_read.to_string(), DIM),
             if reader.current {
                 Cell::styled("current", SUCCESS)

@@ -67,6 +67,10 @@ pub(crate) struct Observed {
     /// Secrets that the spec references but that do not exist.
     pub missing_secrets: Vec<MissingSecret>,
     pub serving_certificate: ServingCertificate,
+    /// What the cluster's Service and CA `ConfigMap` offer to clients now.
+    pub published_tls: PublishedTls,
+    /// What they should offer.
+    pub desired_tls: PublishedTls,
     /// A new `spec.tls` that is deferred until its certificate exists, and the state of that certificate.
     pub deferred_tls: Option<(Tls, ServingCertificate)>,
     pub stateful_set: Option<StatefulSet>,
@@ -133,11 +137,9 @@ pub(crate) enum SecretState {
     Unmanaged,
 }
 
-/// The state of the TLS certificate for a cluster's HTTP port.
+/// The state of the TLS certificate for a cluster's client ports.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ServingCertificate {
-    /// TLS is off; the nodes serve plain HTTP.
-    Disabled,
     /// The certificate exists. Holds the PEM of its CA; `None` if the Secret has no CA, as with a publicly trusted one.
     Available(Option<String>),
     /// The Secret with this name does not exist yet, or has no certificate.
@@ -149,8 +151,25 @@ pub(crate) enum ServingCertificate {
 impl ServingCertificate {
     /// Whether a pod could start with this certificate configuration.
     pub(crate) fn is_usable(&self) -> bool {
-        matches!(self, Self::Disabled | Self::Available(_))
+        matches!(self, Self::Available(_))
     }
+}
+
+/// What clients need for TLS.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct PublishedTls {
+    /// Whether the client Service has the second port.
+    pub has_port: bool,
+    pub ca: Option<CaBundle>,
+}
+
+/// The CAs that clients should trust.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct CaBundle {
+    /// The current CA, followed by earlier ones whose certificates a node may still serve.
+    pub pem: String,
+    /// When the earlier CAs are dropped; `None` if there are none, or while pods are being replaced.
+    pub earlier_until: Option<jiff::Timestamp>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -248,8 +267,10 @@ pub(crate) struct ResourceInputs<'a> {
     pub storage: &'a Storage,
     /// Kubernetes namespace of the operator, which the `NetworkPolicy` allows to reach the nodes.
     pub operator_namespace: &'a str,
-    /// PEM of the CA with which clients verify the nodes; `None` without TLS, or if the CA is publicly trusted.
-    pub server_ca: Option<&'a str>,
+    /// The CAs with which clients verify the nodes; `None` if the certificate is publicly trusted.
+    pub server_ca: Option<&'a CaBundle>,
+    /// Whether the Services have the second client port.
+    pub offers_https: bool,
     /// The issuer of `ServiceAccount` tokens. If `None`, the existing `ConfigMap` is left unchanged.
     pub token_issuer: Option<&'a TokenIssuer>,
     pub cluster_id: &'a str,

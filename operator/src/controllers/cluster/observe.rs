@@ -19,13 +19,13 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 
-use super::image;
 use super::members::{self, has_quorum};
 use super::model::{
-    CLUSTER_ID_ANNOTATION, Observed, ResourceInputs, SecretState, ServingCertificate, TOKEN_ENTRY, spec_replicas,
+    CLUSTER_ID_ANNOTATION, Observed, PublishedTls, ResourceInputs, SecretState, TOKEN_ENTRY, spec_replicas,
 };
 use super::resources::metadata::STATEFUL_SET_KIND;
 use super::resources::{self, desired_resources, prune_protection, statefulset, tls};
+use super::{client_tls, image};
 use crate::error::{Error, with_causes};
 use crate::names::{self, ClusterNames};
 use crate::node_client::clients::{CA_ENTRY, NodeAddress, node_count};
@@ -90,6 +90,8 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         is_eks: false,
         missing_secrets: secrets::find_missing(cluster, &secrets).await?,
         serving_certificate,
+        published_tls: certificate::published(cluster, context).await?,
+        desired_tls: PublishedTls::default(),
         deferred_tls,
         stateful_set,
         pods: pods::observe(&names, addresses.len(), context).await?,
@@ -101,6 +103,7 @@ pub(super) async fn observe(cluster: &ConfmanCluster, context: &Context) -> Resu
         id,
     };
     observed.node_statuses = fetch_node_statuses(&observed, context).await?;
+    observed.desired_tls = client_tls::desired(&observed, jiff::Timestamp::now());
     observed.unreachable_for = context.unreachable_nodes().record(&uid, &observed.node_statuses);
     observed.node_losses = node_loss::observe(&observed, context).await?;
     let issuer = context.token_issuers.get(&context.client).await;
@@ -157,10 +160,8 @@ fn resources_to_apply(
         platform_assigns_ids,
         cluster_id: &observed.id,
         recovery_source: observed.recovery_source(),
-        server_ca: match &observed.serving_certificate {
-            ServingCertificate::Available(authority) => authority.as_deref(),
-            ServingCertificate::Disabled | ServingCertificate::Missing(_) | ServingCertificate::NoCertManager => None,
-        },
+        server_ca: observed.desired_tls.ca.as_ref(),
+        offers_https: observed.desired_tls.has_port,
     };
     let desired = tls::adjust_for_certificate(observed, desired_resources(cluster, &inputs)?);
     // Recreate a missing `StatefulSet` at once: without it the cluster loses its pods and stops serving reads.

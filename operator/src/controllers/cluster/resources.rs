@@ -4,6 +4,7 @@ mod convert;
 pub(crate) mod metadata;
 pub(crate) mod pod;
 mod policies;
+pub(crate) mod ports;
 pub(crate) mod prune_protection;
 pub(crate) mod secrets;
 mod services;
@@ -47,11 +48,11 @@ pub(crate) fn desired_resources(
     let tls_spec = cluster.spec.tls.as_ref();
     let objects = [
         tls_spec.and_then(|tls| tls::cert_manager_certificate(tls, &names)),
-        convert(&tls::server_ca_config_map(cluster, &names, inputs.server_ca))?,
+        convert(&tls::server_ca_config_map(&names, inputs.server_ca))?,
         convert(&issuer)?,
         convert(&service_account)?,
-        convert(&peers_service(cluster, &names))?,
-        convert(&client_service(cluster, &names))?,
+        convert(&peers_service(cluster, &names, inputs.offers_https))?,
+        convert(&client_service(cluster, &names, inputs.offers_https))?,
         convert(&disruption_budget(&names))?,
         convert(&network_policy(&names, inputs.operator_namespace))?,
         Some(stateful_set(cluster, &names, inputs)?),

@@ -14,7 +14,7 @@ use super::members::{has_quorum, most_current_status};
 use super::model::{ClusterPhase, ExecutionResult, Observed, Plan};
 use super::plan::recovery;
 use super::resources::tls;
-use super::{backup, image};
+use super::{backup, client_tls, image};
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
@@ -89,6 +89,7 @@ pub(super) fn compute_status(
         endpoint: tls::client_url(cluster),
         ..old
     };
+    client_tls::apply_to_status(observed, plan, &mut next);
     if let Some(governance) = governance {
         governance.apply_to_status(cluster, &mut next);
     }

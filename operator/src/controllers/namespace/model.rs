@@ -1,5 +1,6 @@
 //! Types that the namespace controller's steps share: the observed state, the plan and its result.
 
+use super::connection::Offer;
 use crate::reason::Cause;
 use confman_api::internal::{ConfigNamespace as Declared, DeclareNamespace, ReleaseNamespace};
 use confman_api::safeguards::SAFEGUARDS_MIN_CLUSTER_VERSION;
@@ -17,6 +18,8 @@ pub(crate) struct Observed {
     pub schema: SchemaText,
     /// The cluster version. It is 1 while the cluster is unreachable, which is harmless because nothing is sent then.
     pub cluster_version: u16,
+    /// How readers reach the cluster; `None` if its status does not say, or while it is unreachable.
+    pub(super) offer: Option<Offer>,
 }
 
 impl Observed {

@@ -6,6 +6,7 @@ use confman_crds::ConfigNamespace;
 use confman_translate as translate;
 use kube::{Resource as _, ResourceExt as _};
 
+use super::connection::Offer;
 use super::model::{ClusterView, Observed};
 use super::schema;
 use crate::error::{Error, with_causes};
@@ -20,8 +21,8 @@ pub(super) async fn observe(
     object: &ConfigNamespace,
     context: &Context,
 ) -> Result<(Observed, Option<OperatorClient>), Error> {
-    let (view, client, version) = match connect::to_cluster(context, &ClusterNames::referred_to_by(object)).await? {
-        Err(cause) => (ClusterView::Unavailable(cause), None, 1),
+    let (view, client, cluster) = match connect::to_cluster(context, &ClusterNames::referred_to_by(object)).await? {
+        Err(cause) => (ClusterView::Unavailable(cause), None, None),
         Ok(connected) => {
             let client = connected.client;
             // Skip the query for an invalid path, which the planner reports.
@@ -44,7 +45,7 @@ pub(super) async fn observe(
                 }
                 Err(error) => return Err(Error::node("list the namespaces of the cluster")(error)),
             };
-            (view, Some(client), cluster_version(&connected.cluster))
+            (view, Some(client), Some(connected.cluster))
         }
     };
     let schema = schema::read(object, context).await?;
@@ -52,7 +53,8 @@ pub(super) async fn observe(
         object: object.clone(),
         view,
         schema,
-        cluster_version: version,
+        cluster_version: cluster.as_deref().map_or(1, cluster_version),
+        offer: cluster.as_deref().and_then(Offer::of),
     };
     Ok((observed, client))
 }

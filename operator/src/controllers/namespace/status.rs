@@ -115,6 +115,7 @@ fn apply_sync_result(
         return;
     }
     status.keys = i64::try_from(live.keys).ok();
+    status.connection.clone_from(&synced.connection);
     status.pending_requests = i64::try_from(live.pending_requests).ok();
     status.deletion_policy = object.spec.deletion_policy.filter(|_| synced.is_spec_in_effect);
     if synced.is_spec_in_effect {
@@ -230,6 +231,7 @@ mod tests {
             view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
             schema: SchemaText::Missing,
             cluster_version: confman_api::safeguards::SAFEGUARDS_MIN_CLUSTER_VERSION,
+            offer: None,
         };
         let synced = SyncResult {
             live: Some(NamespaceStatus::default()),

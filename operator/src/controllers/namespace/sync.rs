@@ -1,15 +1,16 @@
 //! The sync step, which follows the declaration: reads the namespace's live status from the cluster, relays governance
-//! reviews, and writes the projected `ConfigMap`s and the webhook secrets.
+//! reviews, and writes the projected `ConfigMap`s, the webhook secrets and the cluster's CA.
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
-use confman_crds::{DELIVERED, RefusedReview};
+use confman_crds::{Connection, DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
+use super::connection::{self, CA_PUBLISHED};
 use super::freeze;
 use super::model::{ClusterView, DeclareResult, Observed};
 use super::projection::{self, PROJECTED};
@@ -23,7 +24,8 @@ use crate::runtime::signing::StampSigner;
 use crate::uid_map::Forget as _;
 
 /// The condition types that the sync step computes.
-pub(super) const SYNC_CONDITIONS: [&str; 7] = [
+pub(super) const SYNC_CONDITIONS: [&str; 8] = [
+    CA_PUBLISHED,
     PROJECTED,
     DELIVERED,
     SCHEMA_VALID,
@@ -55,6 +57,9 @@ pub(super) struct SyncResult {
     pub delivered: Option<ConditionSpec>,
     /// The `WebhooksReady` condition; `None` without webhooks.
     pub webhooks: Option<ConditionSpec>,
+    pub connection: Option<Connection>,
+    /// The `CaPublished` condition; `None` unless it is false.
+    pub ca_failure: Option<ConditionSpec>,
     pub refused_reviews: Vec<RefusedReview>,
     /// The open publish request for a governance loosening, if any.
     pub request: Option<Box<PublishRequestView>>,
@@ -137,12 +142,15 @@ pub(super) async fn sync_namespace(
     } else {
         webhook::sync_webhook_secrets(object, &live.failing_webhooks, context).await?
     };
+    let (connection, ca_failure) = Box::pin(connection::sync(object, observed.offer.as_ref(), context)).await?;
     let delivery_report = object.status.as_ref().and_then(delivery::namespace_report);
     Ok(SyncResult {
         is_spec_in_effect,
         projected,
         delivered: delivery_report.map(|report| report.condition()),
         webhooks,
+        connection,
+        ca_failure,
         live: Some(live),
         is_adopting: false,
         request,
@@ -194,10 +202,12 @@ impl SyncResult {
         }
     }
 
-    /// Whether the `Projected` or `WebhooksReady` condition is false. The caller then polls, because the fix is usually
-    /// made in a `ConfigMap` or Secret that is not watched.
+    /// Whether the `Projected`, `WebhooksReady` or `CaPublished` condition is false. The caller then polls, because the
+    /// fix is usually made in a `ConfigMap` or Secret that is not watched.
     pub(super) fn has_failed_condition(&self) -> bool {
-        let mut conditions = [&self.projected, &self.webhooks].into_iter().flatten();
+        let mut conditions = [&self.projected, &self.webhooks, &self.ca_failure]
+            .into_iter()
+            .flatten();
         conditions.any(|condition| condition.status == "False")
     }
 
@@ -239,7 +249,7 @@ impl SyncResult {
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
-        let synced = [&self.projected, &self.delivered, &self.webhooks].map(Option::clone);
+        let synced = [&self.projected, &self.delivered, &self.webhooks, &self.ca_failure].map(Option::clone);
         let observed = [schema, rotation, undelegated, freeze::frozen_condition(live)];
         synced.into_iter().chain(observed).flatten().collect()
     }

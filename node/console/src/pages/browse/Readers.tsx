@@ -50,7 +50,7 @@ export function Readers({ namespace: path }: { namespace: string }): ReactNode {
       {data && data.items.length > 0 && (
         <>
           <DataTable label="Readers" head={["Reader", "Namespace", "Protocol", "Last read", "Fetched"]}>
-            {data.items.map(({ namespace, principal, pod, protocol, lastRead, current }, index) => (
+            {data.items.map(({ namespace, principal, pod, protocol, tls, lastRead, current }, index) => (
               <tr key={index}>
                 <td className="wide">
                   <Principal name={principal} avatar />
@@ -63,7 +63,10 @@ export function Readers({ namespace: path }: { namespace: string }): ReactNode {
                 <td>
                   <NamespaceLink path={namespace} />
                 </td>
-                <td>{protocol === "http" ? "HTTP" : capitalized(protocol)}</td>
+                <td>
+                  {protocol === "http" ? "HTTP" : capitalized(protocol)}
+                  {tls === false && <div className="muted small">Without TLS</div>}
+                </td>
                 <td className="nowrap">
                   <Time at={lastRead} />
                 </td>

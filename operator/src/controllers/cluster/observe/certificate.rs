@@ -1,12 +1,13 @@
-//! Observes the serving certificate of the HTTP port, and defers a TLS change until its certificate exists.
+//! Observes the serving certificate of the client ports, and defers a TLS change until its certificate exists.
 
 use confman_crds::{ConfmanCluster, Tls, TlsMode};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{Pod, PodSpec, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, PodSpec, Secret, Service};
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 
-use crate::controllers::cluster::model::ServingCertificate;
+use crate::controllers::cluster::model::{PublishedTls, ServingCertificate};
+use crate::controllers::cluster::resources::ports::HTTPS_PORT;
 use crate::controllers::cluster::resources::secrets::HOSTS_ANNOTATION;
 use crate::controllers::cluster::resources::tls::{self, CERT_MANAGER_API_VERSION, CERTIFICATE_KIND, secret_name};
 use crate::error::Error;
@@ -45,6 +46,24 @@ pub(super) async fn observe(
     Ok((current, deferred.map(|tls| (tls, desired))))
 }
 
+/// Reads what the client Service and the CA `ConfigMap` offer to clients.
+pub(super) async fn published(cluster: &ConfmanCluster, context: &Context) -> Result<PublishedTls, Error> {
+    let names = ClusterNames::for_cluster(cluster);
+    let services = context.namespaced_api::<Service>(&names.namespace);
+    let service = services.get_opt(&names.cluster).await;
+    let service = service.map_err(Error::kubernetes("read the client Service"))?;
+    let ports = service.and_then(|service| service.spec?.ports).unwrap_or_default();
+    let maps = context.namespaced_api::<ConfigMap>(&names.namespace);
+    let map = maps.get_opt(&names.server_ca_config_map()).await;
+    let map = map.map_err(Error::kubernetes("read the CA for clients"))?;
+    let uid = cluster.uid().unwrap_or_default();
+    let map = map.filter(|map| map.owner_references().iter().any(|owner| owner.uid == uid));
+    Ok(PublishedTls {
+        has_port: ports.iter().any(|port| port.name.as_deref() == Some(HTTPS_PORT.0)),
+        ca: map.as_ref().and_then(tls::stored_bundle),
+    })
+}
+
 /// Returns the pod template, or the spec of any pod while the `StatefulSet` is being recreated.
 async fn deployed_pod_spec(
     set: Option<&StatefulSet>,
@@ -69,9 +88,7 @@ async fn find_serving_certificate(
     ca_secret: Option<&Secret>,
     context: &Context,
 ) -> Result<ServingCertificate, Error> {
-    let Some(tls) = tls else {
-        return Ok(ServingCertificate::Disabled);
-    };
+    let tls = tls.unwrap_or(&tls::DEFAULT);
     let name = match tls.mode {
         TlsMode::Managed => {
             return Ok(ServingCertificate::Available(

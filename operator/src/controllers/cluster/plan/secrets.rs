@@ -63,7 +63,7 @@ fn certificate_phase(
 ) -> Option<ClusterPhase> {
     let namespace = ClusterNames::for_cluster(&observed.cluster).namespace;
     match certificate {
-        ServingCertificate::Disabled | ServingCertificate::Available(_) => None,
+        ServingCertificate::Available(_) => None,
         ServingCertificate::Missing(name) if mode == TlsMode::CertManager => Some(ClusterPhase::Changing(Reason::CertificatePending.with(format!(
                 "cert-manager has not issued the certificate for clients yet: kubectl -n {namespace} describe certificate {name}. \
                  A public issuer needs spec.tls.includeServiceNames: false. {consequence}"

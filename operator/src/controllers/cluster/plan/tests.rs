@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::controllers::cluster::model::{
-    MissingSecret, ObservedPod, Operation, Recovery, ResourceInputs, SecretPurpose, ServingCertificate,
+    MissingSecret, ObservedPod, Operation, PublishedTls, Recovery, ResourceInputs, SecretPurpose, ServingCertificate,
 };
 use crate::controllers::cluster::resources::{desired_resources, is_kind, settings, tls};
 use crate::node_client::clients::parse_address_override;
@@ -23,6 +23,7 @@ static INPUTS: LazyLock<ResourceInputs<'_>> = LazyLock::new(|| ResourceInputs {
     storage: &STORAGE,
     operator_namespace: "confman-system",
     server_ca: None,
+    offers_https: false,
     token_issuer: None,
     cluster_id: "cluster-1",
     platform_assigns_ids: false,
@@ -61,7 +62,9 @@ pub(crate) fn starting_cluster() -> Observed {
         admission_enforcement: Some(Ok(())),
         is_eks: false,
         missing_secrets: Vec::new(),
-        serving_certificate: ServingCertificate::Disabled,
+        serving_certificate: ServingCertificate::Available(None),
+        published_tls: PublishedTls::default(),
+        desired_tls: PublishedTls::default(),
         deferred_tls: None,
         stateful_set: None,
         pods: vec![None; 3],
@@ -88,6 +91,7 @@ pub(crate) fn node_status(leader: Option<&str>, cluster_id: Option<&str>) -> Nod
         sealing_key: None,
         is_current: false,
         is_cut_off: false,
+        serves_https: false,
     }
 }
 
@@ -405,6 +409,30 @@ fn both_services_declare_same_client_port_protocol() {
 }
 
 #[test]
+fn second_port_always_has_a_certificate_and_tls_setting_closes_plain_http() {
+    let own = json!({"mode": "secret", "secretRef": {"name": "own"}, "keepPlainHttp": true});
+    for (settings, secret, scheme) in [
+        (Value::Null, "demo-nodes", "http"),
+        (own, "own", "http"),
+        (json!({"mode": "managed"}), "demo-nodes", "https"),
+    ] {
+        let (cluster, _) = objects_with(&json!({ "tls": settings }), "StatefulSet");
+        let pod = template_pod_spec(&cluster, &INPUTS);
+        let (node, is_closed) = (&pod["containers"][0], scheme == "https");
+        let variables = node["env"].to_string();
+        assert!(variables.contains("CONFMAN_HTTPS_TLS_DIR"), "{settings}");
+        assert_eq!(variables.contains("CONFMAN_HTTP_TLS_DIR"), is_closed, "{settings}");
+        assert_eq!(node["readinessProbe"]["httpGet"]["scheme"] == "HTTPS", is_closed);
+        let volume = pod["volumes"].as_array().and_then(|volumes| volumes.last());
+        assert_eq!(volume.expect("a volume")["secret"]["secretName"], secret);
+        assert_eq!(
+            tls::client_url(&cluster),
+            Some(format!("{scheme}://demo.apps.svc:8080"))
+        );
+    }
+}
+
+#[test]
 fn certificate_without_service_names_covers_only_hosts() {
     let hosts = json!(["*.example.com", "config.example.org"]);
     let settings =
@@ -418,9 +446,10 @@ fn certificate_without_service_names_covers_only_hosts() {
 #[test]
 fn tls_settings_round_trip_through_pod_spec() {
     for settings in [
-        Value::Null,
+        json!({"mode": "managed", "keepPlainHttp": true}),
         json!({"mode": "managed"}),
         json!({"mode": "certManager"}),
+        json!({"mode": "certManager", "keepPlainHttp": true}),
         json!({"mode": "secret", "secretRef": {"name": "own"}}),
     ] {
         let (cluster, _) = objects_with(&json!({ "tls": settings }), "StatefulSet");

@@ -12,13 +12,14 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::convert::convert;
 use super::metadata::pod_selector;
+use super::ports::{HTTP_PORT, HTTPS_PORT, PORTS};
 use super::secrets::SERVING_ENTRIES;
 use super::settings::{self, env_var};
 use super::tls;
 use crate::controllers::cluster::model::{ResourceInputs, STAMP_KEYS_ENTRY};
 use crate::error::Error;
 use crate::names::{ClusterNames, has_recorded_id};
-use crate::node_client::clients::{CERTIFICATE_ENTRY, INTERNAL_PORT, KEY_ENTRY, PEER_PORT};
+use crate::node_client::clients::{CERTIFICATE_ENTRY, KEY_ENTRY, PEER_PORT};
 
 /// The group that owns the volumes, so that a node can write to them whichever user its image runs as.
 const FS_GROUP: i64 = 65_532;
@@ -32,14 +33,6 @@ pub(crate) const ENCRYPTION_KEYS_ENTRY: &str = "keys";
 /// The entries of a forge's Secret: a token, or the credentials of a GitHub App.
 const FORGE_ENTRIES: [&str; 4] = ["token", "appId", "installationId", "privateKey"];
 const DATA_DIR: &str = "/var/lib/confman";
-
-/// The name and number of a container port.
-pub(super) type NamedPort = (&'static str, u16);
-pub(super) const HTTP_PORT: NamedPort = ("http", 8080);
-pub(super) const INTERNAL_API_PORT: NamedPort = ("internal", INTERNAL_PORT);
-pub(super) const RAFT_PORT: NamedPort = ("peers", PEER_PORT);
-pub(super) const METRICS_PORT: NamedPort = ("metrics", 9090);
-pub(super) const PORTS: [NamedPort; 4] = [HTTP_PORT, INTERNAL_API_PORT, RAFT_PORT, METRICS_PORT];
 
 pub(super) fn pod_spec(
     cluster: &ConfmanCluster,
@@ -78,8 +71,9 @@ pub(super) fn pod_spec(
         let keys = format!("{directory}/{ENCRYPTION_KEYS_ENTRY}");
         append(&mut node.env, env_var("CONFMAN_SEALING_KEYS", &keys));
     }
-    if let Some(volume) = tls_volume(cluster, names) {
-        let directory = mount_config(&mut pod, &mut node, volume);
+    let directory = mount_config(&mut pod, &mut node, tls_volume(cluster, names));
+    append(&mut node.env, env_var("CONFMAN_HTTPS_TLS_DIR", &directory));
+    if !cluster.spec.serves_plain_http() {
         append(&mut node.env, env_var("CONFMAN_HTTP_TLS_DIR", &directory));
     }
     if let Some(volume) = forges_volume(cluster) {
@@ -104,7 +98,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         http_get: Some(HTTPGetAction {
             path: Some(path.to_owned()),
             port: IntOrString::String(HTTP_PORT.0.to_owned()),
-            scheme: cluster.spec.tls.is_some().then(|| "HTTPS".to_owned()),
+            scheme: (!cluster.spec.serves_plain_http()).then(|| "HTTPS".to_owned()),
             ..HTTPGetAction::default()
         }),
         period_seconds: Some(period_seconds),
@@ -112,7 +106,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         failure_threshold,
         ..Probe::default()
     };
-    let ports = PORTS.map(|(name, port)| ContainerPort {
+    let ports = PORTS.into_iter().chain([HTTPS_PORT]).map(|(name, port)| ContainerPort {
         name: Some(name.to_owned()),
         container_port: port.into(),
         ..ContainerPort::default()
@@ -122,7 +116,7 @@ fn node_container(cluster: &ConfmanCluster, names: &ClusterNames, cluster_id: &s
         image: Some(cluster.spec.image.clone()),
         args: Some(vec!["run".to_owned()]),
         env: Some(node_environment(cluster, names, cluster_id)),
-        ports: Some(ports.into()),
+        ports: Some(ports.collect()),
         // The startup probe allows five minutes, because opening a large volume is slow. After that, a node responds
         // immediately.
         startup_probe: Some(probe("/health", 1, None, Some(300))),
@@ -204,8 +198,8 @@ fn config_volumes(cluster: &ConfmanCluster, names: &ClusterNames) -> [Volume; 5]
     ]
 }
 
-fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> {
-    let tls = cluster.spec.tls.as_ref()?;
+fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Volume {
+    let tls = tls::in_effect(cluster);
     let [certificate, key] = match tls.mode {
         TlsMode::Managed => SERVING_ENTRIES,
         TlsMode::Secret | TlsMode::CertManager => [CERTIFICATE_ENTRY, KEY_ENTRY],
@@ -219,7 +213,7 @@ fn tls_volume(cluster: &ConfmanCluster, names: &ClusterNames) -> Option<Volume> 
         items: Some(items.into()),
         ..required_secret(&tls::secret_name(tls, names))
     };
-    Some(secret_volume(tls::VOLUME_NAME, source))
+    secret_volume(tls::volume_name(tls), source)
 }
 
 /// Builds a volume with one directory for each forge that has a Secret; `None` if none has. The sources are optional, so
@@ -436,6 +430,7 @@ mod tests {
             storage: &cluster.spec.storage,
             operator_namespace: "confman-system",
             server_ca: None,
+            offers_https: false,
             token_issuer: None,
             cluster_id: "cluster-0",
             platform_assigns_ids: false,

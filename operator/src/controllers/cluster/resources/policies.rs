@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::metadata::{metadata_with_name, pod_selector};
-use super::pod::{HTTP_PORT, INTERNAL_API_PORT, METRICS_PORT, NamedPort, RAFT_PORT};
+use super::ports::{HTTP_PORT, HTTPS_PORT, INTERNAL_API_PORT, METRICS_PORT, NamedPort, RAFT_PORT};
 use crate::names::ClusterNames;
 
 pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
@@ -23,7 +23,7 @@ pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
     }
 }
 
-/// Opens the HTTP and metrics ports to all, the peer port to the cluster's pods, and the internal port to the operator.
+/// Opens the client and metrics ports to all, the peer port to the cluster's pods, and the internal port to the operator.
 pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> NetworkPolicy {
     let peers = NetworkPolicyPeer {
         pod_selector: Some(pod_selector(names)),
@@ -42,7 +42,7 @@ pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> 
             pod_selector: Some(pod_selector(names)),
             policy_types: Some(vec!["Ingress".to_owned()]),
             ingress: Some(vec![
-                ingress_rule(&[HTTP_PORT, METRICS_PORT], None),
+                ingress_rule(&[HTTP_PORT, HTTPS_PORT, METRICS_PORT], None),
                 ingress_rule(&[RAFT_PORT], Some(peers)),
                 ingress_rule(&[INTERNAL_API_PORT], Some(operator)),
             ]),

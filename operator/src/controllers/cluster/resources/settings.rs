@@ -16,6 +16,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use serde_json::{Value, json};
 
 use super::convert::convert;
+use super::tls;
 use crate::error::Error;
 
 /// Pod annotation with the digest of the spec that the pod was created from.
@@ -49,6 +50,10 @@ pub(crate) fn digest(spec: &ConfmanClusterSpec) -> String {
     };
     remove_fields(settings.get_mut("tls"), &NON_POD_TLS_FIELDS);
     remove_fields(Some(&mut settings), &NON_POD_FIELDS);
+    // These settings give the same pods as none.
+    if settings.get("tls") == Some(&json!(tls::DEFAULT)) {
+        remove_fields(Some(&mut settings), &["tls"]);
+    }
     // The forges' Secrets and their URLs are the only part of `identity` that pods depend on.
     let forge_secrets = forge_secrets(spec);
     if !forge_secrets.is_empty() {
@@ -258,6 +263,7 @@ mod tests {
             json!({"replicas": 5}),
             json!({"storage": {"size": "20Gi"}}),
             json!({"paused": true}),
+            json!({"tls": {"mode": "managed", "keepPlainHttp": true, "hosts": ["config.example.com"]}}),
             json!({"identity": {"forges": [{"name": "git", "type": "gitea", "url": "https://git.example"}]}}),
             json!({"prometheus": {"url": "http://prometheus:9090"}}),
             json!({"requests": {"ttlAfterFinished": "72h"}}),

@@ -4,7 +4,7 @@ use confman_api::digest::Digest;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::controllers::cluster::model::Recovery;
+use crate::controllers::cluster::model::{CaBundle, Recovery};
 
 /// Returns specs that together cover every branch of the resource builders.
 fn specs() -> Vec<(&'static str, Value)> {
@@ -68,6 +68,17 @@ fn specs() -> Vec<(&'static str, Value)> {
     ]
 }
 
+/// Removes what the second client port has since added. A pod gets that when it is replaced for another reason.
+fn remove_second_port(value: &mut Value) {
+    if let Value::Array(items) = value {
+        let names = ["https", "https-tls", "CONFMAN_HTTPS_TLS_DIR"];
+        items.retain(|item| item["port"] != 8443 && !names.contains(&item["name"].as_str().unwrap_or_default()));
+        items.iter_mut().for_each(remove_second_port);
+    } else if let Value::Object(fields) = value {
+        fields.values_mut().for_each(remove_second_port);
+    }
+}
+
 /// The snapshot was recorded with release 0.1.0, so a leaked package version or a new field order cannot go unnoticed.
 /// A changed settings digest would restart every pod.
 #[test]
@@ -79,6 +90,10 @@ fn resources_and_digests_match_first_release() {
     let issuer = TokenIssuer {
         issuer: "https://kubernetes.default.svc".to_owned(),
         jwks: "{}".to_owned(),
+    };
+    let ca = CaBundle {
+        pem: "PEM".to_owned(),
+        earlier_until: None,
     };
     let mut lines = Vec::new();
     for (name, mut spec) in specs() {
@@ -92,7 +107,8 @@ fn resources_and_digests_match_first_release() {
                 replicas: 3,
                 storage: &cluster.spec.storage,
                 operator_namespace: "confman-system",
-                server_ca: id.map(|_| "PEM"),
+                server_ca: id.map(|_| &ca),
+                offers_https: false,
                 token_issuer: id.map(|_| &issuer),
                 cluster_id: id.unwrap_or("cluster-0"),
                 platform_assigns_ids: id.is_some(),
@@ -103,7 +119,10 @@ fn resources_and_digests_match_first_release() {
             let peers = objects.iter_mut().find(|object| object.name_any() == "demo-peers");
             let http = peers.and_then(|peers| peers.data["spec"]["ports"][0].as_object_mut());
             http.expect("a port").remove("appProtocol");
-            let objects = Digest::of_canonical(&json!(objects));
+            objects.retain(|object| cluster.spec.tls.is_some() || object.name_any() != "demo-server-ca");
+            let mut objects = json!(objects);
+            remove_second_port(&mut objects);
+            let objects = Digest::of_canonical(&objects);
             lines.push(format!(
                 "{name}, {stage}: {} {objects}",
                 settings::digest(&cluster.spec)

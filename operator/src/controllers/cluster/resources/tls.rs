@@ -1,21 +1,49 @@
-//! TLS for the HTTP port: which Secret holds the serving certificate, its host names, and the CA published for clients.
+//! TLS for the client ports: which Secret holds the serving certificate, its host names, and the CA published for clients.
 
 use confman_crds::{ConfmanCluster, SecretRef, Tls, TlsMode};
 use k8s_openapi::api::core::v1::{ConfigMap, PodSpec};
 use kube::ResourceExt as _;
-use kube::api::{DynamicObject, TypeMeta};
+use kube::api::{DynamicObject, ObjectMeta, TypeMeta};
 use serde_json::json;
 
 use super::is_kind;
 use super::metadata::{STATEFUL_SET_KIND, metadata_with_name, with_common_metadata};
+use super::ports::{HTTP_PORT, HTTPS_PORT};
 use super::secrets::SERVING_ENTRIES;
-use crate::controllers::cluster::model::{Observed, ServingCertificate};
+use crate::controllers::cluster::model::{CaBundle, Observed, ServingCertificate};
 use crate::names::ClusterNames;
 use crate::node_client::clients::CA_ENTRY;
 
 pub(crate) const CERT_MANAGER_API_VERSION: &str = "cert-manager.io/v1";
 pub(crate) const CERTIFICATE_KIND: &str = "Certificate";
-pub(super) const VOLUME_NAME: &str = "http-tls";
+/// The certificate's volume if both client ports use it.
+const BOTH_PORTS_VOLUME: &str = "http-tls";
+/// The certificate's volume while the first port serves plain HTTP.
+const SECOND_PORT_VOLUME: &str = "https-tls";
+/// Annotation of the CA `ConfigMap` with [`CaBundle::earlier_until`].
+const EARLIER_UNTIL_ANNOTATION: &str = "confman.io/earlier-cas-until";
+
+/// The settings of a cluster that omits `spec.tls`.
+pub(crate) static DEFAULT: Tls = Tls {
+    mode: TlsMode::Managed,
+    secret_ref: None,
+    issuer_ref: None,
+    hosts: Vec::new(),
+    include_service_names: None,
+    keep_plain_http: true,
+};
+
+pub(super) fn in_effect(cluster: &ConfmanCluster) -> &Tls {
+    cluster.spec.tls.as_ref().unwrap_or(&DEFAULT)
+}
+
+pub(super) fn volume_name(tls: &Tls) -> &'static str {
+    if tls.keep_plain_http {
+        SECOND_PORT_VOLUME
+    } else {
+        BOTH_PORTS_VOLUME
+    }
+}
 
 pub(crate) fn secret_name(tls: &Tls, names: &ClusterNames) -> String {
     match (tls.mode, &tls.secret_ref) {
@@ -44,28 +72,39 @@ fn certificate_hosts(tls: &Tls, names: &ClusterNames) -> Vec<String> {
     [&service_dns_names(names)[..], &tls.hosts].concat()
 }
 
-/// Returns the URL for clients, with a host name that the certificate covers; `None` if it covers only wildcards.
+/// Returns the URL of the first client port. With TLS it is `None` if the certificate covers only wildcards.
 pub(crate) fn client_url(cluster: &ConfmanCluster) -> Option<String> {
+    if !cluster.spec.serves_plain_http() {
+        return url_with_tls(cluster, HTTP_PORT.1);
+    }
     let names = ClusterNames::for_cluster(cluster);
-    let host = match &cluster.spec.tls {
-        Some(tls) => certificate_hosts(tls, &names)
-            .into_iter()
-            .find(|host| !host.starts_with('*'))?,
-        None => format!("{}.{}.svc", names.cluster, names.namespace),
-    };
-    Some(format!("{}://{host}:8080", scheme(cluster)))
+    Some(format!(
+        "http://{}.{}.svc:{}",
+        names.cluster, names.namespace, HTTP_PORT.1
+    ))
 }
 
-/// Returns the host names for an operator-issued serving certificate; empty unless `tls.mode` is `managed`.
+/// Returns the URL of the second client port; `None` if the certificate covers only wildcards.
+pub(crate) fn https_url(cluster: &ConfmanCluster) -> Option<String> {
+    url_with_tls(cluster, HTTPS_PORT.1)
+}
+
+fn url_with_tls(cluster: &ConfmanCluster, port: u16) -> Option<String> {
+    let hosts = certificate_hosts(in_effect(cluster), &ClusterNames::for_cluster(cluster));
+    let host = hosts.iter().find(|host| !host.starts_with('*'))?;
+    Some(format!("https://{host}:{port}"))
+}
+
+/// Returns the host names for an operator-issued serving certificate; empty if the certificate has another source.
 pub(crate) fn managed_hosts(cluster: &ConfmanCluster) -> Vec<String> {
-    let tls = cluster.spec.tls.as_ref().filter(|tls| tls.mode == TlsMode::Managed);
-    // Include `localhost`, which clients use through a port-forward.
-    let localhost = "localhost".to_owned();
-    tls.map_or_else(Vec::new, |tls| {
-        let mut hosts = certificate_hosts(tls, &ClusterNames::for_cluster(cluster));
-        hosts.push(localhost);
-        hosts
-    })
+    let tls = in_effect(cluster);
+    if tls.mode != TlsMode::Managed {
+        return Vec::new();
+    }
+    let mut hosts = certificate_hosts(tls, &ClusterNames::for_cluster(cluster));
+    // Clients use this name through a port-forward.
+    hosts.push("localhost".to_owned());
+    hosts
 }
 
 /// Extracts `spec.tls.hosts` from the comma-separated result of [`managed_hosts`], by dropping the Service names and
@@ -77,16 +116,25 @@ pub(crate) fn additional_hosts(managed_hosts: &str, names: &ClusterNames) -> Vec
     hosts
 }
 
-/// Builds the `ConfigMap` that publishes `ca` to clients, or `None` if TLS is off.
-pub(super) fn server_ca_config_map(
-    cluster: &ConfmanCluster,
-    names: &ClusterNames,
-    ca: Option<&str>,
-) -> Option<ConfigMap> {
-    cluster.spec.tls.is_some().then(|| ConfigMap {
-        metadata: metadata_with_name(&names.server_ca_config_map()),
-        data: Some(ca.map(|ca| (CA_ENTRY.to_owned(), ca.to_owned())).into_iter().collect()),
+/// Builds the `ConfigMap` that publishes `ca` to clients.
+pub(super) fn server_ca_config_map(names: &ClusterNames, ca: Option<&CaBundle>) -> ConfigMap {
+    let until = ca.and_then(|ca| ca.earlier_until);
+    ConfigMap {
+        metadata: ObjectMeta {
+            annotations: until.map(|until| [(EARLIER_UNTIL_ANNOTATION.to_owned(), until.to_string())].into()),
+            ..metadata_with_name(&names.server_ca_config_map())
+        },
+        data: Some(ca.map(|ca| (CA_ENTRY.to_owned(), ca.pem.clone())).into_iter().collect()),
         ..ConfigMap::default()
+    }
+}
+
+/// The inverse of [`server_ca_config_map`].
+pub(crate) fn stored_bundle(map: &ConfigMap) -> Option<CaBundle> {
+    let until = map.annotations().get(EARLIER_UNTIL_ANNOTATION);
+    Some(CaBundle {
+        pem: map.data.as_ref()?.get(CA_ENTRY)?.clone(),
+        earlier_until: until.and_then(|until| until.parse().ok()),
     })
 }
 
@@ -108,13 +156,10 @@ pub(super) fn cert_manager_certificate(tls: &Tls, names: &ClusterNames) -> Optio
     })
 }
 
-pub(crate) fn scheme(cluster: &ConfmanCluster) -> &'static str {
-    if cluster.spec.tls.is_some() { "https" } else { "http" }
-}
-
-/// Reconstructs the pod-relevant part of the `spec.tls` that `pod` was built from; `None` for plain HTTP.
+/// Reconstructs the pod-relevant part of the `spec.tls` that `pod` was built from; `None` if it has no certificate.
 pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> {
-    let volume = pod.volumes.iter().flatten().find(|volume| volume.name == VOLUME_NAME)?;
+    let mut volumes = pod.volumes.iter().flatten();
+    let volume = volumes.find(|volume| [BOTH_PORTS_VOLUME, SECOND_PORT_VOLUME].contains(&volume.name.as_str()))?;
     let source = volume.secret.as_ref()?;
     let name = source.secret_name.clone()?;
     let (mode, secret_ref) = if source.items.iter().flatten().any(|item| item.key == SERVING_ENTRIES[0]) {
@@ -130,6 +175,7 @@ pub(crate) fn from_pod_spec(pod: &PodSpec, names: &ClusterNames) -> Option<Tls> 
         issuer_ref: None,
         hosts: Vec::new(),
         include_service_names: None,
+        keep_plain_http: volume.name == SECOND_PORT_VOLUME,
     })
 }
 

@@ -56,6 +56,7 @@ fn node_status(ordinal: usize, members: usize) -> NodeStatus {
         sealing_key: None,
         is_current: false,
         is_cut_off: false,
+        serves_https: false,
     }
 }
 

@@ -1,0 +1,224 @@
+//! Tells applications how to reach the nodes: finds the URL for `status.connection`, and copies the cluster's CAs into
+//! the object's Kubernetes namespace.
+//!
+//! The `ConfigNamespace`s of one cluster share the copy and own it together, so Kubernetes deletes it with the last.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use confman_crds::{ConfigNamespace, ConfmanCluster, Connection};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{DynamicObject, ObjectMeta, Patch, PatchParams, PostParams};
+use kube::{Api, Resource as _, ResourceExt as _};
+use serde_json::json;
+
+use crate::controllers::config_map::classify_denial;
+use crate::error::Error;
+use crate::names::{ClusterNames, FIELD_MANAGER, SHARED_CA_CONFIG_MAP};
+use crate::node_client::clients::CA_ENTRY;
+use crate::reason::{Cause, Reason};
+use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::context::Context;
+
+/// Condition type: `False` if the CAs cannot be copied, and absent otherwise. It does not affect `Ready`, because not
+/// every namespace has readers.
+pub(super) const CA_PUBLISHED: &str = "CaPublished";
+/// Annotation of a copy: the cluster whose CAs it holds, as `NAMESPACE/NAME`.
+const CLUSTER_ANNOTATION: &str = "confman.io/ca-of-cluster";
+/// Keeps the copy small where there are thousands of objects. The others take the places that deletions free.
+const MAX_OWNERS: usize = 100;
+/// Concurrent reconciles conflict when they add their owner references, but one of them wins each time.
+const MAX_ATTEMPTS: usize = 32;
+const FOLLOW_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What a cluster offers to readers, according to its status.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Offer {
+    url: String,
+    /// Digest of the CAs that verify `url`; `None` if there are none to copy.
+    ca_digest: Option<String>,
+}
+
+impl Offer {
+    pub(super) fn of(cluster: &ConfmanCluster) -> Option<Self> {
+        let status = cluster.status.as_ref()?;
+        let url = status.tls_endpoint.as_ref().or(status.endpoint.as_ref())?;
+        Some(Self {
+            url: url.clone(),
+            ca_digest: status.server_ca_digest.clone().filter(|_| url.starts_with("https:")),
+        })
+    }
+}
+
+fn stored_connection(object: &ConfigNamespace) -> Option<&Connection> {
+    object.status.as_ref()?.connection.as_ref()
+}
+
+/// Queues the accepted objects of each cluster whose offer changes. It polls the cache that their reconciles read, which
+/// a watch of its own could run ahead of.
+pub(super) async fn follow_offers(context: &Context) {
+    let mut seen = BTreeMap::<ClusterNames, Offer>::new();
+    loop {
+        tokio::time::sleep(FOLLOW_INTERVAL).await;
+        let clusters = context.stores().clusters.state();
+        let offers: BTreeMap<_, _> = clusters
+            .iter()
+            .filter_map(|cluster| Some((ClusterNames::for_cluster(cluster), Offer::of(cluster)?)))
+            .collect();
+        for (names, offer) in offers.iter().filter(|(names, offer)| seen.get(*names) != Some(*offer)) {
+            let is_affected = |object: &ConfigNamespace| {
+                let is_outdated = |stored: &Connection| seen.contains_key(names) || stored.url != offer.url;
+                stored_connection(object).is_some_and(is_outdated) && ClusterNames::referred_to_by(object) == *names
+            };
+            for object in context.stores().namespaces.state_filter(is_affected) {
+                context.backlog.push(&object);
+            }
+        }
+        seen = offers;
+    }
+}
+
+/// Copies the CAs if `offer` has any. Returns the connection for the status, and a condition if the copy failed.
+pub(super) async fn sync(
+    object: &ConfigNamespace,
+    offer: Option<&Offer>,
+    context: &Context,
+) -> Result<(Option<Connection>, Option<ConditionSpec>), Error> {
+    let Some(offer) = offer else {
+        return Ok((None, None));
+    };
+    let connection = |ca_config_map| {
+        let url = offer.url.clone();
+        Some(Connection { url, ca_config_map })
+    };
+    let Some(digest) = &offer.ca_digest else {
+        return Ok((connection(None), None));
+    };
+    // Every publish causes a reconcile, so skip a copy that was checked a moment ago.
+    let uid = object.uid().unwrap_or_default();
+    let fingerprint = |name: &str| {
+        [DynamicObject {
+            types: None,
+            metadata: ObjectMeta::default(),
+            data: json!({"name": name, "digest": digest}),
+        }]
+    };
+    let in_use = stored_connection(object).and_then(|stored| stored.ca_config_map.as_deref());
+    if let Some(name) = in_use.filter(|name| !context.applied.is_due(&uid, &fingerprint(name))) {
+        return Ok((connection(Some(name.to_owned())), None));
+    }
+    let Some(pem) = read_source(object, context).await? else {
+        return Ok((connection(in_use.map(str::to_owned)), None));
+    };
+    let cause = match publish(object, in_use, &pem, context).await {
+        Ok(Ok(name)) => {
+            context.applied.record(&uid, &fingerprint(&name));
+            return Ok((connection(Some(name)), None));
+        }
+        Ok(Err(cause)) => cause,
+        Err(error) => classify_denial(error, object, context)?,
+    };
+    Ok((connection(None), Some(cause.condition(CA_PUBLISHED, "False"))))
+}
+
+async fn read_source(object: &ConfigNamespace, context: &Context) -> Result<Option<String>, Error> {
+    let cluster = ClusterNames::referred_to_by(object);
+    let api = context.namespaced_api::<ConfigMap>(&cluster.namespace);
+    let found = api.get_opt(&cluster.server_ca_config_map()).await;
+    let found = found.map_err(Error::kubernetes("read the CA for clients"))?;
+    Ok(found.and_then(|map| map.data?.remove(CA_ENTRY)))
+}
+
+/// Writes the copy under the first name that is free or already the cluster's, and returns that name. Pods mount the
+/// name `in_use`, so it goes first.
+async fn publish(
+    object: &ConfigNamespace,
+    in_use: Option<&str>,
+    pem: &str,
+    context: &Context,
+) -> Result<Result<String, Cause>, Error> {
+    let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
+    let fallback = ClusterNames::referred_to_by(object).ca_copy_config_map();
+    let mut names = [SHARED_CA_CONFIG_MAP, fallback.as_str()];
+    names.sort_by_key(|name| Some(*name) != in_use);
+    for name in names {
+        let mut written = write_copy(&api, object, name, pem).await;
+        for _ in 1..MAX_ATTEMPTS {
+            if !matches!(&written, Err(kube::Error::Api(status)) if status.code == 409) {
+                break;
+            }
+            written = write_copy(&api, object, name, pem).await;
+        }
+        if written.map_err(Error::kubernetes("copy the CA for clients"))? {
+            return Ok(Ok(name.to_owned()));
+        }
+    }
+    Ok(Err(Reason::NameTaken.with(format!(
+        "the cluster's CA is not copied, because ConfigMaps {SHARED_CA_CONFIG_MAP} and {fallback} belong to others: delete one of them"
+    ))))
+}
+
+/// Returns false if the `ConfigMap` `name` belongs to someone else.
+async fn write_copy(api: &Api<ConfigMap>, object: &ConfigNamespace, name: &str, pem: &str) -> kube::Result<bool> {
+    let existing = api.get_opt(name).await?;
+    let Some(desired) = plan_copy(object, name, pem, existing.as_ref()) else {
+        return Ok(false);
+    };
+    if existing.is_none() {
+        // RBAC can limit an apply to one name, but not a create. Without force, and with a manager of its own, the apply
+        // conflicts with whatever another writer has created meanwhile.
+        let manager = format!("{FIELD_MANAGER}-{}", object.uid().unwrap_or_default());
+        api.patch(name, &PatchParams::apply(&manager), &Patch::Apply(&desired))
+            .await?;
+    } else if existing.as_ref() != Some(&desired) {
+        let params = PostParams {
+            field_manager: Some(FIELD_MANAGER.to_owned()),
+            ..PostParams::default()
+        };
+        api.replace(name, &params, &desired).await?;
+    }
+    Ok(true)
+}
+
+/// Returns the copy as it should be; `None` if `existing` is not a copy for the cluster of `object`.
+fn plan_copy(object: &ConfigNamespace, name: &str, pem: &str, existing: Option<&ConfigMap>) -> Option<ConfigMap> {
+    let ClusterNames { namespace, cluster } = ClusterNames::referred_to_by(object);
+    let cluster = format!("{namespace}/{cluster}");
+    if existing.is_some_and(|map| map.annotations().get(CLUSTER_ANNOTATION) != Some(&cluster)) {
+        return None;
+    }
+    let mut copy = existing.cloned().unwrap_or_default();
+    copy.metadata.name = Some(name.to_owned());
+    copy.annotations_mut().insert(CLUSTER_ANNOTATION.to_owned(), cluster);
+    copy.data = Some([(CA_ENTRY.to_owned(), pem.to_owned())].into());
+    let (owners, uid) = (copy.owner_references_mut(), object.uid().unwrap_or_default());
+    if owners.len() < MAX_OWNERS && owners.iter().all(|owner| owner.uid != uid) {
+        owners.extend(object.owner_ref(&()));
+    }
+    Some(copy)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn object(uid: &str, cluster: &str) -> ConfigNamespace {
+        let object = json!({"metadata": {"name": uid, "namespace": "team", "uid": uid},
+            "spec": {"clusterRef": {"name": cluster, "namespace": "config"}, "path": "/a"}});
+        serde_json::from_value(object).expect("a namespace")
+    }
+
+    #[test]
+    fn copy_is_shared_within_a_cluster_and_never_taken_over() {
+        let plan =
+            |uid, cluster, pem, existing: Option<&ConfigMap>| plan_copy(&object(uid, cluster), "ca", pem, existing);
+        let first = plan("a", "demo", "old", None).expect("the name is free");
+        assert_eq!(plan("a", "demo", "old", Some(&first)).as_ref(), Some(&first));
+        let second = plan("b", "demo", "new", Some(&first)).expect("it is shared");
+        assert_eq!(json!(second.data), json!({"ca.crt": "new"}));
+        let owners: Vec<_> = second.owner_references().iter().map(|it| it.uid.as_str()).collect();
+        assert_eq!(owners, ["a", "b"]);
+        assert_eq!(plan("c", "other", "new", Some(&second)), None);
+        assert_eq!(plan("a", "demo", "new", Some(&ConfigMap::default())), None);
+    }
+}
