@@ -112,7 +112,7 @@ pub(crate) enum Command {
     Ui(ui::Ui),
     /// Show your subject, whether you count as a person, and your roles.
     Whoami,
-    /// Set up a Kubernetes namespace for a team, and move a Deployment from its `ConfigMap`s to Confman.
+    /// Set up a Kubernetes namespace for a team, and move a workload from its `ConfigMap`s or let it read over HTTP.
     Onboard(onboard::Onboard),
     /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
     Doctor(doctor::Doctor),

@@ -34,6 +34,16 @@ pub(crate) struct Failure {
     pub(crate) message: String,
 }
 
+impl Failure {
+    /// Returns whether the API server refused a request because the caller lacks a permission.
+    pub(crate) fn is_forbidden(&self) -> bool {
+        self.message
+            .lines()
+            .next()
+            .is_some_and(|line| line.contains(" is forbidden: "))
+    }
+}
+
 impl FailureKind {
     /// Returns the process exit code. Keep in sync with the table in `docs/reference/kubectl-confman.md`.
     const fn exit_code(self) -> u8 {

@@ -125,3 +125,78 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
         &["/teams/tools is onboarded"],
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn stateful_set_moves_and_a_team_admin_adds_a_reader() {
+    let cluster = Cluster::serving().await;
+    let namespace = kubernetes::create_namespace(&kubernetes::client("admin").await).await;
+    let team = World { namespace };
+    team.bind_role("cluster-admin", &["bob"]).await;
+    let _operator = team.run_operator_for(&cluster.world, &cluster.nodes, true).await;
+    create_application(&team).await;
+    let terminal = Terminal::new(&team.namespace, cluster.nodes.http_url(0));
+    let run = |line: &str| terminal.capture(line);
+    let get = |object: &str, path: &str| run(&format!("kubectl --context admin get {object} -o jsonpath='{path}'")).0;
+
+    let onboard = format!("{ONBOARD} --confman {}/demo /teams/shop", cluster.world.namespace);
+    let missing = run(&format!("{onboard} cache --admins owners"));
+    assert!(missing.0.contains("no Deployment or StatefulSet cache"), "{missing:?}");
+    let applied = run(&format!("{onboard} db --admins owners --apply"));
+    assert_shows(&applied, 0, &["StatefulSet db is unchanged so far"]);
+    let approved = run_suggestion_as_bob(&terminal, &applied.0);
+    assert_shows(&approved, 0, &["StatefulSet db restarts with ConfigMap shop-live"]);
+    assert_eq!(get("statefulset db", "{..configMap.name}"), "shop-live");
+
+    // The lead is an admin of the path. The deployer has no Confman role, and so cannot read the cluster.
+    let deployer = "--context admin --as deployer";
+    team.bind_role("confman-view", &["deployer"]).await;
+    let lead = "--context admin --as lead --as-group owners";
+    let allow = "kubectl --context admin create role workloads --verb get,patch --resource deployments,configmaps && \
+                 kubectl --context admin create rolebinding workloads --role workloads --group owners --user deployer";
+    assert_shows(&run(allow), 0, &[]);
+    let hidden = run(&format!(
+        "kubectl {deployer} -n {} get confmancluster demo",
+        cluster.world.namespace
+    ));
+    assert_shows(&hidden, 1, &["is forbidden"]);
+    let reader = format!("kubectl confman {lead} onboard /teams/shop deploy/web --reader");
+    let deploying = reader.replace(lead, deployer);
+    let subject = format!("serviceaccount:{}/default", team.namespace);
+    assert_shows(&run(&deploying), 0, &[&subject, "approve namespace/shop"]);
+    let waiting = [
+        "ServiceAccount default",
+        "another admin of /teams/shop",
+        "Deployment web is unchanged so far",
+    ];
+    assert_shows(&run(&format!("{reader} --apply")), 0, &waiting);
+    assert_eq!(get("deployment web", "{..volumes[*].name}"), "etc");
+
+    let approved = terminal.capture_confirmed("kubectl confman --context bob approve namespace/shop");
+    assert_shows(&approved, 0, &["its spec is applied"]);
+    assert_shows(
+        &run(&format!("{deploying} --apply")),
+        0,
+        &["Deployment web restarts with the address"],
+    );
+    assert_eq!(get("deployment web", "{..serviceAccountToken.audience}"), "confman");
+    let url = get("confignamespace shop", "{.status.connection.url}");
+    let variables = get("deployment web", "{..env[*].value}");
+    assert!(
+        url.starts_with("http") && variables.ends_with(&url),
+        "{url} {variables}"
+    );
+    let ca = get("confignamespace shop", "{.status.connection.caConfigMap}");
+    assert_eq!(get("deployment web", "{..sources[*].configMap.name}"), ca);
+    assert_shows(&run(&format!("{reader} --apply")), 0, &["nothing was changed"]);
+
+    // The account has its role now, so the printed patch of a second workload is due.
+    let printed = run(&format!(
+        "{onboard} sts/db --reader | sed -En 's/^# +(kubectl .* patch statefulset .*)/\\1 --context admin/p' | bash -e"
+    ));
+    assert_shows(&printed, 0, &["db patched"]);
+    assert_shows(
+        &run(&format!("{onboard} sts/db --reader --apply")),
+        0,
+        &["nothing was changed"],
+    );
+}

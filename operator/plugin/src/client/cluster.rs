@@ -13,7 +13,7 @@ impl Connection {
     /// Returns the cluster named by `--confman`, else by `reference`. Without either, picks the only cluster in this
     /// Kubernetes namespace, else the only one that its config namespaces refer to, else the only one visible anywhere.
     pub(crate) async fn select_cluster(&self, reference: Option<&ClusterRef>) -> Result<ConfmanCluster, Failure> {
-        let named = self.options.confman.as_deref().map(parse_cluster_ref);
+        let named = self.named_cluster();
         if let Some(ClusterRef { name, namespace }) = named.as_ref().or(reference) {
             return self
                 .get_cluster(namespace.as_ref().unwrap_or(&self.namespace), name)
@@ -29,6 +29,11 @@ impl Connection {
             [(namespace, name)] => self.get_cluster(namespace, name).await,
             _ => exactly_one(self.list_all_clusters().await, &self.namespace),
         }
+    }
+
+    /// Returns the cluster that `--confman` names, without reading it.
+    pub(crate) fn named_cluster(&self) -> Option<ClusterRef> {
+        self.options.confman.as_deref().map(parse_cluster_ref)
     }
 
     /// Fetches the clusters in other Kubernetes namespaces that `namespaces` refer to, skipping unreadable ones.

@@ -1,4 +1,5 @@
-//! `onboard`: sets up a Kubernetes namespace for a team, and moves a Deployment from its `ConfigMap`s to Confman.
+//! `onboard`: sets up a Kubernetes namespace for a team, and moves a workload from its `ConfigMap`s to Confman or,
+//! with `--reader`, lets it read over HTTP.
 //!
 //! Each run reads the objects involved (`observe`), computes what is missing (`plan`), and prints it (`print`) or writes
 //! it (`apply`). No progress is stored, so any run continues where the last one stopped. The order keeps the
@@ -6,30 +7,35 @@
 //!
 //! ```text
 //! setup                 approvals                   switch
-//! RoleBindings          1. the delegation           1. the Deployment uses the projected ConfigMap
+//! RoleBindings          1. the delegation           1. the workload uses the projected ConfigMap
 //! delegation       ──▶  2. the roles, rarely   ──▶  2. the ConfigSet is left to the team
 //! ConfigNamespace       3. the values, which        3. the rollout and automatic undo begin
 //! ConfigSet                are then projected
 //! ```
 //!
 //! The rollout comes last because it holds values back from a workload that does not use its `ConfigMap` yet.
+//!
+//! A reader has no `ConfigSet` or rollout. Its setup grants a role, and its switch waits until that is in force.
 
 mod apply;
 mod bindings;
 mod checks;
 mod config_namespace;
 mod config_set;
-mod deployment;
 mod extra_keys;
 mod input;
 mod observe;
 mod plan;
 mod print;
 mod progress;
+mod reader;
+mod reader_template;
 mod sources;
+mod switch;
 #[cfg(test)]
 mod tests;
 mod undo;
+mod workload;
 mod write;
 
 pub(crate) use self::input::{Onboard, projection_name};
@@ -46,10 +52,10 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     }
     let input = Box::pin(observe::input(connection, args))
         .await
-        .map_err(name_required_user)?;
+        .map_err(|failure| name_required_user(args, failure))?;
     let state = Box::pin(observe::state(connection, &input))
         .await
-        .map_err(name_required_user)?;
+        .map_err(|failure| name_required_user(args, failure))?;
     let mut notes = checks::check_input(&input, &state)?;
     let plan = plan::plan(&input, &state)?;
     notes.extend(plan.notes.iter().cloned());
@@ -63,10 +69,10 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     }
 }
 
-/// The role that a refused read asks for would not get the user much further.
-fn name_required_user(failure: Failure) -> Failure {
+/// The role that a refused read asks for would not get the user much further, unless they only add a reader.
+fn name_required_user(args: &Onboard, failure: Failure) -> Failure {
     match failure.message.split_once('\n') {
-        Some((refusal, _)) if refusal.contains(" is forbidden: ") => failure.kind.with_message(format!(
+        Some((refusal, _)) if failure.is_forbidden() && !args.reader => failure.kind.with_message(format!(
             "{refusal}\nAsk a root admin of the ConfmanCluster who is also a Kubernetes cluster admin to run this"
         )),
         Some(_) | None => failure,

@@ -19,8 +19,13 @@ pub(crate) struct JsonPatch {
 impl JsonPatch {
     /// Returns `None` if there are no operations.
     pub(crate) fn new<K: Resource<DynamicType = ()>>(object: &K, operations: Vec<Value>) -> Option<Self> {
+        Self::for_resource(ApiResource::erase::<K>(&()), object, operations)
+    }
+
+    /// Like `new`, for an object whose kind is known only at run time.
+    pub(crate) fn for_resource(resource: ApiResource, object: &impl Resource, operations: Vec<Value>) -> Option<Self> {
         (!operations.is_empty()).then(|| Self {
-            resource: ApiResource::erase::<K>(&()),
+            resource,
             namespace: object.namespace().unwrap_or_default(),
             name: object.name_any(),
             operations,

@@ -28,8 +28,8 @@ pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanClust
     };
     if objects.is_empty() {
         let fix = format!(
-            "a root admin runs: kubectl confman -n {namespace} onboard PATH --editors GROUP --reviewers GROUP \
-             --deployment NAME --apply"
+            "a root admin runs: kubectl confman -n {namespace} onboard PATH WORKLOAD --editors GROUP --reviewers GROUP \
+             --apply"
         );
         return vec![
             Finding::warning("config-namespaces", format!("{namespace} has no ConfigNamespace")).with_fix(fix),
@@ -125,14 +125,14 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
     (!is_reported).then(|| Finding::warning("config-namespaces", message))
 }
 
-/// `onboard` adds the rollout last, so its projection lacks one while the Deployment may still use its old `ConfigMap`s.
+/// `onboard` adds the rollout last, so its projection lacks one while the workload may still use its old `ConfigMap`s.
 fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
     let (namespace, name) = (object.namespace()?, projection_name(&object.name_any()));
     let mut projections = object.spec.projections.iter();
     projections.find(|it| it.config_map_name == name && it.rollout.is_none())?;
     let message = format!("the projection {name} has no rollout, so its onboarding may be unfinished");
     Some(Finding::warning("onboarding", message).with_fix(format!(
-        "the second root admin runs: kubectl confman -n {namespace} onboard {} --deployment NAME --approve",
+        "the second root admin runs: kubectl confman -n {namespace} onboard {} WORKLOAD --approve",
         shell_quote(&object.spec.path)
     )))
 }

@@ -21,7 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Failure> {
     let (mut progress, mut waiting_since) = (Progress::default(), Instant::now());
     let (mut has_written, mut may_renew_stamp) = (false, input.args.apply);
-    let (mut approved_digests, mut replaced) = (BTreeSet::new(), BTreeSet::new());
+    let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
     loop {
         let state = Box::pin(observe::state(connection, input)).await?;
         let plan = plan::plan(input, &state)?;
@@ -35,7 +35,12 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
         let (mut kind, mut message) = (FailureKind::Timeout, "the objects keep changing".to_owned());
         if writes.is_empty() {
             match next_step(input, &state, &plan) {
-                Step::Done => return say(&mut progress, &done_message(input, has_written, &replaced)),
+                Step::Done => {
+                    return say(
+                        &mut progress,
+                        &done_message(input, &plan, has_written, replaced.as_ref()),
+                    );
+                }
                 Step::Held(why) => return say(&mut progress, &held_message(input, &why)),
                 Step::Approve(approval) if input.args.approve && approval.is_own => {
                     let waiting = approvals_message(input, &plan, &approval);
@@ -51,7 +56,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
                 Step::Switch => {
                     writes.extend(plan.switch.iter().cloned().map(Write::Patch));
-                    replaced.extend(plan.sources.iter().cloned());
+                    replaced.get_or_insert_default().extend(plan.sources.iter().cloned());
                 }
                 Step::Stalled(why) if !has_written => return Err(FailureKind::Rejected.with_message(why)),
                 // The status may predate the fix that this run has just written.
@@ -143,14 +148,16 @@ fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String 
             input.name
         ));
     }
-    lines.push(
-        match input.args.deployment.as_ref().filter(|_| !plan.sources.is_empty()) {
-            Some(name) => {
-                format!("Deployment {name} is unchanged so far. Another root admin approves and switches it with:")
-            }
-            None => "Another root admin approves with:".to_owned(),
-        },
-    );
+    let who = if input.args.reader {
+        "The approver"
+    } else {
+        "Another root admin"
+    };
+    let is_unswitched = !plan.sources.is_empty() || (input.args.reader && !plan.is_switch_due());
+    lines.push(match plan.workload.as_ref().filter(|_| is_unswitched) {
+        Some(workload) => format!("{workload} is unchanged so far. {who} approves and switches it with:"),
+        None => format!("{who} approves with:"),
+    });
     format!("{}\n  {}\n", lines.join("\n"), input.command("--approve"))
 }
 
@@ -158,17 +165,29 @@ fn held_message(input: &Input, why: &str) -> String {
     format!("{why}\nAfter that, continue with:\n  {}\n", input.command("--approve"))
 }
 
-fn done_message(input: &Input, has_written: bool, replaced: &BTreeSet<String>) -> String {
+/// `replaced` has the `ConfigMap`s that the workload gave up, and is `None` if this run switched nothing.
+fn done_message(input: &Input, plan: &Plan, has_written: bool, replaced: Option<&BTreeSet<String>>) -> String {
     let (namespace, path) = (&input.namespace, &input.args.path);
     let unchanged = if has_written { "" } else { "; nothing was changed" };
     let summary = format!("{path} is onboarded in Kubernetes namespace {namespace}{unchanged}\n");
-    match input.args.deployment.as_ref().filter(|_| !replaced.is_empty()) {
-        Some(name) => format!(
-            "{summary}Deployment {name} restarts with ConfigMap {}. Once its pods are healthy, delete these ConfigMaps \
-             unless something else uses them: {}\n",
-            input.projection_name(),
-            comma_separated(replaced)
+    let (workload, change) = match (&plan.workload, replaced) {
+        (Some(workload), Some(_)) if input.args.reader => (
+            workload,
+            "the address in CONFMAN_URL and a token in CONFMAN_TOKEN_FILE".to_owned(),
         ),
-        None => summary,
+        (Some(workload), Some(replaced)) if !replaced.is_empty() => {
+            let change = format!(
+                "ConfigMap {}. Once all its pods are new and healthy, delete these ConfigMaps unless something else uses \
+                 them: {}",
+                input.projection_name(),
+                comma_separated(replaced)
+            );
+            (workload, change)
+        }
+        _ => return summary,
+    };
+    match workload.restart_obstacle() {
+        None => format!("{summary}{workload} restarts with {change}\n"),
+        Some(why) => format!("{summary}{workload} does not restart by itself: {why}.\nIts new pods get {change}\n"),
     }
 }

@@ -33,7 +33,8 @@ pub(super) fn subjects_by_role(input: &Input) -> Vec<(&'static str, Vec<Subject>
         namespace: Some(input.operator_namespace.clone()),
     };
     let team = TEAM_ROLES.map(|(minimum, role)| (role, groups(minimum).collect::<Vec<_>>()));
-    let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE].map(|role| (role, vec![operator.clone()]));
+    let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE]
+        .map(|role| (role, Vec::from_iter(input.args.binds_roles().then(|| operator.clone()))));
     team.into_iter().chain(operator).collect()
 }
 

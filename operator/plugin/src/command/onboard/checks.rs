@@ -3,14 +3,13 @@
 use confman_api::ids::NamespacePath;
 use confman_api::internal::glob_matches;
 use confman_api::principal::Principal;
-use confman_crds::{GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
+use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
 use kube::ResourceExt as _;
 
 use super::input::{ExistingPath, Input};
 use super::observe::State;
 use super::plan::Plan;
 use super::write::Write;
-use crate::client::cluster::refers_to;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
@@ -24,27 +23,31 @@ use crate::output::suggestion::KUBECTL_CONFMAN;
 pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, Failure> {
     let (name, path) = (&input.name, &input.args.path);
     match &state.config_namespace {
-        Some(object) if object.spec.path != path.as_str() || !refers_to(object, &state.cluster) => {
+        Some(object) if object.spec.path != path.as_str() || !input.is_cluster_of(object) => {
             return Err(FailureKind::Rejected.with_message(format!(
                 "ConfigNamespace {name} already declares {} in ConfmanCluster {}.\nChoose another name with --name",
                 object.spec.path, object.spec.cluster_ref.name
             )));
         }
         None if input.args.approve => return Err(not_submitted(input)),
-        None if input.args.groups().next().is_none() => {
+        None if !input.args.reader && input.args.groups().next().is_none() => {
             let message = "name the team's Kubernetes groups with --editors, --reviewers or --admins";
             return Err(FailureKind::Usage.with_message(message));
         }
         Some(_) | None => {}
     }
-    check_groups(input, state)?;
+    state
+        .cluster
+        .iter()
+        .try_for_each(|cluster| check_groups(input, cluster))?;
     // Once the nodes have accepted the object, the path is its own.
     let status = state.config_namespace.as_ref().and_then(|it| it.status.as_ref());
     if status.is_none_or(|status| status.revision.is_none() && status.governance.is_none()) {
         let mut existing_paths = input.existing_paths.iter();
         existing_paths.try_for_each(|existing| check_existing_path(input, state, existing))?;
     }
-    let mut notes = check_delegations(input, state)?;
+    let notes = state.cluster.as_ref().map(|cluster| check_delegations(input, cluster));
+    let mut notes = notes.transpose()?.unwrap_or_default();
     if state.config_namespace.is_none() && !input.args.has_reviewers() {
         notes.push(format!(
             "without --reviewers or --admins, only the publishers and admins above {path} can approve the team's changes"
@@ -61,8 +64,8 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
 }
 
 /// Fails for a group that admission leaves out of stamps, since its role would never apply.
-fn check_groups(input: &Input, state: &State) -> Result<(), Failure> {
-    let patterns = state.cluster.spec.identity.as_ref().map_or(&[][..], |it| &it.groups);
+fn check_groups(input: &Input, cluster: &ConfmanCluster) -> Result<(), Failure> {
+    let patterns = cluster.spec.identity.as_ref().map_or(&[][..], |it| &it.groups);
     let is_ignored = |group: &str| {
         let subject = Principal::group(group).to_string();
         match patterns {
@@ -101,8 +104,8 @@ fn check_existing_path(input: &Input, state: &State, existing: &ExistingPath) ->
     Err(FailureKind::Rejected.with_message(message))
 }
 
-fn check_delegations(input: &Input, state: &State) -> Result<Vec<String>, Failure> {
-    let (cluster, path, mut notes) = (&state.cluster, &input.args.path, Vec::new());
+fn check_delegations(input: &Input, cluster: &ConfmanCluster) -> Result<Vec<String>, Failure> {
+    let (path, mut notes) = (&input.args.path, Vec::new());
     if delegation::patch(cluster, &input.namespace, path).is_none() {
         return Ok(notes);
     }
@@ -165,7 +168,11 @@ pub(super) fn renew_stamp(input: &Input, state: &State, plan: &Plan) -> Result<O
         return Ok(None);
     };
     let is_trusted = |author: &KubernetesUser| {
-        input.user.is_same_user(&author.name) || author.is_among(&state.cluster.spec.root_admins)
+        input.user.is_same_user(&author.name)
+            || state
+                .cluster
+                .as_ref()
+                .is_some_and(|it| author.is_among(&it.spec.root_admins))
     };
     let author = stamp::unaccepted_author(object);
     let has_trusted_author = author.as_ref().is_some_and(is_trusted);

@@ -3,7 +3,7 @@
 use confman_api::access::Role;
 use confman_api::ids::Period;
 use confman_api::principal::Principal;
-use confman_crds::{ConfigNamespace, Projection, ProjectionFormat, Roles, WorkloadKind, WorkloadRef};
+use confman_crds::{ConfigNamespace, Projection, ProjectionFormat, Roles, WorkloadRef};
 use confman_translate::rollout::resolve_stages;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -13,10 +13,12 @@ use super::undo::Undo;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, add, test};
 
-/// Returns `existing`, or a new object, with the team's roles and, if `needs_projection`, the projection.
+/// Returns `existing`, or a new object, with the roles of the team and of `reader` and, if `needs_projection`, the
+/// projection.
 pub(super) fn desired(
     input: &Input,
     existing: Option<&ConfigNamespace>,
+    reader: Option<&Principal>,
     needs_projection: bool,
 ) -> Result<ConfigNamespace, Failure> {
     let mut object = match existing {
@@ -28,7 +30,14 @@ pub(super) fn desired(
     };
     object.metadata.namespace = Some(input.namespace.clone());
     for (role, group) in input.args.groups() {
-        grant(object.spec.roles.get_or_insert_default(), role, group);
+        grant(
+            object.spec.roles.get_or_insert_default(),
+            role,
+            &Principal::group(group),
+        );
+    }
+    if let Some(reader) = reader {
+        grant(object.spec.roles.get_or_insert_default(), Role::Viewer, reader);
     }
     if !needs_projection {
         return Ok(object);
@@ -42,13 +51,14 @@ pub(super) fn desired(
     Ok(object)
 }
 
-/// Gives `role` to `group`, unless it has that or a stronger one.
-fn grant(roles: &mut Roles, role: Role, group: &str) {
-    let subject = Principal::group(group).to_string();
+/// Gives `role` to `subject`, unless it has that or a stronger one.
+fn grant(roles: &mut Roles, role: Role, subject: &Principal) {
+    let subject = subject.to_string();
     let strongest_first = [
         (Role::Admin, &mut roles.admin),
         (Role::Publisher, &mut roles.publisher),
         (Role::Editor, &mut roles.editor),
+        (Role::Viewer, &mut roles.viewer),
     ];
     for (listed_role, subjects) in strongest_first {
         if subjects.contains(&subject) {
@@ -61,22 +71,18 @@ fn grant(roles: &mut Roles, role: Role, group: &str) {
     }
 }
 
-/// Adds `deployment` to the rollout of the projection in `object`, with automatic undo if `undo` says so, and returns
+/// Adds `workload` to the rollout of the projection in `object`, with automatic undo if `undo` says so, and returns
 /// the same change as a patch. `None` if the rollout has it.
 pub(super) fn add_to_rollout(
     input: &Input,
     object: &mut ConfigNamespace,
-    deployment: &str,
+    workload: WorkloadRef,
     undo: Undo,
 ) -> Result<Option<JsonPatch>, Failure> {
     let name = input.projection_name();
     let mut projections = object.spec.projections.iter_mut().enumerate();
     let Some((index, projection)) = projections.find(|(_, it)| it.config_map_name == name) else {
         return Ok(None);
-    };
-    let workload = WorkloadRef {
-        kind: WorkloadKind::Deployment,
-        name: deployment.to_owned(),
     };
     let (path, stage_index) = (format!("/spec/projections/{index}"), stage_of(index, projection, &name));
     let change = match &mut projection.rollout {
@@ -128,7 +134,7 @@ fn stage_of(index: usize, projection: &Projection, config_map: &str) -> Option<u
 
 fn unusable_projection(input: &Input, why: &str) -> Failure {
     FailureKind::Rejected.with_message(format!(
-        "the projection {} of ConfigNamespace {} {why}.\nChange it, or onboard the Deployment under another path",
+        "the projection {} of ConfigNamespace {} {why}.\nChange it, or onboard the workload under another path",
         input.projection_name(),
         input.name
     ))

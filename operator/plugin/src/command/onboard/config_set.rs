@@ -16,6 +16,7 @@ use super::input::Input;
 use super::observe::State;
 use super::sources::Sources;
 use super::undo::Undo;
+use super::workload::Workload;
 use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
@@ -26,6 +27,7 @@ use crate::text::comma_separated;
 pub(super) fn desired(
     input: &Input,
     state: &State,
+    workload: &Workload,
     sources: &Sources<'_>,
     notes: &mut Vec<String>,
 ) -> Result<ConfigSet, Failure> {
@@ -78,17 +80,23 @@ pub(super) fn desired(
                 comma_separated(added)
             ));
         }
-        set.spec.reason = Some(move_reason(input));
+        set.spec.reason = Some(move_reason(workload));
     }
     Ok(set)
 }
 
 /// Prepares `set` for the team's own edits, and returns the same change as a patch: it loses the reason for the move,
 /// and gets automatic undo if `undo` says so.
-pub(super) fn finish(input: &Input, set: &mut ConfigSet, undo: Undo, notes: &mut Vec<String>) -> Option<JsonPatch> {
+pub(super) fn finish(
+    input: &Input,
+    workload: &Workload,
+    set: &mut ConfigSet,
+    undo: Undo,
+    notes: &mut Vec<String>,
+) -> Option<JsonPatch> {
     let has_manifest = is_applied_by_gitops(set) || set.annotations().contains_key(LAST_APPLIED_ANNOTATION);
     let (name, spec, mut operations) = (&input.name, &mut set.spec, Vec::new());
-    if spec.reason.take_if(|reason| *reason == move_reason(input)).is_some() {
+    if spec.reason.take_if(|reason| *reason == move_reason(workload)).is_some() {
         operations.push(json!({"op": "remove", "path": "/spec/reason"}));
     }
     if let Undo::ConfigSet(window) = undo
@@ -99,7 +107,7 @@ pub(super) fn finish(input: &Input, set: &mut ConfigSet, undo: Undo, notes: &mut
         operations.extend([add("/spec/undoWindow", &spec.undo_window), add("/spec/autoUndo", true)]);
         notes.extend(has_manifest.then(|| {
             format!(
-                "ConfigSet {name} comes from a manifest. Once the Deployment is switched, that needs `autoUndo: true` \
+                "ConfigSet {name} comes from a manifest. Once the workload is switched, that needs `autoUndo: true` \
                  and `undoWindow: {window}`"
             )
         }));
@@ -115,9 +123,8 @@ pub(super) fn unpublished_author(set: &ConfigSet) -> Option<&str> {
     (published != Some(&edit.nonce)).then_some(&edit.username)
 }
 
-fn move_reason(input: &Input) -> String {
-    let deployment = input.args.deployment.as_deref().unwrap_or_default();
-    format!("Move Deployment {deployment} from its ConfigMaps")
+fn move_reason(workload: &Workload) -> String {
+    format!("Move {workload} from its ConfigMaps")
 }
 
 fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, ConfigValue>, Failure> {
@@ -130,7 +137,7 @@ fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, ConfigValue>, 
     Ok(values.map(|(key, value)| (key.to_string(), value.clone())).collect())
 }
 
-/// Fails if moving would change a value, either for the Deployment or for those who already read the path.
+/// Fails if moving would change a value, either for the workload or for those who already read the path.
 fn require_same_values(
     input: &Input,
     state: &State,

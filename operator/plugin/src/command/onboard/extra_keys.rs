@@ -1,12 +1,10 @@
-//! Checks what the Deployment gets beyond its present keys, once its `ConfigMap`s are merged into one.
+//! Checks what the workload gets beyond its present keys, once its `ConfigMap`s are merged into one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use k8s_openapi::api::apps::v1::Deployment;
-use serde_json::json;
-
 use super::observe::State;
 use super::sources::Sources;
+use super::workload::Workload;
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::objects::pod_template::{self, Reference, Usage};
@@ -15,15 +13,15 @@ use crate::text::comma_separated;
 /// Variables or keys with their bytes, which are `None` for a value that is not projected yet.
 type Values<'s> = BTreeMap<String, Option<&'s [u8]>>;
 
-/// Fails if the switch would change a value that the Deployment reads, and returns notes about new variables.
+/// Fails if the switch would change a value that the workload reads, and returns notes about new variables.
 /// `projected_keys` are all keys that the projected `ConfigMap`, named `target`, will have.
 pub(super) fn check(
     state: &State,
-    deployment: &Deployment,
+    workload: &Workload,
     sources: &Sources<'_>,
     (target, projected_keys): (&str, &BTreeSet<&str>),
 ) -> Result<Vec<String>, Failure> {
-    let workload = json!(deployment);
+    let workload = workload.to_json();
     let (references, secrets) = (pod_template::config_maps(&workload), pod_template::secrets(&workload));
     check_optional_keys(&references, sources, projected_keys)?;
     let values_of = |name: &str| -> Values<'_> {
@@ -139,7 +137,7 @@ fn check_optional_keys(
         if let Some(key) = absent.find(|key| projected_keys.contains(key.as_str())) {
             return Err(FailureKind::Rejected.with_message(format!(
                 "the optional key {key} is absent from ConfigMap {}, and merging would set it.\nRemove that reference \
-                 from the Deployment, or choose the ConfigMaps to move with --configmap",
+                 from the workload, or choose the ConfigMaps to move with --configmap",
                 reference.name
             )));
         }

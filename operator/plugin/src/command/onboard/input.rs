@@ -6,7 +6,8 @@ use confman_api::access::Role;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::principal::Principal;
-use confman_crds::ClusterRef;
+use confman_crds::{ClusterRef, ConfigNamespace, WorkloadKind};
+use kube::ResourceExt as _;
 
 use crate::client::user::KubernetesUser;
 use crate::output::suggestion::shell_quote;
@@ -14,10 +15,22 @@ use crate::request::outcome::TimeoutArgs;
 
 /// Arguments of `onboard`.
 #[derive(Clone, Debug, clap::Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Onboard {
     /// Path of the team's config namespace, such as /teams/shop. -n names the team's Kubernetes namespace.
     #[arg(value_parser = parse_path)]
     pub(super) path: NamespacePath,
+    /// The workload to move from its `ConfigMap`s to Confman: deployment/NAME, statefulset/NAME, or a name that only one
+    /// of them has.
+    #[arg(value_parser = parse_workload, group = "target")]
+    workload: Option<WorkloadName>,
+    /// Let the workload read over HTTP instead: grant its ServiceAccount viewer, and give its pods a token, the CA and the
+    /// address.
+    #[arg(long, requires = "target", conflicts_with_all = ["config_maps", "allow_credentials"])]
+    pub(super) reader: bool,
+    /// With --reader, set up only this container; can be repeated.
+    #[arg(long = "container", value_name = "NAME", value_parser = parse_name, requires = "reader")]
+    pub(super) containers: Vec<String>,
     /// Kubernetes group that submits changes; can be repeated.
     #[arg(long, value_name = "GROUP", value_parser = parse_group)]
     editors: Vec<String>,
@@ -27,14 +40,14 @@ pub(crate) struct Onboard {
     /// Kubernetes group that also manages roles and workflow; can be repeated.
     #[arg(long, value_name = "GROUP", value_parser = parse_group)]
     admins: Vec<String>,
-    /// The Deployment to move from its `ConfigMap`s to Confman.
-    #[arg(long, value_name = "NAME", value_parser = parse_name)]
-    pub(super) deployment: Option<String>,
-    /// Move only this `ConfigMap` of the Deployment; can be repeated.
-    #[arg(long = "configmap", value_name = "NAME", value_parser = parse_name, requires = "deployment")]
+    /// The same as the workload deployment/NAME.
+    #[arg(long, value_name = "NAME", value_parser = parse_name, group = "target")]
+    deployment: Option<String>,
+    /// Move only this `ConfigMap` of the workload; can be repeated.
+    #[arg(long = "configmap", value_name = "NAME", value_parser = parse_name, requires = "target")]
     pub(super) config_maps: Vec<String>,
     /// Also move values that look like credentials.
-    #[arg(long, requires = "deployment")]
+    #[arg(long, requires = "target")]
     pub(super) allow_credentials: bool,
     /// Name of the `ConfigNamespace` and the `ConfigSet`. Default: the last segment of the path.
     #[arg(long, value_parser = parse_name)]
@@ -45,14 +58,38 @@ pub(crate) struct Onboard {
     /// Make the changes instead of printing them.
     #[arg(long)]
     pub(super) apply: bool,
-    /// As the second root admin: review what --apply has submitted, then switch the Deployment.
+    /// As the second admin: review what --apply has submitted, then switch the workload.
     #[arg(long, conflicts_with_all = ["apply", "editors", "reviewers", "admins"])]
     pub(super) approve: bool,
     #[command(flatten)]
     pub(super) wait: TimeoutArgs,
 }
 
+/// A workload as the command line names it.
+#[derive(Clone, Debug)]
+pub(super) struct WorkloadName {
+    pub(super) kind: Option<WorkloadKind>,
+    pub(super) name: String,
+}
+
+impl WorkloadName {
+    pub(super) fn covers(&self, kind: WorkloadKind) -> bool {
+        self.kind.map_or(kind != WorkloadKind::DaemonSet, |own| own == kind)
+    }
+}
+
 impl Onboard {
+    pub(super) fn workload(&self) -> Option<WorkloadName> {
+        let kind = Some(WorkloadKind::Deployment);
+        let deployment = self.deployment.clone().map(|name| WorkloadName { kind, name });
+        deployment.or_else(|| self.workload.clone())
+    }
+
+    /// The second admin binds nothing, nor does a team that only adds a reader.
+    pub(super) fn binds_roles(&self) -> bool {
+        !self.approve && (!self.reader || self.groups().next().is_some())
+    }
+
     pub(super) fn has_reviewers(&self) -> bool {
         self.groups().any(|(role, _)| role >= Role::Publisher)
     }
@@ -87,6 +124,14 @@ pub(super) struct Input {
     pub(super) live_digests: BTreeMap<String, Digest>,
     /// The undo window for the team's edits; `None` if the workflow may not allow it.
     pub(super) undo_window: Option<Period>,
+    pub(super) token_issuer: TokenIssuer,
+}
+
+/// What the API server tells this user about the issuer of its ServiceAccount tokens.
+pub(super) enum TokenIssuer {
+    Url(String),
+    Unpublished,
+    Unknown,
 }
 
 pub(super) struct ExistingPath {
@@ -103,23 +148,41 @@ impl Input {
         }
     }
 
+    pub(super) fn is_cluster_of(&self, object: &ConfigNamespace) -> bool {
+        let (namespace, name) = cluster_of(object);
+        namespace == self.cluster_namespace && name == self.cluster_name
+    }
+
     pub(super) fn projection_name(&self) -> String {
         projection_name(&self.name)
     }
 
     /// Returns the command that continues this onboarding with `flag`, whatever the context of the user who runs it.
     pub(super) fn command(&self, flag: &str) -> String {
-        let deployment = self.args.deployment.iter().map(|name| format!(" --deployment {name}"));
-        let config_maps = self.args.config_maps.iter().map(|name| format!(" --configmap {name}"));
+        let (args, mut words) = (&self.args, Vec::new());
+        words.extend(args.workload.iter().map(|WorkloadName { kind, name }| match kind {
+            Some(kind) => format!(" {kind:?}/{name}").to_lowercase(),
+            None => format!(" {name}"),
+        }));
+        words.extend(args.deployment.iter().map(|name| format!(" --deployment {name}")));
+        words.extend(args.config_maps.iter().map(|name| format!(" --configmap {name}")));
+        words.extend(args.reader.then(|| " --reader".to_owned()));
+        words.extend(args.containers.iter().map(|name| format!(" --container {name}")));
         format!(
             "kubectl confman -n {} --confman {}/{} onboard {}{} {flag}",
             shell_quote(&self.namespace),
             self.cluster_namespace,
             self.cluster_name,
             self.args.path,
-            deployment.chain(config_maps).collect::<Vec<_>>().concat()
+            words.concat()
         )
     }
+}
+
+/// Returns the Kubernetes namespace and name of the `ConfmanCluster` that `object` refers to.
+pub(super) fn cluster_of(object: &ConfigNamespace) -> (String, String) {
+    let ClusterRef { name, namespace } = object.spec.cluster_ref.clone();
+    (namespace.or_else(|| object.namespace()).unwrap_or_default(), name)
 }
 
 /// Returns the name of the projected `ConfigMap`. It must be a new one, because the operator adopts none.
@@ -133,6 +196,19 @@ fn parse_path(text: &str) -> Result<NamespacePath, String> {
         return Err("/ cannot be delegated; choose a path below it, such as /teams/shop".to_owned());
     }
     Ok(path)
+}
+
+/// Accepts the names that kubectl has for the two kinds.
+fn parse_workload(text: &str) -> Result<WorkloadName, String> {
+    let Some((kind, name)) = text.split_once('/') else {
+        return parse_name(text).map(|name| WorkloadName { kind: None, name });
+    };
+    let kind = match kind.to_lowercase().trim_end_matches(".apps") {
+        "deployment" | "deployments" | "deploy" => Some(WorkloadKind::Deployment),
+        "statefulset" | "statefulsets" | "sts" => Some(WorkloadKind::StatefulSet),
+        _ => return Err("a workload is deployment/NAME, statefulset/NAME or NAME".to_owned()),
+    };
+    parse_name(name).map(|name| WorkloadName { kind, name })
 }
 
 fn parse_group(text: &str) -> Result<String, String> {

@@ -6,23 +6,23 @@ use confman_api::access::Role;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::whoami::CredentialKind;
-use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest, WorkloadKind};
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
 use kube::{Api, ResourceExt as _};
-use serde_json::json;
+use serde_json::Value;
 
 use super::bindings;
-use super::input::{ExistingPath, Input, Onboard, parse_name};
+use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};
+use super::workload::{self, Workload};
 use crate::change::view::EffectiveView;
-use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::client::user::KubernetesUser;
-use crate::failure::{Failure, FailureKind};
-use crate::objects::delegation::is_within;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::objects::delegation::{self, is_within};
+use crate::objects::json_patch::JsonPatch;
 use crate::objects::{installation, pod_template};
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
@@ -32,31 +32,56 @@ pub(super) const MIN_UNDO_WINDOW: Period = Period::from_secs(3600);
 
 /// The objects that change during an onboarding.
 pub(super) struct State {
-    pub(super) cluster: ConfmanCluster,
+    /// `None` if the user only adds a reader, and may not read it.
+    pub(super) cluster: Option<ConfmanCluster>,
     pub(super) bindings: Vec<RoleBinding>,
     pub(super) config_namespace: Option<ConfigNamespace>,
     pub(super) config_set: Option<ConfigSet>,
     /// The request for the last edit of the `ConfigSet`.
     pub(super) request: Option<PublishRequest>,
-    pub(super) deployment: Option<Deployment>,
-    /// The kind of the workload that has the name, if no Deployment has.
-    pub(super) other_kind: Option<&'static str>,
+    /// The workloads of any kind that have the given name.
+    pub(super) workloads: Vec<Workload>,
     /// The `Rollout` of Argo Rollouts that runs the Deployment's pod template.
     pub(super) argo_rollout: Option<String>,
-    /// The Deployment's `ConfigMap`s and the projected one, as far as they exist.
+    /// The workload's `ConfigMap`s and the projected one, or for a reader that of the CA, as far as they exist.
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
+}
+
+impl State {
+    pub(super) fn workload(&self, input: &Input) -> Result<Option<&Workload>, Failure> {
+        let wanted = input.args.workload();
+        let selected = wanted.map(|wanted| workload::select(&wanted, &self.workloads, &input.namespace));
+        selected.transpose()
+    }
+
+    /// Returns the patch that delegates the path, if the cluster is known to need it.
+    pub(super) fn delegation(&self, input: &Input) -> Option<JsonPatch> {
+        delegation::patch(self.cluster.as_ref()?, &input.namespace, &input.args.path)
+    }
+
+    pub(super) fn connection(&self) -> Option<&confman_crds::Connection> {
+        self.config_namespace.as_ref()?.status.as_ref()?.connection.as_ref()
+    }
 }
 
 pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Input, Failure> {
     require_namespace(connection).await?;
     let user = KubernetesUser::current(connection).await?;
-    let cluster = connection.select_cluster(None).await?;
     let all = Api::<ConfigNamespace>::all(connection.client.clone());
     let objects = match all.list(&ListParams::default()).await {
         Ok(list) => list.items,
         Err(_) => connection.list().await?,
     };
-    let objects = objects.iter().filter(|object| refers_to(object, &cluster));
+    let reference = cluster_of_reader(connection, args, &objects);
+    let cluster = connection.select_cluster(reference.as_ref()).await;
+    let home = match (&cluster, reference) {
+        (Ok(cluster), _) => (cluster.namespace().unwrap_or_default(), cluster.name_any()),
+        (Err(failure), Some(ClusterRef { name, namespace })) if failure.is_forbidden() => {
+            (namespace.unwrap_or_else(|| connection.namespace.clone()), name)
+        }
+        (Err(failure), _) => return Err(failure.clone()),
+    };
+    let objects = objects.iter().filter(|object| cluster_of(object) == home);
     let declared = objects.filter_map(|object| {
         Some(ExistingPath {
             path: NamespacePath::parse(&object.spec.path).ok()?,
@@ -65,16 +90,30 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     });
     let mut existing_paths: Vec<_> = declared.collect();
     let name = choose_name(args, &connection.namespace, &existing_paths)?;
-    let mut admin_paths = Vec::from_iter(user.is_among(&cluster.spec.root_admins).then(NamespacePath::root));
+    let owner = Some((connection.namespace.clone(), name.clone()));
+    let is_declared = existing_paths.iter().any(|it| it.owner == owner);
+    let is_root_admin = cluster.as_ref().is_ok_and(|it| user.is_among(&it.spec.root_admins));
+    let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
-    match Box::pin(read_from_nodes(connection, &cluster, args)).await {
+    let stored = match cluster {
+        Ok(cluster) => Box::pin(read_from_nodes(connection, &cluster, args)).await,
+        Err(failure) => Err(failure),
+    };
+    match stored {
         Ok(stored) => {
             existing_paths.extend(stored.paths);
             admin_paths.extend(stored.admin_paths);
             (live_digests, undo_window) = (stored.live_digests, stored.undo_window);
         }
+        // Whether the user is an admin is then left to the nodes, and the object's status gives their answer.
+        Err(_) if args.reader && is_declared => admin_paths.push(args.path.clone()),
         // Without this list, applying could replace the settings of a namespace that is managed over HTTP.
-        Err(failure) if args.apply => return Err(failure),
+        Err(failure) if args.apply => {
+            return Err(failure.kind.with_message(format!(
+                "{}\nIf you know that {} is not managed over HTTP, leave out --apply, and apply what is printed",
+                failure.message, args.path
+            )));
+        }
         Err(_) if args.approve => undo_window = None,
         Err(_) => print_notice("note: the nodes cannot be read, so the path may already be in use over HTTP"),
     }
@@ -82,51 +121,91 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         args: args.clone(),
         namespace: connection.namespace.clone(),
         name,
-        cluster_name: cluster.name_any(),
-        cluster_namespace: cluster.namespace().unwrap_or_default(),
+        cluster_name: home.1,
+        cluster_namespace: home.0,
         operator_namespace: operator_namespace(connection, args).await?,
         user,
         admin_paths,
         existing_paths,
         live_digests,
         undo_window,
+        token_issuer: if args.reader {
+            token_issuer(connection).await
+        } else {
+            TokenIssuer::Unknown
+        },
     })
 }
 
+/// Returns the cluster of a reader, if it can be told without reading one: that of `--confman`, of the path's
+/// `ConfigNamespace`, or of all those in the Kubernetes namespace.
+fn cluster_of_reader(connection: &Connection, args: &Onboard, objects: &[ConfigNamespace]) -> Option<ClusterRef> {
+    if !args.reader {
+        return None;
+    }
+    let is_local = |object: &&ConfigNamespace| object.namespace().as_ref() == Some(&connection.namespace);
+    let local: Vec<_> = objects.iter().filter(is_local).collect();
+    let own = local.iter().find(|it| it.spec.path == args.path.as_str());
+    let shared = local
+        .first()
+        .filter(|first| local.iter().all(|it| cluster_of(it) == cluster_of(first)));
+    let declared = own.or(shared).map(|it| it.spec.cluster_ref.clone());
+    connection.named_cluster().or(declared)
+}
+
+async fn token_issuer(connection: &Connection) -> TokenIssuer {
+    let Ok(request) = http::Request::get("/.well-known/openid-configuration").body(Vec::new()) else {
+        return TokenIssuer::Unknown;
+    };
+    match connection.client.request::<Value>(request).await {
+        Ok(document) => document["issuer"]
+            .as_str()
+            .map_or(TokenIssuer::Unknown, |url| TokenIssuer::Url(url.to_owned())),
+        Err(kube::Error::Api(status)) if status.code == 404 => TokenIssuer::Unpublished,
+        Err(_) => TokenIssuer::Unknown,
+    }
+}
+
 pub(super) async fn state(connection: &Connection, input: &Input) -> Result<State, Failure> {
+    let cluster = match connection.select_cluster(Some(&input.cluster_ref())).await {
+        Err(failure) if input.args.reader && failure.is_forbidden() => None,
+        other => Some(other?),
+    };
     let mut state = State {
-        cluster: connection.select_cluster(Some(&input.cluster_ref())).await?,
+        cluster,
         bindings: Vec::new(),
         config_namespace: connection.find(&input.name).await?,
         config_set: None,
         request: None,
-        deployment: None,
-        other_kind: None,
+        workloads: Vec::new(),
         argo_rollout: None,
         config_maps: BTreeMap::new(),
     };
     for (role, _) in bindings::subjects_by_role(input) {
-        state.bindings.extend(connection.find(role).await?);
+        match connection.find::<RoleBinding>(role).await {
+            Err(failure) if !input.args.binds_roles() && failure.is_forbidden() => {}
+            found => state.bindings.extend(found?),
+        }
     }
-    let Some(name) = &input.args.deployment else {
+    let Some(wanted) = input.args.workload() else {
         return Ok(state);
     };
-    state.deployment = connection.find(name).await?;
-    if state.deployment.is_some() {
-        state.argo_rollout = Box::pin(find_argo_rollout(connection, name)).await;
-    } else {
-        state.other_kind = Box::pin(find_other_kind(connection, name)).await;
+    state.workloads = Box::pin(find_workloads(connection, &wanted)).await?;
+    let mut names = BTreeSet::<String>::new();
+    if input.args.reader {
+        names.extend(state.connection().and_then(|it| it.ca_config_map.clone()));
+    } else if let Some(workload) = state.workload(input)?.cloned() {
+        if workload.kind == WorkloadKind::Deployment {
+            state.argo_rollout = Box::pin(find_argo_rollout(connection, &wanted.name)).await;
+        }
+        state.config_set = connection.find(&input.name).await?;
+        let set = state.config_set.as_ref();
+        if let Some(request) = set.and_then(|set| set.status.as_ref()?.request.as_ref()) {
+            state.request = connection.find(request).await?;
+        }
+        let used = pod_template::config_maps(&workload.to_json()).into_iter();
+        names.extend(used.map(|it| it.name).chain([input.projection_name()]));
     }
-    state.config_set = connection.find(&input.name).await?;
-    if let Some(request) = state
-        .config_set
-        .as_ref()
-        .and_then(|set| set.status.as_ref()?.request.as_ref())
-    {
-        state.request = connection.find(request).await?;
-    }
-    let used = pod_template::config_maps(&json!(state.deployment)).into_iter();
-    let names: BTreeSet<_> = used.map(|it| it.name).chain([input.projection_name()]).collect();
     // Kubernetes does not validate the name of a volume's ConfigMap, and an invalid one must not reach a URL.
     for name in names.into_iter().filter(|name| parse_name(name).is_ok()) {
         if let Some(found) = connection.find(&name).await? {
@@ -148,13 +227,25 @@ async fn find_argo_rollout(connection: &Connection, deployment: &str) -> Option<
     Some(found.name_any())
 }
 
-async fn find_other_kind(connection: &Connection, name: &str) -> Option<&'static str> {
-    let stateful_sets = Api::<StatefulSet>::namespaced(connection.client.clone(), &connection.namespace);
-    if stateful_sets.get_metadata(name).await.is_ok() {
-        return Some("StatefulSet");
+async fn find_workloads(connection: &Connection, wanted: &WorkloadName) -> Result<Vec<Workload>, Failure> {
+    let mut found = Vec::new();
+    for kind in [
+        WorkloadKind::Deployment,
+        WorkloadKind::StatefulSet,
+        WorkloadKind::DaemonSet,
+    ] {
+        let resource = workload::resource(kind);
+        let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
+        match api.get_opt(&wanted.name).await {
+            Ok(object) => found.extend(object.map(|object| Workload { kind, object })),
+            Err(error) if wanted.covers(kind) => {
+                return Err(kube_failure(&format!("read {kind:?} {}", wanted.name), &error));
+            }
+            // Other kinds only improve an error message.
+            Err(_) => {}
+        }
     }
-    let daemon_sets = Api::<DaemonSet>::namespaced(connection.client.clone(), &connection.namespace);
-    daemon_sets.get_metadata(name).await.is_ok().then_some("DaemonSet")
+    Ok(found)
 }
 
 async fn require_namespace(connection: &Connection) -> Result<(), Failure> {
@@ -194,7 +285,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
     let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
     let mut live_digests = BTreeMap::new();
-    if args.deployment.is_some() && listed.iter().any(|view| view.path == args.path) {
+    if args.workload().is_some() && !args.reader && listed.iter().any(|view| view.path == args.path) {
         let view = EffectiveView::from_nodes(&nodes, args.path.clone()).await?;
         live_digests.extend(view.own_values().map(|live| (live.key.to_string(), live.digest)));
     }
@@ -223,7 +314,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
 }
 
 async fn operator_namespace(connection: &Connection, args: &Onboard) -> Result<String, Failure> {
-    if args.approve || args.operator_namespace.is_some() {
+    if !args.binds_roles() || args.operator_namespace.is_some() {
         return Ok(args.operator_namespace.clone().unwrap_or_default());
     }
     // The operator's roles are bound to the result, so never choose between candidates.

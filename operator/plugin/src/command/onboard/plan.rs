@@ -3,20 +3,19 @@
 use std::collections::BTreeSet;
 
 use confman_crds::ConfigSet;
-use k8s_openapi::api::apps::v1::Deployment;
 use kube::ResourceExt as _;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::input::Input;
 use super::observe::State;
 use super::sources::{self, Sources, is_own_projection};
+use super::workload::Workload;
 use super::write::{Write, manifest};
-use super::{bindings, config_namespace, config_set, deployment, extra_keys, undo};
+use super::{bindings, config_namespace, config_set, extra_keys, reader, switch, undo};
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::objects::json_patch::JsonPatch;
-use crate::objects::{delegation, pod_template};
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::objects::pod_template;
 
 #[derive(Debug, Default)]
 pub(super) struct Plan {
@@ -24,11 +23,15 @@ pub(super) struct Plan {
     pub(super) manifests: Vec<Value>,
     /// The writes that are safe now, in order.
     pub(super) setup: Vec<Write>,
-    /// The patches of the Deployment, the `ConfigSet` and the rollout, in order. They must wait for `awaited_keys`.
+    /// The workload that this onboarding switches, or has switched.
+    pub(super) workload: Option<Workload>,
+    /// The patches of the workload, the `ConfigSet` and the rollout, in order. They must wait until `is_switch_due`.
     pub(super) switch: Vec<JsonPatch>,
-    /// The keys that the Deployment reads, and for which the projected `ConfigMap` lacks the same value.
+    /// The keys that the workload reads, and for which the projected `ConfigMap` lacks the same value.
     pub(super) awaited_keys: Vec<String>,
-    /// The `ConfigMap`s that the Deployment still uses and will give up.
+    /// What a reader still lacks.
+    pub(super) reader_obstacle: Option<String>,
+    /// The `ConfigMap`s that the workload still uses and will give up.
     pub(super) sources: Vec<String>,
     /// Whether the `ConfigNamespace` has settings that the arguments do not explain.
     pub(super) has_other_settings: bool,
@@ -38,6 +41,10 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) fn awaits_values(&self) -> bool {
         !self.awaited_keys.is_empty()
+    }
+
+    pub(super) fn is_switch_due(&self) -> bool {
+        !self.awaits_values() && self.reader_obstacle.is_none()
     }
 }
 
@@ -53,20 +60,36 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         plan.setup.extend(Write::between(existing, &desired));
         plan.manifests.push(manifest(&desired));
     }
-    let delegation = delegation::patch(&state.cluster, &input.namespace, &input.args.path);
-    plan.setup.extend(delegation.map(Write::Patch));
+    plan.setup.extend(state.delegation(input).map(Write::Patch));
 
-    let moving = find_move(input, state, &mut plan.notes)?;
-    let existing = state.config_namespace.as_ref();
-    let desired = config_namespace::desired(input, existing, moving.is_some())?;
-    plan.has_other_settings = desired.spec != config_namespace::desired(input, None, moving.is_some())?.spec;
+    let workload = state.workload(input)?;
+    let reading = workload.filter(|_| input.args.reader);
+    let moving = match workload {
+        Some(workload) if !input.args.reader => {
+            find_sources(input, state, workload, &mut plan.notes)?.map(|sources| (workload, sources))
+        }
+        Some(_) | None => None,
+    };
+    let (existing, subject) = (
+        state.config_namespace.as_ref(),
+        reading.map(|it| reader::subject(input, it)),
+    );
+    let desired = config_namespace::desired(input, existing, subject.as_ref(), moving.is_some())?;
+    let fresh = config_namespace::desired(input, None, subject.as_ref(), moving.is_some())?;
+    plan.has_other_settings = desired.spec != fresh.spec;
     plan.setup.extend(Write::between(existing, &desired));
+    plan.workload = workload.cloned();
+    if let Some(workload) = reading {
+        plan.switch
+            .extend(reader::patch(input, state, workload, &mut plan.notes)?);
+        plan.reader_obstacle = reader::obstacle(input, state, workload, &desired);
+    }
     let Some((workload, sources)) = moving else {
         plan.manifests.push(manifest(&desired));
         return Ok(plan);
     };
 
-    let set = config_set::desired(input, state, &sources, &mut plan.notes)?;
+    let set = config_set::desired(input, state, workload, &sources, &mut plan.notes)?;
     let projected = state.config_maps.get(&input.projection_name());
     let mut keys = listed_keys(&set);
     keys.extend(projected.map(config_map_entries).unwrap_or_default().keys());
@@ -78,16 +101,21 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     )?);
     let mut with_rollout = desired.clone();
     plan.switch
-        .extend(deployment::patch(input, workload, &sources, &keys, &mut plan.notes)?);
+        .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
     // A ConfigSet that was deleted after the switch is not created again without values.
     let has_set = state.config_set.is_some() || !sources.maps.is_empty();
     let mut finished_set = set.clone();
     let auto_undo = undo::choose(input, state, &desired, workload, &mut plan.notes);
     if has_set {
-        plan.switch
-            .extend(config_set::finish(input, &mut finished_set, auto_undo, &mut plan.notes));
+        plan.switch.extend(config_set::finish(
+            input,
+            workload,
+            &mut finished_set,
+            auto_undo,
+            &mut plan.notes,
+        ));
     }
-    if let Some(patch) = config_namespace::add_to_rollout(input, &mut with_rollout, &workload.name_any(), auto_undo)? {
+    if let Some(patch) = config_namespace::add_to_rollout(input, &mut with_rollout, workload.reference(), auto_undo)? {
         plan.switch.push(patch);
         plan.notes.extend(undo::unobservable_warning(state, workload));
     }
@@ -103,46 +131,31 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     Ok(plan)
 }
 
-/// Returns the Deployment and the `ConfigMap`s that it has yet to give up. `None` if there is no Deployment to switch.
-fn find_move<'s>(
+/// Returns the `ConfigMap`s that `workload` has yet to give up. `None` if it uses another projection already.
+fn find_sources<'s>(
     input: &Input,
     state: &'s State,
+    workload: &Workload,
     notes: &mut Vec<String>,
-) -> Result<Option<(&'s Deployment, Sources<'s>)>, Failure> {
-    let Some(name) = &input.args.deployment else {
-        return Ok(None);
-    };
-    let (namespace, target) = (&input.namespace, input.projection_name());
-    if let Some(kind) = state.other_kind {
-        return Err(FailureKind::Usage.with_message(format!(
-            "{name} is a {kind}, and onboard switches only Deployments.\nLeave out --deployment to set up the team. \
-             Then import its ConfigMaps with `{KUBECTL_CONFMAN} import`, and give the ConfigNamespace a projection \
-             whose rollout lists the {kind}"
-        )));
-    }
-    let deployment = state.deployment.as_ref().ok_or_else(|| {
-        FailureKind::NotFound.with_message(format!(
-            "there is no Deployment {name} in namespace {namespace}.\n`kubectl -n {namespace} get deployments` lists them; \
-             without --deployment, only the team is set up"
-        ))
-    })?;
+) -> Result<Option<Sources<'s>>, Failure> {
+    let target = input.projection_name();
     if state.config_maps.contains_key(&target) && !is_own_projection(input, state, &target) {
         return Err(FailureKind::Rejected.with_message(format!(
             "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another name with --name"
         )));
     }
-    let references = pod_template::config_maps(&json!(deployment));
+    let references = pod_template::config_maps(&workload.to_json());
     let sources = sources::select(input, state, &references, notes)?;
     let mut used = references.iter().map(|reference| &reference.name);
     if !sources.maps.is_empty() || (state.config_maps.contains_key(&target) && used.clone().any(|it| *it == target)) {
-        return Ok(Some((deployment, sources)));
+        return Ok(Some(sources));
     }
     if let Some(projection) = used.find(|it| is_own_projection(input, state, it)) {
-        notes.push(format!("Deployment {name} already uses the projection {projection}"));
+        notes.push(format!("{workload} already uses the projection {projection}"));
         return Ok(None);
     }
     Err(FailureKind::Usage.with_message(format!(
-        "Deployment {name} uses no ConfigMap with values that can move.\nLeave out --deployment to set up only the team"
+        "{workload} uses no ConfigMap with values that can move.\nAdd --reader if it reads over HTTP, or leave it out to set up only the team"
     )))
 }
 

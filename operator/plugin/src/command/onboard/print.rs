@@ -8,10 +8,11 @@ use serde_json::{Value, json};
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
+use super::reader;
+use super::workload::Workload;
 use crate::client::connection::Connection;
 use crate::failure::Failure;
 use crate::governance::Governed;
-use crate::objects::delegation;
 use crate::objects::json_patch::JsonPatch;
 use crate::output::{Format, to_yaml_file, write_raw};
 
@@ -40,18 +41,18 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
         json!({"kind": patch.resource.kind, "namespace": patch.namespace, "name": patch.name,
             "operations": patch.operations, "due": is_due})
     };
-    let delegation = delegation::patch(&state.cluster, &input.namespace, &input.args.path);
+    let delegation = state.delegation(input);
     let delegation = delegation.iter().map(|patch| describe(patch, true));
-    let switch = remaining_switch(plan).map(|patch| describe(patch, !plan.awaits_values()));
+    let switch = remaining_switch(plan).map(|patch| describe(patch, plan.is_switch_due()));
     json!({"manifests": plan.manifests, "patches": delegation.chain(switch).collect::<Vec<_>>()})
 }
 
-/// Once the values are projected, the manifests include all changes but that of the Deployment. The `ConfigSet` changes
+/// Once the values are projected, the manifests include all changes but that of the workload. The `ConfigSet` changes
 /// only through its manifest.
 fn remaining_switch(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
     let patches = plan.switch.iter();
     let patches = patches.filter(|patch| patch.resource.kind != "ConfigSet");
-    patches.filter(|patch| plan.awaits_values() || patch.resource.kind == "Deployment")
+    patches.filter(|patch| plan.awaits_values() || patch.resource.kind != "ConfigNamespace")
 }
 
 /// Returns who must do what, in order, each with its commands.
@@ -59,14 +60,17 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
     let (namespace, name, path) = (&input.namespace, &input.name, &input.args.path);
     let (cluster_namespace, cluster, target) = (&input.cluster_namespace, &input.cluster_name, input.projection_name());
     let mut steps = Vec::new();
-    let delegation = delegation::patch(&state.cluster, namespace, path);
+    let delegation = state.delegation(input);
     if let Some(patch) = &delegation {
         let text = format!("A root admin delegates {path} to {namespace} in spec.delegations of the ConfmanCluster:");
         steps.push((text, vec![patch.command()]));
     }
     let is_declared = state.config_namespace.as_ref().is_some_and(Governed::is_applied);
-    let may_be_pending =
-        !is_declared && namespace != cluster_namespace && state.cluster.governance_state().pending.is_some();
+    let is_pending = state
+        .cluster
+        .as_ref()
+        .is_some_and(|it| it.governance_state().pending.is_some());
+    let may_be_pending = !is_declared && namespace != cluster_namespace && is_pending;
     if delegation.is_some() || may_be_pending {
         let approve = format!("kubectl confman -n {cluster_namespace} approve cluster/{cluster}");
         steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
@@ -78,9 +82,10 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
     }
     let commands: Vec<_> = remaining_switch(plan).map(JsonPatch::command).collect();
-    if let Some(deployment) = input.args.deployment.as_ref().filter(|_| !commands.is_empty()) {
-        let change =
-            format!("Deployment {deployment} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
+    if let Some(workload) = plan.workload.as_ref().filter(|_| input.args.reader) {
+        steps.extend(reader_steps(input, plan, workload, commands));
+    } else if let Some(workload) = plan.workload.as_ref().filter(|_| !commands.is_empty()) {
+        let change = format!("{workload} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
         let text = if plan.awaits_values() {
             format!(
                 "Only once {target} has the values, and any rollout of them is Delivered, {change}, and the projection its \
@@ -92,4 +97,19 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         steps.push((text, commands));
     }
     steps
+}
+
+fn reader_steps(input: &Input, plan: &Plan, workload: &Workload, commands: Vec<String>) -> Vec<(String, Vec<String>)> {
+    let (namespace, name, path) = (&input.namespace, &input.name, &input.args.path);
+    let change = format!("{workload} gets the token, the address and any CA");
+    let Some(obstacle) = &plan.reader_obstacle else {
+        return Vec::from_iter((!commands.is_empty()).then(|| (format!("{change}:"), commands)));
+    };
+    let approval = format!(
+        "If the role of {} awaits approval, another admin of {path} and an admin above it approve; one person can be both:",
+        reader::subject(input, workload)
+    );
+    let approve = format!("kubectl confman -n {namespace} approve namespace/{name}");
+    let later = format!("Print again for the patch by which {change}. It is not safe yet: {obstacle}.");
+    vec![(approval, vec![approve]), (later, Vec::new())]
 }

@@ -51,15 +51,27 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     };
     let governance = object.governance_state();
     if let Some(pending) = governance.pending {
-        return governance_step(input, object, pending, "another admin");
+        let approvers = format!(
+            "another admin of {} and an admin above it (one person can be both)",
+            input.args.path
+        );
+        return governance_step(input, object, pending, &approvers);
     }
     match find_true(governance.conditions, "Stalled") {
-        Some(stalled) if stalled.reason == "NotDelegated" => return delegation_step(input, &state.cluster),
+        Some(stalled)
+            if stalled.reason == "NotDelegated"
+                && let Some(cluster) = &state.cluster =>
+        {
+            return delegation_step(input, cluster);
+        }
         Some(stalled) => return Step::Stalled(format!("{subject}: {}", stalled.message)),
         None if find_true(governance.conditions, "Ready").is_none() => {
             return wait_for(&subject, governance.conditions);
         }
         None => {}
+    }
+    if let Some(obstacle) = &plan.reader_obstacle {
+        return Step::Wait(obstacle.clone());
     }
     // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
@@ -74,7 +86,7 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
 }
 
-/// A failed rollout takes its keys out of the `ConfigMap` again, so another Deployment must not depend on them yet.
+/// A failed rollout takes its keys out of the `ConfigMap` again, so another workload must not depend on them yet.
 fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
     let delivered = find(&state.config_set.as_ref()?.status.as_ref()?.conditions, "Delivered")?;
     let is_over =

@@ -1,4 +1,4 @@
-//! Chooses which of the Deployment's `ConfigMap`s move to Confman, and merges their entries.
+//! Chooses which of the workload's `ConfigMap`s move to Confman, and merges their entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,12 +47,12 @@ pub(super) fn select<'s>(
 ) -> Result<Sources<'s>, Failure> {
     let used: BTreeSet<_> = references.iter().map(|reference| &reference.name).collect();
     let chosen = &input.args.config_maps;
-    // After the switch, the Deployment uses the projection instead of the chosen ones.
+    // After the switch, the workload uses the projection instead of the chosen ones.
     if let Some(unused) = chosen.iter().find(|name| !used.contains(name))
         && !used.iter().any(|name| is_own_projection(input, state, name))
     {
         return Err(FailureKind::Usage.with_message(format!(
-            "the Deployment does not use ConfigMap {unused}.\nLeave out --configmap to move all that it uses"
+            "the workload does not use ConfigMap {unused}.\nLeave out --configmap to move all that it uses"
         )));
     }
     let mut sources = Sources::default();
@@ -63,13 +63,19 @@ pub(super) fn select<'s>(
         let Some(map) = state.config_maps.get(name) else {
             if references.iter().any(|it| it.name == *name && !it.is_optional) {
                 return Err(FailureKind::NotFound.with_message(format!(
-                    "the Deployment needs ConfigMap {name}, which does not exist.\nCreate it, or name the others with --configmap"
+                    "the workload needs ConfigMap {name}, which does not exist.\nCreate it, or name the others with --configmap"
                 )));
             }
             notes.push(format!("the optional ConfigMap {name} does not exist, and is left out"));
             continue;
         };
-        match reason_to_keep(map) {
+        let is_ca = state
+            .connection()
+            .is_some_and(|it| it.ca_config_map.as_ref() == Some(name));
+        match is_ca
+            .then(|| "the operator keeps the CA in it".to_owned())
+            .or_else(|| reason_to_keep(map))
+        {
             Some(_) if is_own_projection(input, state, name) => {}
             Some(why) => notes.push(format!("ConfigMap {name} stays as it is: {why}")),
             None => add_entries(&mut sources, map)?,

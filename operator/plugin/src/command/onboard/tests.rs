@@ -1,17 +1,21 @@
 //! Tests of the plan, against objects held as JSON.
 
+mod readers;
+
 use std::collections::BTreeMap;
 
 use clap::Parser;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::value::ConfigValue;
+use confman_crds::WorkloadKind;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::input::{ExistingPath, Input, Onboard};
+use super::input::{ExistingPath, Input, Onboard, TokenIssuer};
 use super::observe::State;
 use super::plan::{Plan, plan};
 use super::progress::{Step, next_step};
+use super::workload::Workload;
 use super::write::Write;
 use super::{checks, print};
 use crate::client::user::KubernetesUser;
@@ -43,6 +47,7 @@ fn input(line: &str) -> Input {
         existing_paths: Vec::new(),
         live_digests: BTreeMap::new(),
         undo_window: Some(Period::from_secs(3600)),
+        token_issuer: TokenIssuer::Url("https://kubernetes.default.svc".to_owned()),
     }
 }
 
@@ -103,14 +108,22 @@ impl Objects {
 
     fn state(&self) -> State {
         let maps = self.all("ConfigMap").into_iter();
+        let mut workloads = Vec::new();
+        for kind in [
+            WorkloadKind::Deployment,
+            WorkloadKind::StatefulSet,
+            WorkloadKind::DaemonSet,
+        ] {
+            let last = self.all(&format!("{kind:?}")).pop();
+            workloads.extend(last.map(|object| Workload { kind, object }));
+        }
         State {
-            cluster: self.all("ConfmanCluster").remove(0),
+            cluster: self.all("ConfmanCluster").pop(),
             bindings: self.all("RoleBinding"),
             config_namespace: self.all("ConfigNamespace").pop(),
             config_set: self.all("ConfigSet").pop(),
             request: self.all("PublishRequest").pop(),
-            deployment: self.all("Deployment").pop(),
-            other_kind: self.all::<Value>("StatefulSet").pop().map(|_| "StatefulSet"),
+            workloads,
             argo_rollout: self.all::<Value>("Rollout").pop().map(|_| "canary".to_owned()),
             config_maps: maps.map(|map| (kube::ResourceExt::name_any(&map), map)).collect(),
         }
@@ -388,13 +401,78 @@ fn instance_label_means_argo_cd_unless_a_chart_sets_it() {
 }
 
 #[test]
-fn stateful_set_is_refused_as_such() {
+fn workload_is_found_by_kind_or_by_an_unambiguous_name() {
+    let line = |name: &str| input(&format!("/teams/shop {name} --editors devs"));
+    let kind = |objects: &Objects, name: &str| {
+        objects
+            .try_plan(&line(name))
+            .expect("a plan")
+            .workload
+            .map(|it| it.kind)
+    };
     let mut objects = Objects::new();
-    objects.get("Deployment", "web")["kind"] = json!("StatefulSet");
-    objects.assert_refused(
-        &input(ARGS),
-        "web is a StatefulSet, and onboard switches only Deployments",
-    );
+    assert_eq!(kind(&objects, "web"), Some(WorkloadKind::Deployment));
+    objects.assert_refused(&line("sts/web"), "Name it as deployment/web");
+    let mut set = objects.get("Deployment", "web").clone();
+    set["kind"] = json!("StatefulSet");
+    objects.0.push(set);
+    objects.assert_refused(&line("web"), "both a Deployment and a StatefulSet");
+    for name in ["deployment/web", "deploy/web", "deployment.apps/web"] {
+        assert_eq!(kind(&objects, name), Some(WorkloadKind::Deployment), "{name}");
+    }
+    objects.0.retain(|it| it["kind"] != "Deployment");
+    for name in ["statefulset/web", "sts/web", "web"] {
+        assert_eq!(kind(&objects, name), Some(WorkloadKind::StatefulSet), "{name}");
+    }
+    objects.get("StatefulSet", "web")["kind"] = json!("DaemonSet");
+    objects.assert_refused(&line("web"), "web is a DaemonSet");
+    objects.0.retain(|it| it["kind"] != "DaemonSet");
+    objects.assert_refused(&line("web"), "there is no Deployment or StatefulSet web");
+}
+
+#[test]
+fn contradictory_arguments_are_refused() {
+    for words in [
+        "job/web",
+        "sts/",
+        "sts/a/b",
+        "web --deployment web",
+        "--reader",
+        "web --container app",
+        "web --reader --configmap env",
+    ] {
+        let parsed = CommandLine::try_parse_from(format!("onboard /teams/shop {words}").split(' '));
+        assert!(parsed.is_err(), "{words}");
+    }
+}
+
+#[test]
+fn stateful_set_is_switched_and_gets_undo_only_if_it_replaces_its_pods() {
+    for (strategy, warning) in [
+        (json!({"rollingUpdate": {"partition": 0}}), None),
+        (json!({"rollingUpdate": {"partition": 1}}), Some("lower it to 0")),
+        (json!({"type": "OnDelete"}), Some("when you delete it")),
+    ] {
+        let (mut objects, line) = (Objects::at_version_4(), "/teams/shop sts/web");
+        let web = objects.get("Deployment", "web");
+        (web["kind"], web["spec"]["updateStrategy"]) = (json!("StatefulSet"), strategy);
+        objects.project();
+        let printed = print::to_yaml(&input(line), &objects.state(), &objects.plan(line)).expect("YAML");
+        assert!(printed.contains("patch statefulset web"), "{printed}");
+        let plan = objects.plan(line);
+        assert!(
+            warning.is_none_or(|it| plan.notes.join("\n").contains(it)),
+            "{:?}",
+            plan.notes
+        );
+        objects.write(plan.switch.into_iter().map(Write::Patch));
+        let pod = &objects.get("StatefulSet", "web")["spec"]["template"]["spec"];
+        assert_eq!(pod["volumes"][0]["configMap"]["name"], "shop-live");
+        let spec = &objects.get("ConfigNamespace", "shop")["spec"];
+        let workloads = &spec["projections"][0]["rollout"]["stages"][0]["workloads"];
+        assert_eq!(*workloads, json!([{"kind": "StatefulSet", "name": "web"}]));
+        assert_eq!(spec["workflow"].is_object(), warning.is_none());
+    }
 }
 
 #[test]
@@ -599,7 +677,7 @@ fn unusable_deployment_is_refused_with_its_fix() {
             |it| it.0.retain(|it| it["metadata"]["name"] != "env"),
             "needs ConfigMap env",
         ),
-        (|it| *it.pod() = json!({"containers": []}), "Leave out --deployment"),
+        (|it| *it.pod() = json!({"containers": []}), "Add --reader"),
         (
             |it| it.add_config_map("shop-live", json!({})),
             "the projection needs that name",

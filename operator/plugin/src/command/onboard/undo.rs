@@ -6,11 +6,10 @@
 use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_api::ids::Period;
 use confman_crds::ConfigNamespace;
-use k8s_openapi::api::apps::v1::Deployment;
-use kube::ResourceExt as _;
 
 use super::input::Input;
 use super::observe::{MIN_UNDO_WINDOW, State};
+use super::workload::Workload;
 
 /// Where to turn automatic undo on, and with which window.
 #[derive(Clone, Copy)]
@@ -22,12 +21,12 @@ pub(super) enum Undo {
     ConfigSet(Period),
 }
 
-/// `object` is the `ConfigNamespace` before `deployment` joins its rollout.
+/// `object` is the `ConfigNamespace` before `workload` joins its rollout.
 pub(super) fn choose(
     input: &Input,
     state: &State,
     object: &ConfigNamespace,
-    deployment: &Deployment,
+    workload: &Workload,
     notes: &mut Vec<String>,
 ) -> Undo {
     let (name, target) = (&input.name, input.projection_name());
@@ -35,7 +34,7 @@ pub(super) fn choose(
     let is_first_rollout = projections.any(|it| it.config_map_name == target && it.rollout.is_none());
     let workflow = object.spec.workflow.as_ref();
     let is_decided = workflow.is_some_and(|it| it.auto_undo.is_some());
-    if !is_first_rollout || is_decided || unobservable_warning(state, deployment).is_some() {
+    if !is_first_rollout || is_decided || unobservable_warning(state, workload).is_some() {
         return Undo::Unchanged;
     }
     let Some(window) = input.undo_window else {
@@ -45,7 +44,10 @@ pub(super) fn choose(
         ));
         return Undo::Unchanged;
     };
-    let version = state.cluster.status.as_ref().and_then(|status| status.cluster_version);
+    let version = state
+        .cluster
+        .as_ref()
+        .and_then(|it| it.status.as_ref()?.cluster_version);
     let own_window = workflow.and_then(|it| Period::parse(it.default_undo_window.as_deref()?).ok());
     let obstacle = if version < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
         format!("needs cluster version {COMPOSABLE_SETTINGS_VERSION}")
@@ -61,19 +63,24 @@ pub(super) fn choose(
     Undo::ConfigSet(window)
 }
 
-/// Returns a warning if `deployment` has no pods of its own, from which the operator could judge a change.
-pub(super) fn unobservable_warning(state: &State, deployment: &Deployment) -> Option<String> {
-    let name = deployment.name_any();
+/// Returns a warning if `workload` has no pods of its own, from which the operator could judge a change, or
+/// does not replace them.
+pub(super) fn unobservable_warning(state: &State, workload: &Workload) -> Option<String> {
+    if let Some(why) = workload.restart_obstacle() {
+        return Some(format!(
+            "every rollout to {workload} blocks until its pods have the change, and none is undone: {why}"
+        ));
+    }
     if let Some(rollout) = &state.argo_rollout {
         return Some(format!(
-            "Argo Rollouts runs the pods of Deployment {name}, through the workloadRef of Rollout {rollout}. The \
+            "Argo Rollouts runs the pods of {workload}, through the workloadRef of Rollout {rollout}. The \
              operator does not see them, so no change is tested on them or undone. Each change starts that Rollout, \
              but its stable pods share the ConfigMap"
         ));
     }
-    (deployment.spec.as_ref()?.replicas == Some(0)).then(|| {
+    (workload.spec()["replicas"] == 0).then(|| {
         format!(
-            "Deployment {name} has no replicas, as under KEDA or Flagger, so its changes pass as Untested, without \
+            "{workload} has no replicas, as under KEDA or Flagger, so its changes pass as Untested, without \
              checks, and are not undone. If it runs pods at other times, set autoUndo and defaultUndoWindow in \
              spec.workflow of the ConfigNamespace"
         )

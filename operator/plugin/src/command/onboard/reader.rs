@@ -1,0 +1,135 @@
+//! Plans `--reader`: the role of a workload's ServiceAccount, and what must be in place before its pods use it.
+
+use confman_api::principal::Principal;
+use confman_crds::{ConfigNamespace, Connection, IssuerSubjects};
+use confman_translate::cluster_roles::PROJECTOR_ROLE;
+
+use super::input::{Input, TokenIssuer};
+use super::observe::State;
+use super::reader_template::{self, AUDIENCE};
+use super::workload::Workload;
+use crate::failure::{Failure, FailureKind};
+use crate::governance::Governed as _;
+use crate::objects::conditions::find_true;
+use crate::objects::json_patch::JsonPatch;
+
+const DEFAULT_ACCOUNT: &str = "default";
+
+/// Returns the subject as which the pods of `workload` read.
+pub(super) fn subject(input: &Input, workload: &Workload) -> Principal {
+    Principal::from_kubernetes_username(&format!(
+        "system:serviceaccount:{}:{}",
+        input.namespace,
+        account(workload)
+    ))
+}
+
+fn account(workload: &Workload) -> &str {
+    let name = workload.spec()["template"]["spec"]["serviceAccountName"].as_str();
+    name.filter(|name| !name.is_empty()).unwrap_or(DEFAULT_ACCOUNT)
+}
+
+/// Returns the patch of the workload; `None` if it needs none, or the address is not known yet.
+pub(super) fn patch(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    notes: &mut Vec<String>,
+) -> Result<Option<JsonPatch>, Failure> {
+    let connection = state.connection();
+    if connection.is_none() && state.config_namespace.as_ref().is_some_and(is_in_force) {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "ConfigNamespace {} has no status.connection, so the address and the CA are unknown.\nUpgrade the CRDs and the \
+             operator to 0.4.0 or later, then run this again",
+            input.name
+        )));
+    }
+    let doubt = check_tokens(input, state)?;
+    let operations = reader_template::operations(workload, &input.args.containers, connection, notes)?;
+    if !operations.is_empty() {
+        notes.extend(doubt);
+        notes.extend(connection.and_then(transport_note));
+        notes.extend(workload.gitops_note());
+        notes.extend((account(workload) == DEFAULT_ACCOUNT).then(|| {
+            format!(
+                "{workload} runs as the ServiceAccount {DEFAULT_ACCOUNT}, so every pod in {} that names no other can read \
+                 {}. To avoid that, first give it a serviceAccountName of its own",
+                input.namespace, input.args.path
+            )
+        }));
+    }
+    Ok(workload.patch(operations).filter(|_| connection.is_some()))
+}
+
+/// Returns what the pods still lack, without which they would get 404 or fail to start. `desired` has their role.
+pub(super) fn obstacle(input: &Input, state: &State, workload: &Workload, desired: &ConfigNamespace) -> Option<String> {
+    let existing = state.config_namespace.as_ref();
+    if !existing.is_some_and(|it| it.spec.roles == desired.spec.roles && is_in_force(it)) {
+        return Some(format!("the role of {} is not in force", subject(input, workload)));
+    }
+    let ca = state.connection()?.ca_config_map.as_ref()?;
+    (!state.config_maps.contains_key(ca)).then(|| {
+        format!(
+            "ConfigMap {ca} with the CA does not exist; to write it, the operator needs the role {PROJECTOR_ROLE} in {}",
+            input.namespace
+        )
+    })
+}
+
+/// Returns whether the nodes have applied the present spec, and the status describes it.
+fn is_in_force(object: &ConfigNamespace) -> bool {
+    let status = object.status.as_ref();
+    status.is_some_and(|status| status.observed_generation == object.metadata.generation)
+        && object.is_applied()
+        && find_true(object.governance_state().conditions, "Ready").is_some()
+}
+
+/// Fails if the nodes would refuse the pods' tokens, and returns a note if that cannot be told.
+fn check_tokens(input: &Input, state: &State) -> Result<Option<String>, Failure> {
+    let name = &input.cluster_name;
+    let Some(cluster) = &state.cluster else {
+        return Ok(Some(format!(
+            "you cannot read ConfmanCluster {name}, so it is assumed to accept ServiceAccount tokens, as it does by default"
+        )));
+    };
+    // An issuer in the spec replaces the one that the operator delivers.
+    let mut issuers = cluster.spec.identity.iter().flat_map(|identity| &identity.issuers);
+    let configured = issuers.find(|it| it.subjects == Some(IssuerSubjects::ServiceAccounts));
+    let message = match (configured, &input.token_issuer) {
+        (None, TokenIssuer::Unpublished) => format!(
+            "the API server does not publish the issuer of ServiceAccount tokens, so ConfmanCluster {name} accepts none.\nGive \
+             the API server an https --service-account-issuer"
+        ),
+        (Some(issuer), TokenIssuer::Url(own)) if issuer.url != *own => format!(
+            "ConfmanCluster {name} accepts the ServiceAccount tokens of {}, and this Kubernetes cluster is {own}.\nHave a \
+             root admin remove that entry of spec.identity.issuers",
+            issuer.url
+        ),
+        (Some(issuer), _) if !issuer.audiences.iter().any(|it| it == AUDIENCE) => format!(
+            "ConfmanCluster {name} does not accept ServiceAccount tokens for the audience {AUDIENCE}.\nHave a root admin \
+             add it to the audiences of {} in spec.identity.issuers",
+            issuer.url
+        ),
+        (_, TokenIssuer::Url(_)) | (None, TokenIssuer::Unknown) => return Ok(None),
+        (Some(issuer), TokenIssuer::Unpublished | TokenIssuer::Unknown) => {
+            return Ok(Some(format!(
+                "ConfmanCluster {name} accepts only the ServiceAccount tokens of {}, which is assumed to be this Kubernetes \
+                 cluster",
+                issuer.url
+            )));
+        }
+    };
+    Err(FailureKind::Rejected.with_message(format!("{message}, or give the application an API key")))
+}
+
+fn transport_note(connection: &Connection) -> Option<String> {
+    if connection.url.starts_with("http://") {
+        let note =
+            "the cluster offers no TLS, so the token and the values travel unencrypted. Run this again once it does";
+        return Some(note.to_owned());
+    }
+    let ca = connection.ca_config_map.as_ref();
+    ca.map(|_| {
+        "the application must trust the CA in CONFMAN_CA_FILE, and reread it and the token as they rotate".to_owned()
+    })
+}

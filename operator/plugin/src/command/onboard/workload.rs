@@ -1,0 +1,119 @@
+//! The Deployment or StatefulSet that is onboarded. Both have a pod template in the same place, and are held alike.
+
+use std::fmt;
+
+use confman_crds::{WorkloadKind, WorkloadRef};
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use kube::ResourceExt as _;
+use kube::api::{ApiResource, DynamicObject};
+use serde_json::{Value, json};
+
+use super::input::WorkloadName;
+use super::write::{INSTANCE_LABEL, is_applied_by_gitops};
+use crate::failure::{Failure, FailureKind};
+use crate::objects::json_patch::JsonPatch;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+
+#[derive(Clone, Debug)]
+pub(super) struct Workload {
+    pub(super) kind: WorkloadKind,
+    pub(super) object: DynamicObject,
+}
+
+impl fmt::Display for Workload {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}", self.reference())
+    }
+}
+
+impl Workload {
+    pub(super) fn reference(&self) -> WorkloadRef {
+        WorkloadRef {
+            kind: self.kind,
+            name: self.object.name_any(),
+        }
+    }
+
+    pub(super) fn spec(&self) -> &Value {
+        &self.object.data["spec"]
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        json!(self.object)
+    }
+
+    pub(super) fn patch(&self, operations: Vec<Value>) -> Option<JsonPatch> {
+        JsonPatch::for_resource(resource(self.kind), &self.object, operations)
+    }
+
+    /// Returns why Kubernetes does not replace all pods when the template changes, and what to do about it.
+    pub(super) fn restart_obstacle(&self) -> Option<&'static str> {
+        let strategy = &self.spec()["updateStrategy"];
+        if strategy["type"] == "OnDelete" {
+            return Some("its updateStrategy is OnDelete, so a pod changes only when you delete it");
+        }
+        (strategy["rollingUpdate"]["partition"].as_i64() > Some(0))
+            .then_some("updateStrategy.rollingUpdate.partition keeps some pods as they are until you lower it to 0")
+    }
+
+    /// Returns a warning if a tool applies the workload, and would revert a patch.
+    pub(super) fn gitops_note(&self) -> Option<String> {
+        if is_applied_by_gitops(&self.object) {
+            return Some(format!(
+                "Helm, Argo CD or Flux applies {self}, and reverts the switch unless you also make it in the manifest"
+            ));
+        }
+        // Argo CD labels only the workload, whereas a chart gives its pods the same label.
+        let instance = self.object.labels().get(INSTANCE_LABEL)?;
+        let of_pods = self.spec()["template"]["metadata"]["labels"][INSTANCE_LABEL].as_str();
+        (of_pods != Some(instance.as_str())).then(|| {
+            format!(
+                "the label {INSTANCE_LABEL} suggests that the Argo CD application {instance} applies {self}. If so, it \
+                 reverts the switch unless you also make it in the manifest"
+            )
+        })
+    }
+}
+
+pub(super) fn resource(kind: WorkloadKind) -> ApiResource {
+    match kind {
+        WorkloadKind::Deployment => ApiResource::erase::<Deployment>(&()),
+        WorkloadKind::StatefulSet => ApiResource::erase::<StatefulSet>(&()),
+        WorkloadKind::DaemonSet => ApiResource::erase::<DaemonSet>(&()),
+    }
+}
+
+/// Returns the one that `wanted` means among `found`, the workloads of any kind with that name.
+pub(super) fn select<'w>(
+    wanted: &WorkloadName,
+    found: &'w [Workload],
+    namespace: &str,
+) -> Result<&'w Workload, Failure> {
+    let name = &wanted.name;
+    let mut matching = found.iter().filter(|it| wanted.covers(it.kind));
+    let message = match (matching.next(), matching.next(), found.first().map(|it| it.kind)) {
+        (Some(only), None, _) => return Ok(only),
+        (Some(_), Some(_), _) => {
+            format!("{name} is both a Deployment and a StatefulSet.\nChoose deployment/{name} or statefulset/{name}")
+        }
+        (None, _, Some(WorkloadKind::DaemonSet)) => format!(
+            "{name} is a DaemonSet, and onboard switches only Deployments and StatefulSets.\nLeave it out to set up the \
+             team. Then import its ConfigMaps with `{KUBECTL_CONFMAN} import`, and give the ConfigNamespace a projection \
+             whose rollout lists the DaemonSet"
+        ),
+        (None, _, Some(kind)) => format!(
+            "{name} is a {kind:?}.\nName it as {}/{name}",
+            resource(kind).kind.to_lowercase()
+        ),
+        (None, _, None) => {
+            let kind = wanted
+                .kind
+                .map_or_else(|| "Deployment or StatefulSet".to_owned(), |kind| resource(kind).kind);
+            return Err(FailureKind::NotFound.with_message(format!(
+                "there is no {kind} {name} in namespace {namespace}.\n`kubectl -n {namespace} get deployments,statefulsets` \
+                 lists them"
+            )));
+        }
+    };
+    Err(FailureKind::Usage.with_message(message))
+}
