@@ -7,6 +7,9 @@ use utoipa::ToSchema;
 
 pub use confman_core::sweep::ErasureTarget;
 
+/// The start of the comment that the nodes add to an erasure's request when they have carried it out.
+pub const FINISHED: &str = confman_core::sweep::Erasure::FINISHED;
+
 /// What no erasure can remove, as sentences for the person who asks for one.
 pub const BEYOND_REACH: [&str; 6] = [
     "Rotate the secret: whoever could read it may have kept it.",

@@ -5,7 +5,8 @@ pub(crate) mod http_api;
 
 use std::time::Duration;
 
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{NamespacePath, RequestId};
+use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
@@ -75,14 +76,36 @@ async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result
             let has_object = requests
                 .iter()
                 .any(|request| request.metadata.name.as_deref() == Some(name));
-            let is_http_id = name
-                .strip_prefix("pr-")
-                .is_some_and(|index| index.parse::<u64>().is_ok());
-            Ok(has_object || (!is_http_id && !requests.is_empty()))
+            Ok(has_object || (!is_http_id(name) && !requests.is_empty()))
         }
         Target::Namespace(_) | Target::Any => Ok(!connection.list::<ConfigNamespace>().await?.is_empty()
             || !connection.list::<ConfmanCluster>().await?.is_empty()),
     }
+}
+
+fn is_http_id(name: &str) -> bool {
+    name.strip_prefix("pr-")
+        .is_some_and(|index| index.parse::<u64>().is_ok())
+}
+
+/// Asks the nodes for a request that is named by its ID, such as an erasure or one whose object was deleted. `None` if
+/// `name` is not an ID, is the name of an object, or is unknown to the nodes.
+pub(crate) async fn find_request_by_id(
+    connection: &Connection,
+    name: &str,
+) -> Result<Option<(NodeConnection, PublishRequestView)>, Failure> {
+    let is_uid = name.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
+    let Some(id) = RequestId::parse(name).ok().filter(|_| is_uid || is_http_id(name)) else {
+        return Ok(None);
+    };
+    // An admin needs no access to these objects.
+    if matches!(connection.find::<PublishRequest>(name).await, Ok(Some(_))) {
+        return Ok(None);
+    }
+    let nodes = Box::pin(NodeConnection::connect(connection, None)).await?;
+    let found = nodes.client.get_publish_request(&id).await;
+    let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
+    Ok(found.map(|request| (nodes, request)))
 }
 
 /// Resolves a key or namespace to read, by default the topmost one, and connects to its nodes in either mode.

@@ -10,6 +10,8 @@ mod diff;
 mod dismiss;
 mod doctor;
 mod edit;
+mod encryption_keys;
+mod erase;
 mod explain;
 mod export;
 mod freeze;
@@ -104,6 +106,10 @@ pub(crate) enum Command {
     Restore(restore::Restore),
     /// Show the audit log, or verify its hash chain.
     Audit(audit::Audit),
+    /// Erase every copy of a pasted secret from the history, once another admin approves.
+    Erase(erase::Erase),
+    /// Show which encryption keys are in use, re-encrypt values with the current one, or retire one.
+    EncryptionKeys(encryption_keys::EncryptionKeys),
     /// Explain why a request is not published, and who can unblock it.
     Explain(explain::Explain),
     /// Stream changes as they happen.
@@ -128,7 +134,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Tree(args) => tree::run(&connection()?, &args).await,
         Command::Diff(args) => Box::pin(diff::run(&connection()?, &args)).await,
         Command::Edit(args) => Box::pin(edit::run(&connection()?, &args)).await,
-        Command::Resubmit(args) => resubmit::run(&connection()?, &args).await,
+        Command::Resubmit(args) => Box::pin(resubmit::run(&connection()?, &args)).await,
         Command::History(args) => history::run(&connection()?, &args).await,
         Command::Rollback(args) => rollback::run(&connection()?, &args).await,
         Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
@@ -154,6 +160,8 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Unfreeze(args) => Box::pin(freeze::unfreeze(&options, &args)).await,
         Command::Dismiss(args) => Box::pin(dismiss::run(&options, &args)).await,
         Command::Comment(args) => Box::pin(comment::run(&options, &args)).await,
+        Command::Erase(args) => Box::pin(erase::run(&options, &args)).await,
+        Command::EncryptionKeys(args) => Box::pin(encryption_keys::run(&options, &args)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,
         Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,
         Command::Review(args) => Box::pin(review::run(&options, &args)).await,

@@ -5,11 +5,12 @@ pub(crate) mod suggestion;
 pub(crate) mod table;
 pub(crate) mod warnings;
 
-use std::io::{self, IsTerminal as _, Write};
+use std::io::{self, BufRead as _, IsTerminal as _, Write};
 
 use clap::ValueEnum;
 use serde::Serialize;
 
+use self::table::BOLD;
 use crate::failure::{Failure, FailureKind};
 
 /// The output format.
@@ -35,6 +36,15 @@ impl Format {
             Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| serialize_error(&error))? + "\n")),
             Self::Yaml => write(&to_yaml(data, confman_api::yaml::from_json)?),
         }
+    }
+
+    /// Prints text that accompanies the result: to standard error if standard output is for a machine.
+    pub(crate) fn print_aside(self, text: &str) -> Result<(), Failure> {
+        if self.is_machine_readable() {
+            print_notice(text.trim_end());
+            return Ok(());
+        }
+        write(text)
     }
 
     pub(crate) fn is_wide(self) -> bool {
@@ -86,6 +96,20 @@ fn map_write_error(result: io::Result<()>) -> Result<(), Failure> {
 /// Prints a notice or warning to standard error, keeping standard output for the result.
 pub(crate) fn print_notice(text: &str) {
     anstream::eprintln!("{text}");
+}
+
+/// Asks a yes-or-no `question`. If standard input is not a terminal, fails with `advice` on how to confirm instead.
+pub(crate) fn confirm(question: &str, advice: &str) -> Result<bool, Failure> {
+    if !io::stdin().is_terminal() {
+        return Err(FailureKind::Usage.with_message(format!("cannot prompt without a terminal. {advice}")));
+    }
+    let mut reply = String::new();
+    let mut out = anstream::stderr().lock();
+    let prompted = write!(out, "{BOLD}{question}{BOLD:#} [y/N] ").and_then(|()| out.flush());
+    prompted
+        .and_then(|()| io::stdin().lock().read_line(&mut reply))
+        .map_err(|error| FailureKind::Runtime.with_message(format!("cannot prompt: {error}")))?;
+    Ok(matches!(reply.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 
 /// A progress message on standard error. On a terminal it is one line, updated in place and erased on drop; otherwise

@@ -5,6 +5,7 @@ pub(crate) mod approvals;
 pub(crate) mod delivery;
 pub(crate) mod details;
 pub(crate) mod difference;
+pub(crate) mod erasure;
 pub(crate) mod inbox;
 pub(crate) mod outcome;
 pub(crate) mod select;

@@ -28,18 +28,23 @@ impl Cluster {
     }
 
     pub(crate) async fn with_identity(identity: Value) -> Self {
-        Box::pin(Self::start(identity, Value::Null)).await
+        Box::pin(Self::start(identity, Value::Null, None)).await
     }
 
     pub(crate) async fn with_defaults(defaults: Value) -> Self {
-        Box::pin(Self::start(Value::Null, defaults)).await
+        Box::pin(Self::start(Value::Null, defaults, None)).await
+    }
+
+    /// Starts a cluster whose Secret `sealing` has the encryption `keys`.
+    pub(crate) async fn with_encryption_keys(keys: &str) -> Self {
+        Box::pin(Self::start(Value::Null, Value::Null, Some(keys))).await
     }
 
     pub(crate) fn terminal(&self) -> Terminal {
         Terminal::new(&self.world.namespace, self.nodes.http_url(0))
     }
 
-    async fn start(identity: Value, defaults: Value) -> Self {
+    async fn start(identity: Value, defaults: Value, encryption_keys: Option<&str>) -> Self {
         let world = World::empty().await;
         world.bind_role("confman-view", &["ada", "bob"]).await;
         world.bind_role("confman-governor", &["bob"]).await;
@@ -49,8 +54,13 @@ impl Cluster {
         let operator = world.run_operator(&nodes, true).await;
         let keys = json!({"metadata": {"name": "api-keys"}, "stringData": {"ops": Digest::of(OPS_API_KEY.as_bytes()).to_string()}});
         world.api::<Secret>("admin").await.must_create(keys).await;
-        let spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:bob", "key:ops"],
+        let mut spec = json!({"replicas": 1, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:bob", "key:ops"],
             "identity": identity, "defaults": defaults, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+        if let Some(keys) = encryption_keys {
+            let secret = json!({"metadata": {"name": "sealing"}, "stringData": {"keys": keys}});
+            world.api::<Secret>("admin").await.must_create(secret).await;
+            spec["encryptionKeySecretRef"] = json!({"name": "sealing"});
+        }
         let created = world.create("platform", "confmanclusters", NAME, spec).await;
         created.expect("platform may make clusters");
         let cluster = world.api::<ConfmanCluster>("admin").await;

@@ -5,6 +5,8 @@ mod change_sets;
 mod cluster;
 mod config_sets;
 mod contexts;
+mod encryption_keys;
+mod erasing;
 mod governance;
 mod imports;
 mod inheritance;

@@ -4,6 +4,7 @@ use std::process::Stdio;
 
 use confman_crds::PublishRequest;
 use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
 use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
@@ -172,4 +173,32 @@ async fn console_acts_as_kubeconfig_user_for_link_holder() {
         sets["items"],
         json!([{"kubernetesNamespace": kubernetes_namespace, "name": "app", "keys": ["owned"]}])
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn console_requests_and_approves_erasure_with_kubernetes_logins() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let ada = Console::start(&terminal, "ada").await;
+    let platform = Console::start(&terminal, "platform").await;
+    let bob = Console::start(&terminal, "bob").await;
+    let changes = json!([{"key": "a", "text": "x"}]);
+    let pasted = ada
+        .submit(json!({"changes": changes, "reason": "pasted-hunter2"}))
+        .await;
+    let path_of = |id: &Value| format!("/api/v1/publish-requests/{}", id.as_str().expect("an ID"));
+
+    let body = json!({"namespace": NAMESPACE, "targets": [{"kind": "reason", "requestId": pasted["id"]}]});
+    let plan = platform
+        .call("/api/v1/erasures?dryRun=true", Some(body.clone()), 200)
+        .await;
+    assert_eq!(plan["copies"][0]["namespace"], NAMESPACE);
+    let opened = platform.call("/api/v1/erasures", Some(body), 202).await;
+    let erasure = bob.call(&path_of(&opened["requestId"]), None, 200).await;
+    assert_eq!(bob.decide(&erasure, "approve", 200).await["state"], "Published");
+    eventually("the reason is erased", async || {
+        let reason = bob.call(&path_of(&pasted["id"]), None, 200).await["reason"].to_string();
+        ensure(reason.contains("[erased by pr-"), reason)
+    })
+    .await;
 }

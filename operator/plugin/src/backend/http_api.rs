@@ -86,14 +86,14 @@ fn print_outcome(options: &Options, request: &PublishRequestView, decision: Opti
         .print(request, || sanitize(&status_message(request)) + "\n")
 }
 
-/// Sends a decision that is bound to the digest of `request`, and prints the outcome.
+/// Sends a decision that is bound to the digest of `request`, prints the outcome, and returns the request.
 pub(crate) async fn send_decision(
     options: &Options,
     nodes: &NodeConnection,
     request: &PublishRequestView,
     decision: Decision,
     comment: Option<&str>,
-) -> Result<(), Failure> {
+) -> Result<PublishRequestView, Failure> {
     let (client, id) = (&nodes.client, &request.id);
     let decided = match decision {
         Decision::Approve => client.approve(id, request.digest, comment).await,
@@ -111,7 +111,7 @@ pub(crate) async fn send_decision(
     if decided.state == RequestState::Published && decision != Decision::Undo {
         waiting::print(&Box::pin(waiting::for_readers(nodes, &decided.namespace, Some(id.as_str()))).await);
     }
-    Ok(())
+    Ok(decided)
 }
 
 /// Returns the ID of the one open request on which the caller can make `decision`. Fails if there are none or several.

@@ -119,6 +119,32 @@ mod tests {
     }
 
     #[test]
+    fn erase_takes_one_target_and_encryption_keys_an_optional_action() {
+        for (line, is_valid) in [
+            ("erase a/b --version 2,3 --within / --dry-run", true),
+            ("erase --request r", true),
+            ("erase --request r --key k --reason --comment 1,2 --step 1 -y", true),
+            ("erase --event evt_1_0", true),
+            ("erase", false),
+            ("erase a/b", false),
+            ("erase --version 2", false),
+            ("erase --reason", false),
+            ("erase a/b --version 2 --reason", false),
+            ("erase a/b --version 2 --request r", false),
+            ("erase --request r --version 2", false),
+            ("erase --event evt_1_0 --comment 1", false),
+            ("encryption-keys", true),
+            ("encryption-keys /a", true),
+            ("encryption-keys --context bob reencrypt /a", true),
+            ("encryption-keys retire old --yes", true),
+            ("encryption-keys retire", false),
+        ] {
+            let parsed = Args::try_parse_from(format!("kubectl-confman {line}").split(' '));
+            assert_eq!(parsed.is_ok(), is_valid, "{line}");
+        }
+    }
+
+    #[test]
     fn suggestions_repeat_global_options_except_credentials() {
         let repeated = |line: &[&str]| {
             let line = ["kubectl-confman"].iter().chain(line);

@@ -51,6 +51,9 @@ pub(super) async fn connect_to_request(options: &Options, name: &str) -> Result<
         (NodeConnection::connect_direct(options)?, name.to_owned())
     } else {
         let connection = Connection::open(options)?;
+        if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await? {
+            return Ok((nodes, request.id));
+        }
         let (cluster, id) = Box::pin(find_request(&connection, name)).await?;
         (NodeConnection::connect(&connection, Some(&cluster)).await?, id)
     };

@@ -2,11 +2,11 @@
 //! bound to the digest of exactly what was shown. With Kubernetes the review is written to the object's status, and the
 //! operator relays it to the nodes; in direct mode it is sent straight to the nodes.
 
+mod erasure;
 mod governance;
 pub(super) mod undo;
 pub(super) mod withdraw;
 
-use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
@@ -23,10 +23,10 @@ use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::governance::GovernedRef;
 use crate::output::suggestion::KUBECTL_CONFMAN;
-use crate::output::table::BOLD;
-use crate::output::{print_notice, warnings, write};
+use crate::output::{confirm, print_notice, warnings, write};
 use crate::request::details::{self, Comments};
 use crate::request::difference::status_effective_lines;
+use crate::request::erasure::body_of;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
@@ -120,6 +120,12 @@ pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(
         return Box::pin(run_direct(options, &input)).await;
     }
     let connection = Connection::open(options)?;
+    if let Some(name) = input.name
+        && let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await?
+        && let Some(body) = body_of(&request)
+    {
+        return Box::pin(erasure::run(options, &nodes, &request, body, &input)).await;
+    }
     if input.decision == Decision::Withdraw {
         return Box::pin(withdraw::run(&connection, &input)).await;
     }
@@ -167,6 +173,9 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
         None => http_api::find_only_candidate(&nodes, decision).await?,
     };
     let request = http_api::get_request(&nodes, &name).await?;
+    if let Some(body) = body_of(&request) {
+        return Box::pin(erasure::run(options, &nodes, &request, body, input)).await;
+    }
     let (digest, review) = (request.digest.to_string(), request.review.as_ref());
     input.check_digest(&name, &digest)?;
     let mut view = RequestView::from_response(&request);
@@ -189,7 +198,8 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
         print_effective_changes(&view.diff.effective);
         warnings::print_all(&view.warnings);
     }
-    http_api::send_decision(options, &nodes, &request, decision, input.comment).await
+    let decided = http_api::send_decision(options, &nodes, &request, decision, input.comment).await;
+    decided.map(drop)
 }
 
 fn closed_error(name: &str, state: &str) -> Failure {
@@ -199,18 +209,9 @@ fn closed_error(name: &str, state: &str) -> Failure {
 /// Prompts for a yes-or-no confirmation of `decision`. Fails if standard input is not a terminal.
 fn prompt_yes_no(decision: Decision, name: &str, digest: &str) -> Result<bool, Failure> {
     let verb = decision.verb();
-    if !io::stdin().is_terminal() {
-        return Err(FailureKind::Usage.with_message(format!(
-            "cannot prompt without a terminal. Read the change above, then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --yes --digest {digest}"
-        )));
-    }
-    let mut reply = String::new();
-    let mut out = anstream::stderr().lock();
-    let prompted = write!(out, "{BOLD}{} this?{BOLD:#} [y/N] ", decision.name()).and_then(|()| out.flush());
-    prompted
-        .and_then(|()| io::stdin().lock().read_line(&mut reply))
-        .map_err(|error| FailureKind::Runtime.with_message(format!("cannot prompt: {error}")))?;
-    Ok(matches!(reply.trim().to_lowercase().as_str(), "y" | "yes"))
+    let advice =
+        format!("Read the change above, then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --yes --digest {digest}");
+    confirm(&format!("{} this?", decision.name()), &advice)
 }
 
 /// Writes the caller's review to the request's status, then waits for the cluster's response and prints it.

@@ -162,6 +162,7 @@ fn format_table(
         };
         let value = match (&version.value, version.deleted) {
             (_, true) => "(deleted)".to_owned(),
+            _ if version.erased => "(erased)".to_owned(),
             (Some(value), _) => excerpt(value.get(), 60),
             (None, _) => "(not shown)".to_owned(),
         };

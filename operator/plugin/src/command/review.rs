@@ -1,7 +1,10 @@
 //! `review`: lists the requests that await the caller, or shows one request in full.
 
+use std::time::Duration;
+
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::RequestFilter;
+use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -15,12 +18,16 @@ use crate::failure::Failure;
 use crate::governance::{
     self, GovernanceDiff, GovernanceState, Governed, GovernedRef, nothing_pending_error, pending_loosenings,
 };
-use crate::output::Format;
 use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::{Format, write};
 use crate::request::details::{self, Comments};
+use crate::request::erasure::{self, Plan};
 use crate::request::inbox::Inbox;
 use crate::request::view::{self, RequestView};
-use crate::request::{is_final, verify_digest};
+use crate::request::{format_fields, is_final, verify_digest};
+
+/// The list must work with Kubernetes alone, so it waits only this long for the nodes' erasures.
+const ERASURES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Arguments of `review`.
 #[derive(Clone, Debug, clap::Args)]
@@ -39,6 +46,9 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
     }
     let connection = &Connection::open(options)?;
     if let Some(name) = &args.name {
+        if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(connection, name)).await? {
+            return Box::pin(show_response(options, &nodes, &request)).await;
+        }
         return match GovernedRef::parse(name)? {
             None => show_request(connection, name).await,
             Some(GovernedRef::Namespace(name)) => show_governance::<ConfigNamespace>(connection, &name).await,
@@ -58,9 +68,14 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
     requests.sort_by_key(|request| request.creation_timestamp().map(|created| created.0));
     let mut governance = pending_loosenings::<ConfmanCluster>(connection, inbox.as_mut()).await?;
     governance.extend(pending_loosenings::<ConfigNamespace>(connection, inbox.as_mut()).await?);
-    connection.print(&json!({"items": requests, "governance": governance}), || {
+    let erasures = Box::pin(list_erasures(connection, !args.all)).await;
+    let data = json!({"items": requests, "governance": governance, "erasures": erasures});
+    connection.print(&data, || {
         let mut parts = vec![governance::format_table(&governance)];
-        if !requests.is_empty() || governance.is_empty() {
+        if !erasures.is_empty() {
+            parts.push(with_read_hint(&view::format_response_table(&erasures)));
+        }
+        if !requests.is_empty() || (governance.is_empty() && erasures.is_empty()) {
             parts.insert(0, format_request_list(&requests, args.all, Timestamp::now()));
         }
         parts.retain(|part| !part.is_empty());
@@ -72,11 +87,7 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
     let (nodes, output) = (NodeConnection::connect_direct(options)?, options.output);
     if let Some(name) = &args.name {
         let request = http_api::get_request(&nodes, name).await?;
-        output.print(&request, || RequestView::from_response(&request).render())?;
-        if !output.is_machine_readable() {
-            details::print(&nodes, &request, Comments::All).await?;
-        }
-        return Ok(());
+        return Box::pin(show_response(options, &nodes, &request)).await;
     }
     let filter = RequestFilter {
         waiting_for_me: !args.all,
@@ -88,6 +99,31 @@ async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
         (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
         (false, _) => with_read_hint(&view::format_response_table(&items)),
     })
+}
+
+async fn list_erasures(connection: &Connection, waiting_for_me: bool) -> Vec<PublishRequestItem> {
+    let listed = async {
+        let nodes = NodeConnection::connect(connection, None).await.ok()?;
+        Some(erasure::list_open(&nodes, waiting_for_me).await)
+    };
+    let listed = tokio::time::timeout(ERASURES_TIMEOUT, Box::pin(listed)).await;
+    listed.ok().flatten().unwrap_or_default()
+}
+
+async fn show_response(options: &Options, nodes: &NodeConnection, request: &PublishRequestView) -> Result<(), Failure> {
+    options
+        .output
+        .print(request, || RequestView::from_response(request).render())?;
+    if options.output.is_machine_readable() {
+        return Ok(());
+    }
+    if let Some(body) = erasure::body_of(request).filter(|_| !request.state.is_final()) {
+        match Box::pin(Plan::load(options, nodes, body)).await {
+            Ok(plan) => write(&plan.render())?,
+            Err(failure) => write(&format_fields([("No plan", failure.message)]))?,
+        }
+    }
+    details::print(nodes, request, Comments::All).await
 }
 
 async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Result<(), Failure> {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman_api::client::ClientError;
 use confman_api::cluster::ClusterStatusView;
 use confman_api::ids::NamespacePath;
+use confman_api::publish_request::PublishRequestItem;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use futures::future::join_all;
 use jiff::Timestamp;
@@ -22,8 +23,8 @@ use crate::objects::conditions;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::standby::approved_name;
-use crate::request::view::format_object_table;
-use crate::request::{format_target, is_final, waiting};
+use crate::request::view::{format_object_table, format_response_table};
+use crate::request::{erasure, format_target, is_final, waiting};
 use crate::standby::{self, Standby};
 use crate::text::{format_bytes, sanitize};
 
@@ -37,7 +38,7 @@ struct StatusReport {
     changes: ChangeReport,
 }
 
-/// The approved changes that wait for no reviewer, but are not settled.
+/// The open erasures, and the approved changes that wait for no reviewer but are not settled.
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ChangeReport {
@@ -48,6 +49,7 @@ struct ChangeReport {
     standby: Vec<Standby>,
     /// The objects of the standby changes that the nodes did not list.
     standby_requests: Vec<PublishRequest>,
+    erasures: Vec<PublishRequestItem>,
 }
 
 #[derive(Serialize)]
@@ -111,6 +113,9 @@ async fn collect_changes(
             continue;
         };
         report.standby.extend(listed);
+        report
+            .erasures
+            .extend(Box::pin(erasure::list_open(&nodes, false)).await);
         let own = namespaces.iter().filter(|it| refers_to(it, object));
         let paths: Vec<_> = own.filter_map(|it| NamespacePath::parse(&it.spec.path).ok()).collect();
         let waits = join_all(paths.iter().map(|path| waiting::for_readers(&nodes, path, None))).await;
@@ -167,11 +172,15 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     if !status.namespaces.is_empty() {
         parts.push(namespace_table(&status.namespaces));
     }
-    parts.push(match status.open_requests.as_slice() {
-        [] => "No request is open.\n".to_owned(),
-        open => format_object_table(open, now),
-    });
     let changes = &status.changes;
+    if !status.open_requests.is_empty() {
+        parts.push(format_object_table(&status.open_requests, now));
+    } else if changes.erasures.is_empty() {
+        parts.push("No request is open.\n".to_owned());
+    }
+    if !changes.erasures.is_empty() {
+        parts.push(format_response_table(&changes.erasures));
+    }
     for (heading, notes) in [
         ("Published, but not everywhere yet:", &changes.waiting),
         ("Temporary:", &changes.expiring),

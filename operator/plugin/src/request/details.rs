@@ -4,8 +4,8 @@
 use confman_api::approval_status::OwnApprovalView;
 use confman_api::comment::CommentView;
 use confman_api::ids::RequestId;
-use confman_api::internal::RequestState;
-use confman_api::publish_request::PublishRequestView;
+use confman_api::internal::{RequestState, StepKind};
+use confman_api::publish_request::{PublishRequestView, StepView};
 use confman_api::readers::{ReaderScope, ReadersView};
 use confman_crds::ClusterRef;
 
@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::output::write;
 use crate::request::difference::format_impact;
 use crate::request::format_fields;
-use crate::text::excerpt;
+use crate::text::{comma_separated, excerpt};
 
 const LATEST_COMMENTS: usize = 3;
 
@@ -61,6 +61,8 @@ pub(crate) async fn print(
     shown: Comments,
 ) -> Result<(), Failure> {
     let (client, id) = (&nodes.client, &request.id);
+    let erased = request.erasure.iter().flat_map(|it| &it.erased_keys);
+    write(&format_fields([("Erased values", comma_separated(erased))]))?;
     if !request.state.is_final()
         && let Ok(readers) = client
             .readers(&request.namespace, ReaderScope::Request(id.as_str()))
@@ -71,6 +73,9 @@ pub(crate) async fn print(
     let own = request.review.as_ref().and_then(|review| review.own_approval);
     if let Some(own) = own.filter(|_| request.state == RequestState::PendingReview && nodes.reviews_as_caller()) {
         write(&format_fields([("Your approval", format_own_approval(own))]))?;
+    }
+    if shown == Comments::All {
+        write(&format_decisions(&request.steps))?;
     }
     let comments = collect_pages(async |paging| client.list_comments(id, &paging).await).await;
     write(&format_comments(&comments.unwrap_or_default(), shown))
@@ -99,6 +104,18 @@ fn format_readers(readers: &ReadersView) -> String {
     }
 }
 
+/// Lists the decisions that have a comment, with the numbers that `erase --step` takes.
+fn format_decisions(steps: &[StepView]) -> String {
+    let mut lines = Vec::new();
+    for (index, step) in steps.iter().enumerate() {
+        if let Some(comment) = step.comment.as_ref().filter(|_| step.kind != StepKind::Submitted) {
+            lines.push(format!("step {index}: {:?} by {}, {}", step.kind, step.actor, step.at));
+            lines.extend(comment.lines().map(|line| format!("> {line}")));
+        }
+    }
+    format_fields([("Decisions", lines.join("\n"))])
+}
+
 fn format_comments(comments: &[CommentView], shown: Comments) -> String {
     let is_brief = shown == Comments::Latest;
     let omitted = if is_brief {
@@ -108,6 +125,7 @@ fn format_comments(comments: &[CommentView], shown: Comments) -> String {
     };
     let mut lines = Vec::from_iter((omitted > 0).then(|| format!("{omitted} earlier; `review` shows all")));
     for CommentView {
+        id,
         author,
         at,
         key,
@@ -116,7 +134,7 @@ fn format_comments(comments: &[CommentView], shown: Comments) -> String {
     } in &comments[omitted..]
     {
         let subject = key.as_ref().map(|key| format!(" on {key}")).unwrap_or_default();
-        lines.push(format!("{author}{subject}, {at}"));
+        lines.push(format!("#{id} {author}{subject}, {at}"));
         let text = if is_brief {
             &excerpt(comment.trim(), 200)
         } else {
@@ -140,7 +158,7 @@ mod tests {
             "key": "port", "comment": "Why?\u{1b}[2J\nuser:bob"});
         let comments: Vec<CommentView> = serde_json::from_value(json!(vec![comment; 5])).expect("comments");
         let all = format_comments(&comments, Comments::All);
-        for part in ["user:ada on port, 2026", "> Why?\\u{1b}[2J\n", "> user:bob\n"] {
+        for part in ["#1 user:ada on port, 2026", "> Why?\\u{1b}[2J\n", "> user:bob\n"] {
             assert_eq!(all.matches(part).count(), 5, "{all}");
         }
         let latest = format_comments(&comments, Comments::Latest);

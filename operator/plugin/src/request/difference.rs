@@ -19,7 +19,7 @@ use crate::client::nodes::{NodeConnection, parse_value};
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::WARNING;
 use crate::output::to_yaml_file;
-use crate::request::{DigestCheck, colorize_diff, format_effective_changes, is_final, verify_digest};
+use crate::request::{DigestCheck, colorize_diff, erasure, format_effective_changes, is_final, verify_digest};
 use crate::text::sanitize;
 
 /// The diff of a publish request, as text.
@@ -74,6 +74,8 @@ impl RequestDiff {
     /// Returns the diff that the nodes computed; empty if they sent none.
     pub(crate) fn from_response(request: &PublishRequestView) -> Self {
         let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
+        // The plan of an open erasure says the same in words.
+        let diff = diff.filter(|_| request.state.is_final() || erasure::body_of(request).is_none());
         Self {
             text: diff.map(changes::render_full).unwrap_or_default() + &format_review_settings(request),
             effective: inheritance::effective_lines(request),

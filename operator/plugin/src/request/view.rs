@@ -21,7 +21,7 @@ use crate::request::approvals::ApprovalDetails;
 use crate::request::details::{self, Comments};
 use crate::request::difference::{RequestDiff, format_impact};
 use crate::request::{
-    self, approvers_clause, format_approvals, format_fields, format_target, request_age, requester, standby,
+    self, approvers_clause, erasure, format_approvals, format_fields, format_target, request_age, requester, standby,
 };
 use crate::text::{comma_separated, excerpt};
 
@@ -306,6 +306,7 @@ fn status_line(request: &PublishRequestView) -> String {
         (RequestState::Approved, _) => {
             format!("{id}: approved. A publisher can publish it: {KUBECTL_CONFMAN} publish {id}")
         }
+        (RequestState::Published, _) if erasure::body_of(request).is_some() => format!("{id}: approved"),
         (RequestState::Published, _) if let Some(undone) = response_undo_summary(request) => format!("{id}: {undone}"),
         (RequestState::Published, Some(version)) if request.key.is_some() => {
             format!("{id}: published as version {version}{undo}")

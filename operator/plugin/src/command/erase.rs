@@ -1,0 +1,167 @@
+//! `erase`: shows every copy of a value or text, and asks a second admin to erase them.
+
+use clap::ArgGroup;
+use clap_complete::engine::ArgValueCandidates;
+use confman_api::erasure::{ErasureBody, ErasureTarget};
+use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
+
+use super::comment::connect_to_request;
+use crate::backend::{self, http_api};
+use crate::candidates;
+use crate::client::connection::{Connection, Options};
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
+use crate::failure::{Failure, FailureKind};
+use crate::output::confirm;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::request::erasure::Plan;
+use crate::request::view::status_message;
+use crate::text::sanitize;
+
+/// Arguments of `erase`.
+#[derive(Clone, Debug, clap::Args)]
+#[command(group(ArgGroup::new("target").required(true).args(["location", "request", "event"])))]
+#[command(group(ArgGroup::new("part").multiple(true).args(["key", "reason", "comments", "steps"])
+    .conflicts_with_all(["location", "event"])))]
+pub(crate) struct Erase {
+    /// The key whose --version to erase.
+    #[arg(value_name = "KEY", requires = "versions", add = ArgValueCandidates::new(candidates::keys))]
+    location: Option<String>,
+    /// Versions of KEY; `kubectl confman history KEY` lists them.
+    #[arg(long = "version", value_name = "N", value_delimiter = ',', conflicts_with_all = ["request", "event"])]
+    versions: Vec<u64>,
+    /// Name or ID of a request: erase its values, or the parts that the next four flags name.
+    #[arg(long, value_name = "NAME|ID")]
+    request: Option<String>,
+    /// The request's value for this key.
+    #[arg(long, value_parser = ConfigKey::parse)]
+    key: Option<ConfigKey>,
+    /// The request's reason.
+    #[arg(long)]
+    reason: bool,
+    /// Comments on the request; `kubectl confman review REQUEST` shows their numbers.
+    #[arg(long = "comment", value_name = "N", value_delimiter = ',')]
+    comments: Vec<u64>,
+    /// The comments of decisions on the request; `kubectl confman review REQUEST` shows their steps.
+    #[arg(long = "step", value_name = "N", value_delimiter = ',')]
+    steps: Vec<usize>,
+    /// The comment of this audit event; `kubectl confman audit -o wide` shows the IDs.
+    #[arg(long, value_name = "EVENT_ID")]
+    event: Option<String>,
+    /// Erase the copies in this namespace and below; its admins decide. Default: the target's namespace, or for --event
+    /// the topmost `ConfigNamespace`, else /.
+    #[arg(long, value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
+    within: Option<String>,
+    /// Only show the plan.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not prompt.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> {
+    let (nodes, mut body) = Box::pin(find_targets(options, args)).await?;
+    body.namespace = match &args.within {
+        Some(within) => Box::pin(resolve_namespace(options, &nodes, within)).await?,
+        None => Box::pin(nearest_existing(&nodes, body.namespace)).await?,
+    };
+    let plan = Box::pin(Plan::load(options, &nodes, body)).await?;
+    if args.dry_run {
+        return options.output.print(&plan.view, || plan.render());
+    }
+    options.output.print_aside(&plan.render())?;
+    let advice = "Read the plan above, then add --yes";
+    if !args.yes && !confirm("Ask a second admin to erase this for good?", advice)? {
+        return Err(FailureKind::Rejected.with_message("no erasure was requested"));
+    }
+    let opened = nodes.client.request_erasure(&plan.body).await;
+    let opened = opened.map_err(|error| nodes.to_failure("request the erasure", &error))?;
+    let id = opened.request_id.as_ref().map_or("", RequestId::as_str);
+    let status = match http_api::get_request(&nodes, id).await {
+        Ok(request) => status_message(&request),
+        Err(_) => format!("{id}: requested"),
+    };
+    let prefix = prefix_for_second_admin(options, &nodes);
+    options.output.print(&opened, || {
+        sanitize(&format!(
+            "{status}\nNothing is erased until another admin approves:\n  {prefix} approve {id}\n"
+        ))
+    })
+}
+
+/// Connects to the nodes that have the targets. The body's namespace is theirs, which may have been deleted.
+async fn find_targets(options: &Options, args: &Erase) -> Result<(NodeConnection, ErasureBody), Failure> {
+    if let Some(name) = &args.request {
+        let (nodes, id) = Box::pin(connect_to_request(options, name)).await?;
+        let namespace = http_api::get_request(&nodes, id.as_str()).await?.namespace;
+        let targets = request_targets(args, &id);
+        return Ok((nodes, ErasureBody { namespace, targets }));
+    }
+    let path = args.location.as_deref().or(args.within.as_deref());
+    let (nodes, location) = Box::pin(backend::connect_to_location(options, path)).await?;
+    let mut targets = Vec::from_iter(args.event.clone().map(|id| ErasureTarget::Event { id }));
+    for version in &args.versions {
+        targets.push(ErasureTarget::Version {
+            namespace: location.namespace.clone(),
+            key: location.require_key()?.clone(),
+            version: *version,
+        });
+    }
+    let namespace = location.namespace;
+    Ok((nodes, ErasureBody { namespace, targets }))
+}
+
+fn request_targets(args: &Erase, id: &RequestId) -> Vec<ErasureTarget> {
+    let mut targets = Vec::from_iter(args.reason.then(|| ErasureTarget::Reason { request_id: id.clone() }));
+    targets.extend(args.comments.iter().map(|number| ErasureTarget::Comment {
+        request_id: id.clone(),
+        number: *number,
+    }));
+    targets.extend(args.steps.iter().map(|index| ErasureTarget::Step {
+        request_id: id.clone(),
+        index: *index,
+    }));
+    if args.key.is_some() || targets.is_empty() {
+        targets.push(ErasureTarget::Values {
+            request_id: id.clone(),
+            key: args.key.clone(),
+        });
+    }
+    targets
+}
+
+async fn resolve_namespace(options: &Options, nodes: &NodeConnection, text: &str) -> Result<NamespacePath, Failure> {
+    if nodes.object_uid.is_none() {
+        return backend::parse_namespace(text);
+    }
+    ConfigLocation::find(&Connection::open(options)?, text)
+        .await?
+        .as_namespace()
+}
+
+/// A deleted namespace keeps its history, which the admins of its nearest ancestor govern.
+async fn nearest_existing(nodes: &NodeConnection, namespace: NamespacePath) -> Result<NamespacePath, Failure> {
+    let paths: Vec<_> = namespace.self_and_ancestors().collect();
+    for path in paths {
+        let found = nodes.client.get_namespace(&path).await;
+        let found = found.map_err(|error| nodes.to_failure(&format!("read namespace {path}"), &error))?;
+        if found.is_some() {
+            return Ok(path);
+        }
+    }
+    Ok(namespace)
+}
+
+/// The second admin has their own context, so this names only where the cluster is.
+fn prefix_for_second_admin(options: &Options, nodes: &NodeConnection) -> String {
+    let Some(connection) = nodes.object_uid.as_ref().and_then(|_| Connection::open(options).ok()) else {
+        return KUBECTL_CONFMAN.to_string();
+    };
+    let cluster = options
+        .confman
+        .as_ref()
+        .map(|it| format!(" --confman {}", shell_quote(it)));
+    let namespace = shell_quote(&connection.namespace);
+    format!("kubectl confman -n {namespace}{}", cluster.unwrap_or_default())
+}

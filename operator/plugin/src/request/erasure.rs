@@ -1,0 +1,221 @@
+//! Shows what an erasure removes, waits for its end, and finds the open ones. An erasure has no Kubernetes object, so
+//! all of this asks the nodes.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use confman_api::client::RequestFilter;
+use confman_api::comment::CommentView;
+use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FINISHED};
+use confman_api::ids::RequestId;
+use confman_api::internal::Operation;
+use confman_api::principal::Principal;
+use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
+use confman_crds::PublishRequest;
+use kube::ResourceExt as _;
+
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::failure::Failure;
+use crate::output::table::{Cell, Table, WARNING};
+use crate::request::outcome::with_progress;
+use crate::request::{format_fields, inbox, is_final};
+use crate::text::sanitize;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Returns what `request` asks to erase; `None` if it is no erasure.
+pub(crate) fn body_of(request: &PublishRequestView) -> Option<ErasureBody> {
+    let erasure = request.erasure.as_ref().filter(|it| !it.targets.is_empty())?;
+    Some(ErasureBody {
+        namespace: request.namespace.clone(),
+        targets: erasure.targets.clone(),
+    })
+}
+
+/// The copies that an erasure would find now.
+pub(crate) struct Plan {
+    pub(crate) body: ErasureBody,
+    pub(crate) view: ErasureView,
+    /// The requests in the caller's Kubernetes namespace, if they can be read.
+    objects: Vec<PublishRequest>,
+}
+
+impl Plan {
+    pub(crate) async fn load(options: &Options, nodes: &NodeConnection, body: ErasureBody) -> Result<Self, Failure> {
+        let view = nodes.client.plan_erasure(&body).await;
+        let view = view.map_err(|error| nodes.to_failure(&format!("erase within {}", body.namespace), &error))?;
+        let connection = nodes.object_uid.as_ref().and_then(|_| Connection::open(options).ok());
+        let objects = match connection {
+            Some(connection) => connection.list::<PublishRequest>().await.unwrap_or_default(),
+            None => Vec::new(),
+        };
+        Ok(Self { body, view, objects })
+    }
+
+    pub(crate) fn render(&self) -> String {
+        let targets: Vec<_> = self
+            .body
+            .targets
+            .iter()
+            .map(|it| self.with_names(it.to_string()))
+            .collect();
+        let fields = format_fields([
+            ("Erases", targets.join("\n")),
+            ("Within", self.body.namespace.to_string()),
+        ]);
+        let copies = match (self.view.copies.is_empty(), self.view.truncated) {
+            (true, _) => "No copy is left in the namespaces that you may read.\n".to_owned(),
+            (false, false) => self.format_copies(self.view.copies.iter()),
+            (false, true) => self.format_copies(self.view.copies.iter()) + "… and more\n",
+        };
+        let notes = self.view.beyond_reach.iter().cloned().chain(self.object_advice());
+        let notes: Vec<_> = notes.map(|it| sanitize(&it)).collect();
+        format!(
+            "{fields}\n{copies}\n{WARNING}Beyond reach:{WARNING:#}\n- {}\n",
+            notes.join("\n- ")
+        )
+    }
+
+    /// Lists the copies that stay; empty if there are none.
+    pub(crate) fn render_kept(&self) -> String {
+        let mut kept = self.view.copies.iter().filter(|it| it.kept.is_some()).peekable();
+        match kept.peek() {
+            Some(_) => self.format_copies(kept),
+            None => String::new(),
+        }
+    }
+
+    fn format_copies<'a>(&self, copies: impl Iterator<Item = &'a CopyView>) -> String {
+        let mut table = Table::new(&["NAMESPACE", "COPY", "PLAN"]);
+        for copy in copies {
+            let plan = match &copy.kept {
+                Some(why) => Cell::styled(self.with_names(format!("stays: {why}")), WARNING),
+                None => "erase".into(),
+            };
+            let place = self.with_names(copy.place.clone());
+            table.add_row([copy.namespace.as_str().into(), place.into(), plan]);
+        }
+        table.to_string()
+    }
+
+    /// The nodes name a request by the UID of its object, which users do not know.
+    fn with_names(&self, text: String) -> String {
+        let named = self
+            .objects
+            .iter()
+            .filter_map(|it| Some((it.metadata.uid.as_ref()?, it)));
+        named.fold(text, |text, (uid, object)| text.replace(uid, &object.name_any()))
+    }
+
+    /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value.
+    fn object_advice(&self) -> Option<String> {
+        let places: BTreeSet<_> = self.view.copies.iter().map(|it| &it.place).collect();
+        let has_copy = |it: &PublishRequest| places.contains(&format!("request {}", it.uid().unwrap_or_default()));
+        let holders: Vec<_> = self.objects.iter().filter(|it| has_copy(it)).collect();
+        let is_value = |it: &ErasureTarget| matches!(it, ErasureTarget::Version { .. } | ErasureTarget::Values { .. });
+        let erases_value = self.body.targets.iter().any(is_value);
+        let shows_copy = |it: &PublishRequest| erases_value && holders.iter().any(|holder| replaces(it, holder));
+        let found = self
+            .objects
+            .iter()
+            .filter(|it| is_final(it) && (has_copy(it) || shows_copy(it)));
+        let names: Vec<_> = found.map(PublishRequest::name_any).collect();
+        let namespace = self.objects.first().filter(|_| !names.is_empty())?.namespace()?;
+        Some(format!(
+            "These objects may hold it in their spec or status. Delete them afterwards:\n    kubectl -n {namespace} delete \
+             publishrequest {}",
+            names.join(" ")
+        ))
+    }
+}
+
+/// Whether the diff of `later` removes a line that `earlier` adds, in a request for one of the same keys.
+fn replaces(later: &PublishRequest, earlier: &PublishRequest) -> bool {
+    fn lines(object: &PublishRequest, sign: char) -> BTreeSet<&str> {
+        let diff = object.status.as_ref().and_then(|it| it.diff.as_deref());
+        let lines = diff.unwrap_or_default().lines();
+        lines.filter_map(|it| it.strip_prefix(sign)).collect()
+    }
+    later.spec.namespace_ref.name == earlier.spec.namespace_ref.name
+        && later.spec.keys().any(|key| earlier.spec.keys().any(|it| it == key))
+        && !lines(later, '-').is_disjoint(&lines(earlier, '+'))
+}
+
+/// Waits for the comment with which the nodes end the approved erasure `id`, and returns it.
+pub(crate) async fn await_end(nodes: &NodeConnection, id: &RequestId, timeout: Duration) -> Result<String, Failure> {
+    let hint = ".\nIt goes on without you, and the nodes comment on the request when it has finished";
+    let is_end = |it: &CommentView| it.author == Principal::nodes() && it.comment.starts_with(FINISHED);
+    with_progress(Some(timeout), hint, async |progress| {
+        progress.update(format!("{id} is being carried out"));
+        loop {
+            // An error is most likely an election, after which the new leader resumes the erasure.
+            let comments = collect_pages(async |paging| nodes.client.list_comments(id, &paging).await).await;
+            if let Some(end) = comments.unwrap_or_default().into_iter().find(is_end) {
+                return Ok(end.comment);
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    })
+    .await
+}
+
+/// Lists the open erasures, or only those that await the caller. Empty if the nodes do not say.
+pub(crate) async fn list_open(nodes: &NodeConnection, waiting_for_me: bool) -> Vec<PublishRequestItem> {
+    let filter = RequestFilter {
+        waiting_for_me,
+        ..RequestFilter::default()
+    };
+    let open = inbox::list_open(nodes, filter).await.unwrap_or_default();
+    let mut erasures = Vec::new();
+    for item in open.into_iter().filter(|it| it.operation == Operation::Govern) {
+        let request = nodes.client.get_publish_request(&item.id).await.ok().flatten();
+        erasures.extend(request.as_ref().and_then(body_of).map(|_| item));
+    }
+    erasures
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::request::example;
+
+    fn object(name: &str, diff: &str) -> PublishRequest {
+        let (mut object, _) = example(&json!({"state": "Published", "diff": diff}));
+        (object.metadata.name, object.metadata.uid) = (Some(name.to_owned()), Some(format!("uid-{name}")));
+        object
+    }
+
+    #[test]
+    fn plan_names_kept_copies_and_objects_but_not_the_value() {
+        let body = json!({"namespace": "/teams", "targets": [{"kind": "values", "requestId": "uid-pasted"}]});
+        let view = json!({"beyondReach": ["Rotate the secret."], "copies": [
+            {"namespace": "/teams/payments", "place": "request uid-pasted"},
+            {"namespace": "/teams/shop", "place": "version 2 of token", "kept": "it is live\u{1b}[2J"}]});
+        let plan = Plan {
+            body: serde_json::from_value(body).expect("a body"),
+            view: serde_json::from_value(view).expect("a view"),
+            objects: vec![
+                object("pasted", "+hunter2\n"),
+                object("fixed", "-hunter2\n+1\n"),
+                object("later", "-1\n+2\n"),
+            ],
+        };
+        let (text, kept) = (plan.render(), plan.render_kept());
+        for part in [
+            "the values of request pasted",
+            "stays: it is live\\u{1b}[2J",
+            "- Rotate the secret.",
+            "kubectl -n apps delete publishrequest pasted fixed\n",
+        ] {
+            assert!(text.contains(part), "{part}: {text}");
+        }
+        assert!(!text.contains("hunter2"), "{text}");
+        assert!(
+            kept.contains("version 2 of token") && !kept.contains("pasted"),
+            "{kept}"
+        );
+    }
+}

@@ -1,0 +1,122 @@
+//! `erase`: two admins who have only Kubernetes logins remove a pasted secret.
+
+use confman_operator_testing::wait::{ensure, eventually};
+
+use crate::cluster::{Cluster, OPS_API_KEY};
+use crate::reviews::assert_shows;
+
+const SECRET: &str = "pasted-hunter2";
+
+/// The name or ID with which the output of `submit` starts.
+fn request_name((screen, _): &(String, Option<i32>)) -> String {
+    screen.split(':').next().expect("a name").to_owned()
+}
+
+/// The ID in the command that `erase` suggests to the second admin.
+fn erasure_id((screen, _): &(String, Option<i32>)) -> String {
+    let (_, rest) = screen.split_once(" approve pr-").expect("a command");
+    format!("pr-{}", rest.split_whitespace().next().expect("a number"))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_admins_erase_pasted_value_and_comments() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    let pasted = request_name(&run(&format!("submit payments/db {SECRET}")));
+    assert_shows(&run(&format!("comment {pasted} also-{SECRET}")), 0, &[]);
+    let approved = confirm(&format!("approve {pasted} -m saw-{SECRET} --context bob"));
+    assert_shows(&approved, 0, &["published"]);
+
+    let erase = "erase payments/db --version 1 --context platform";
+    assert_shows(&run(erase), 3, &["it is the live value"]);
+    let fixed = request_name(&run("submit payments/db harmless"));
+    assert_shows(&confirm(&format!("approve {fixed} --context bob")), 0, &["version 2"]);
+    assert_shows(&run("erase payments/db --version 1 --dry-run"), 3, &["cannot erase"]);
+    let plan = run(&format!("{erase} --dry-run"));
+    let parts = [
+        "version 1 of db",
+        "Rotate the secret",
+        "delete publishrequest",
+        &pasted,
+        &fixed,
+    ];
+    assert_shows(&plan, 0, &parts);
+    assert!(!plan.0.contains(SECRET), "{}", plan.0);
+    assert_shows(&run(erase), 2, &["add --yes"]);
+    assert_shows(&run("review --all"), 0, &["No request is open"]);
+
+    let requested = confirm(erase);
+    assert_shows(
+        &requested,
+        0,
+        &["version 1 of db", "user:bob", "another admin approves"],
+    );
+    let id = erasure_id(&requested);
+    for line in ["status --context bob", "review --context bob"] {
+        assert_shows(&run(line), 0, &[&id, "erase every copy"]);
+    }
+    assert_shows(&run(&format!("review {id} --context bob")), 0, &["Beyond reach"]);
+    assert_shows(&confirm(&format!("approve {id} --context platform")), 3, &[]);
+    let approved = confirm(&format!("approve {id} --context bob"));
+    assert_shows(&approved, 0, &["version 1 of db", "the erasure has finished"]);
+    assert_shows(&run("history payments/db"), 0, &["(erased)", "harmless"]);
+    assert_shows(&run("rollback payments/db --to-version 1"), 3, &["was erased"]);
+    assert_shows(&run(&format!("revert {fixed}")), 3, &["was erased"]);
+
+    let numbered = ["#1 user:ada", "step 1: Approved by user:bob", "Erased values"];
+    assert_shows(&run(&format!("review {pasted}")), 0, &numbered);
+    let erase = format!("erase --request {pasted} --comment 1 --step 1 --yes --context platform");
+    let rejected = confirm(&format!("reject {} --context bob", erasure_id(&run(&erase))));
+    assert_shows(&rejected, 0, &["comment 1 on request", "rejected"]);
+    let withdrawn = run(&format!("withdraw {} --context platform", erasure_id(&run(&erase))));
+    assert_shows(&withdrawn, 0, &["withdrawn"]);
+    let id = erasure_id(&run(&erase));
+    let direct = run(&format!("review {id} --no-kubernetes --api-key {OPS_API_KEY}"));
+    assert_shows(&direct, 0, &["comment 1 on request", "audit event"]);
+    assert_shows(&confirm(&format!("approve {id} --context bob")), 0, &["has finished"]);
+
+    // The object keeps its spec, so the request is read from the nodes, by its ID.
+    let (uid, _) = terminal.capture(&format!(
+        "kubectl get publishrequest {pasted} -o jsonpath={{.metadata.uid}}"
+    ));
+    for line in [
+        format!("review {uid}").as_str(),
+        "audit payments -o json",
+        "history payments/db -o json",
+    ] {
+        let output = run(line);
+        assert_shows(&output, 0, &["erased"]);
+        assert!(!output.0.contains(SECRET), "{}", output.0);
+    }
+    assert_shows(&run("audit --verify"), 0, &["is intact"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn config_set_with_erased_value_is_not_resubmitted() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(&format!("kubectl confman {line}"));
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    let set = serde_json::json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
+        "spec": {"namespaceRef": {"name": "payments"}, "values": {"db": SECRET}}});
+    assert_shows(&terminal.capture(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
+    let status = |field: &str| {
+        terminal
+            .capture(&format!("kubectl get configset app -o jsonpath={{.status.{field}}}"))
+            .0
+    };
+    eventually("the edit awaits review", async || {
+        let state = status("requestState");
+        ensure(state == "PendingReview", state)
+    })
+    .await;
+    let name = status("request");
+    let erase = format!("erase --request {name} --yes --context platform");
+    assert_shows(&run(&erase), 3, &["withdraw or reject that first"]);
+    assert_shows(&confirm(&format!("reject {name} --context bob")), 0, &[]);
+    let approved = confirm(&format!("approve {} --context bob", erasure_id(&run(&erase))));
+    assert_shows(&approved, 0, &["has finished"]);
+    assert_shows(&run("resubmit app"), 3, &["values that were erased", ": db"]);
+}
