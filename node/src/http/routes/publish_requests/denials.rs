@@ -13,7 +13,7 @@ use crate::auth::command::CredentialError;
 use crate::time::now;
 
 /// Returns the rejection that each decision by `caller` would get now. A Kubernetes login can only decide requests that
-/// are backed by a Kubernetes object.
+/// are backed by a Kubernetes object, and approve or reject an erasure.
 pub(super) fn compute_for_caller(
     view: &SnapshotView<'_>,
     position: LogPosition,
@@ -23,6 +23,7 @@ pub(super) fn compute_for_caller(
 ) -> Result<RefusalsView, ReadError> {
     let is_http_only = is_kubernetes_login && request.review_stamp_binding().is_none();
     let denial = |decision| {
+        let decides_erasure = request.erasure().is_some() && matches!(decision, Decision::Approve | Decision::Reject);
         let review = AuthenticatedReview {
             actor: caller.login.clone(),
             digest: request.digest,
@@ -38,7 +39,7 @@ pub(super) fn compute_for_caller(
             .as_ref()
             .map(RefusalView::from_rejection);
         Ok::<_, ReadError>(rejected.or_else(|| {
-            is_http_only.then(|| RefusalView {
+            (is_http_only && !decides_erasure).then(|| RefusalView {
                 code: "kubernetesLogin".to_owned(),
                 message: format!("this request was made over HTTP; {}", CredentialError::KubernetesOnly),
             })
