@@ -97,4 +97,7 @@ pub struct ActivityValue {
     /// Why `value` and `type` are absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub omitted: Option<OmissionReason>,
+    /// True if the value was erased. It is then omitted as a secret.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub erased: bool,
 }

@@ -118,7 +118,7 @@ pub(super) fn describe_key(
                 None => inherited_origin(scan, event, key, request)?,
             };
             *side = origin
-                .map(|(owner, version)| load_side(values, owner, key, version))
+                .map(|(owner, version)| load_side(scan.view, values, owner, key, version))
                 .transpose()?;
         }
         replaced = scan.view.entry(namespace, key)?.map(|entry| entry.last_version) != change.new_version;
@@ -146,6 +146,7 @@ pub(super) fn describe_key(
 }
 
 fn load_side(
+    view: &SnapshotView<'_>,
     values: &mut ValueLoader<'_, '_>,
     namespace: NamespacePath,
     key: &ConfigKey,
@@ -155,12 +156,15 @@ fn load_side(
         AuditValue::Shown { value, value_type } => (Some(value), Some(value_type), None),
         AuditValue::Omitted(reason) => (None, None, Some(reason)),
     };
+    let erased = omitted == Some(OmissionReason::Secret)
+        && view.version(&namespace, key, version)?.is_some_and(|it| it.is_erased());
     Ok(ActivityValue {
         namespace,
         version,
         value,
         value_type,
         omitted,
+        erased,
     })
 }
 
