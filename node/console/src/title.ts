@@ -1,4 +1,5 @@
-import { count } from "./text";
+import { isErasure } from "./erasure";
+import { capitalized, count } from "./text";
 
 interface Summary {
   operation: string;
@@ -13,8 +14,8 @@ const MAX_TITLE = 100;
 const VERBS: Record<string, string> = { Delete: "Delete", Rollback: "Roll back" };
 
 /** As in "Delete 3 keys". */
-export function subjectOf({ operation, key, keys }: Summary): string {
-  if (operation === "Govern") return "Change governance";
+export function subjectOf({ operation, key, keys, reason }: Summary): string {
+  if (operation === "Govern") return isErasure({ operation, reason }) ? "Erase history" : "Change governance";
   return `${VERBS[operation] ?? "Change"} ${key ?? count(keys ?? 0, "key")}`;
 }
 
@@ -22,7 +23,8 @@ export function subjectOf({ operation, key, keys }: Summary): string {
 export function titleOf(request: Summary, maxLength = MAX_TITLE): string {
   if (request.deletesNamespace) return "Delete this namespace";
   if (request.recoversAdmins) return "Recover root admins";
-  const line = Array.from(request.reason?.trim().split(/\r?\n/)[0] ?? "");
+  const first = request.reason?.trim().split(/\r?\n/)[0] ?? "";
+  const line = Array.from(isErasure(request) ? capitalized(first) : first);
   if (line.length === 0) return subjectOf(request);
   return line.slice(0, maxLength).join("") + (line.length > maxLength ? "…" : "");
 }

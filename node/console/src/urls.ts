@@ -20,7 +20,7 @@ export const urls = {
   request: (id: string): string => `/requests/${encodeURIComponent(id)}`,
   browse: (namespace: string, query: Query = {}): string => withQuery(`/browse${namespace}`, query),
   edit: (namespace: string, key?: string): string => withQuery(`/edit${namespace}`, { key }),
-  history: (namespace: string, key: string): string => withQuery(`/history${namespace}`, { key }),
+  history: (namespace: string, key: string, to?: number): string => withQuery(`/history${namespace}`, { key, to }),
   compare: (query: Query = {}): string => withQuery("/compare", query),
   audit: (query: Query = {}): string => withQuery("/audit", query),
   activity: (namespace: string, query: Query = {}): string => withQuery(`/activity${namespace}`, query),

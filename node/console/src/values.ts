@@ -6,11 +6,13 @@ import { formatBytes, shortDigest } from "./text";
 export type Content =
   | { kind: "absent" }
   | { kind: "masked" }
+  | { kind: "erased" }
   | { kind: "binary"; size: number; digest?: string | null }
   | { kind: "value"; type: string; value: unknown };
 
 export const ABSENT: Content = { kind: "absent" };
 export const MASKED: Content = { kind: "masked" };
+export const ERASED: Content = { kind: "erased" };
 export const MASK = "••••••••";
 
 /** What the API's views of a value have in common. */
@@ -19,6 +21,7 @@ export interface Stored {
   value?: unknown;
   digest?: string | null;
   sensitive?: boolean;
+  erased?: boolean;
 }
 
 export function isObject(value: unknown): value is Record<string, unknown> {
@@ -31,6 +34,7 @@ function typeOf(value: unknown): string {
 }
 
 export function contentOf(stored: Stored | undefined): Content {
+  if (stored?.erased) return ERASED;
   if (stored?.sensitive) return MASKED;
   if (stored?.value === undefined) return ABSENT;
   if (stored.type === "binary" && typeof stored.value === "string") {
@@ -57,6 +61,7 @@ export function formatJson(value: unknown): string {
 export function textOf(content: Content, quoted = false): string | undefined {
   switch (content.kind) {
     case "absent":
+    case "erased":
       return undefined;
     case "masked":
       return MASK;

@@ -53,7 +53,9 @@ async function watch(namespace: string, signal: AbortSignal, setConnected: (is: 
   const onEvent = ({ id, event, data }: EventSourceMessage): void => {
     if (event === "values" || event === "workflow" || event === "comment" || event === "governance") {
       noteIndex(parseInt(id ?? "0"));
-      noteChange(event, (JSON.parse(data) as Schemas["ChangeView"]).namespace);
+      const { namespace: changed, request } = JSON.parse(data) as Schemas["ChangeView"];
+      // An erasure changes the history, and only a comment on its request tells of that.
+      noteChange(event === "comment" && request?.state === "Published" ? "values" : event, changed);
     } else if (event === "reset") {
       noteChange("governance");
     } else if (event === "ready" && from === undefined) {

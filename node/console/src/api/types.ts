@@ -58,8 +58,18 @@ export interface Delivery {
   }[];
 }
 
-export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance"> & {
+export type ErasureTarget =
+  | { kind: "version"; namespace: string; key: string; version: number }
+  | { kind: "values"; requestId: string; key?: string }
+  | { kind: "reason"; requestId: string }
+  | { kind: "comment"; requestId: string; number: number }
+  | { kind: "step"; requestId: string; index: number }
+  | { kind: "event"; id: string };
+
+export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance" | "erasure"> & {
+  /** Absent for an erasure, although its operation is Govern. */
   governance?: GovernanceChange;
+  erasure?: { targets?: ErasureTarget[]; erasedKeys?: string[] } | null;
   delivery?: Delivery | null;
 };
 

@@ -12,10 +12,10 @@ import { Name, Visible } from "./Visible";
 
 /** For an open request or a dry run. */
 export function Consequences({ request }: { request: PublishRequest }): ReactNode {
-  const { namespace, review, state, governance } = request;
+  const { namespace, review, state, operation } = request;
   const isFrozen = Boolean(useNamespace(namespace)?.effective?.freeze);
   // A request for values has a notice about its own namespace's freeze already.
-  const waiting = state !== "Approved" && (governance || !isFrozen) ? review?.waiting : undefined;
+  const waiting = state !== "Approved" && (operation === "Govern" || !isFrozen) ? review?.waiting : undefined;
   return (
     <>
       {review?.needsAdmin && (

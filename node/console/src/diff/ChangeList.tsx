@@ -116,6 +116,8 @@ function ChangeCard(props: Slots & { change: Change; isSplit: boolean }): ReactN
       )}
       {!isOpen ? null : isReading ? (
         <Pending query={base} />
+      ) : after.kind === "erased" ? (
+        <p className="padded muted">Erased: this value was removed from the history.</p>
       ) : isMasked ? (
         <p className="padded muted">
           <LockIcon /> This value is secret, so it is not shown.
@@ -123,8 +125,11 @@ function ChangeCard(props: Slots & { change: Change; isSplit: boolean }): ReactN
       ) : (
         <>
           {!before && <p className="diff-note">The earlier content is not available. This is what was requested.</p>}
+          {before?.kind === "erased" && <p className="diff-note">The earlier value was erased.</p>}
           {patch?.truncated && <p className="diff-note">The inherited value may differ in more places than these.</p>}
-          {texts[0] === texts[1] && <p className="diff-note">The text is the same on both sides.</p>}
+          {before?.kind !== "erased" && texts[0] === texts[1] && (
+            <p className="diff-note">The text is the same on both sides.</p>
+          )}
           <DiffTable before={texts[0]} after={texts[1]} isSplit={isSplit && before !== undefined} />
         </>
       )}

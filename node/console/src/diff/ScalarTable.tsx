@@ -95,7 +95,9 @@ const ValueCells = memo(function ValueCells({ change }: { change: Change }): Rea
     const origin = effective?.[side]?.namespace;
     return (
       <td key={side} className="value" data-kind={kind}>
-        {line && isMasked ? (
+        {change[side]?.kind === "erased" ? (
+          <em>Erased</em>
+        ) : line && isMasked ? (
           <span>
             <LockIcon size={12} /> <em>Secret</em>
           </span>

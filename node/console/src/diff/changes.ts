@@ -9,7 +9,7 @@ import type {
   Schemas,
 } from "../api/types";
 import { pointerTokens } from "../paths";
-import { ABSENT, type Content, contentOf, isObject, MASKED, textOf, typeName } from "../values";
+import { ABSENT, type Content, contentOf, ERASED, isObject, MASKED, textOf, typeName } from "../values";
 
 export interface Change {
   key: string;
@@ -174,11 +174,13 @@ export function changesOf(request: PublishRequest): Change[] {
   const entries = diff?.entries ?? [];
   const byKey = request.key ? new Map([[request.key, entries]]) : entriesByKey(entries);
   const effectiveByKey = new Map(request.review?.effective?.map((each) => [each.key, each]));
+  const erased = new Set(request.erasure?.erasedKeys);
   return requestedChanges(request).map((change) => {
     const { key, toVersion } = change;
     const effective = effectiveByKey.get(key);
     const note = toVersion ? `Rollback to version ${toVersion}` : undefined;
-    return { key, note, effective, ...sidesOf(request, change, byKey.get(key) ?? [], effective) };
+    const sides = sidesOf(request, change, byKey.get(key) ?? [], effective);
+    return { key, note, effective, ...sides, after: erased.has(key) ? ERASED : sides.after };
   });
 }
 

@@ -272,6 +272,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
         <div className="row">
           {workflow && <Link href={urls.request(workflow.requestId)}>{workflow.requestId.slice(0, 13)}</Link>}
           {change?.newVersion != null && <span className="muted">version {change.newVersion}</span>}
+          {action === "entry.described" && workflow && !resource.key && <span>started the erasure</span>}
           {pull && (
             <span>
               {pull.approvals.length > 0 ? "approved in" : "no approval counts in"} pull request{" "}

@@ -20,6 +20,7 @@ import { ProposeDialog } from "../diff/ProposeDialog";
 import { keyTarget } from "../paths";
 import { setQuery, urls, useQueryParameters } from "../urls";
 import { contentOf, summaryOf } from "../values";
+import { EraseButton } from "./erasure/EraseButton";
 
 type Version = Schemas["VersionView"];
 
@@ -106,11 +107,18 @@ function KeyHistory({ namespace, name: key }: { namespace: string; name: string 
             key={version.version}
             version={version}
             onRollBack={
-              version === newest || version.deleted
+              version === newest || version.deleted || version.erased
                 ? undefined
                 : () => setRollback({ to: version.version, live: newest.deleted ? 0 : newest.version })
             }
-          />
+          >
+            {!version.live && !version.deleted && (
+              <EraseButton
+                namespace={namespace}
+                target={{ kind: "version", namespace, key, version: version.version }}
+              />
+            )}
+          </VersionRow>
         ))}
       </ul>
       <LoadMore pages={versions} />
@@ -132,7 +140,14 @@ function Difference(props: { name: string; versions: Version[]; from: number; to
   return <ChangeList changes={changes} heading={from === 0 ? `Version ${to}` : `Version ${from} → ${to}`} />;
 }
 
-function VersionRow({ version, onRollBack }: { version: Version; onRollBack?: () => void }): ReactNode {
+interface RowProps {
+  version: Version;
+  onRollBack?: () => void;
+  /** Further buttons. */
+  children: ReactNode;
+}
+
+function VersionRow({ version, onRollBack, children }: RowProps): ReactNode {
   const { version: number, requestId, approvers } = version;
   return (
     <li>
@@ -141,6 +156,7 @@ function VersionRow({ version, onRollBack }: { version: Version; onRollBack?: ()
           <strong>Version {number}</strong>
           {version.live && <Label tone="success">Live</Label>}
           {version.deleted && <Label tone="danger">Deleted</Label>}
+          {version.erased && <Label tone="warning">Erased</Label>}
           <Expiry at={version.expiresAt} />
           {version.pinned && <Label>Pinned</Label>}
           <span className="mono clip grow">
@@ -172,6 +188,7 @@ function VersionRow({ version, onRollBack }: { version: Version; onRollBack?: ()
             Roll back
           </Button>
         )}
+        {children}
       </div>
     </li>
   );

@@ -59,7 +59,7 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
 
   await node.call("ada", "PUT", "/namespaces/terms:freeze", { freeze: { reason: "Stocktaking" } });
   await button(page, "Undo").click();
-  await page.getByLabel("Reason").fill("It crashes");
+  await page.getByRole("dialog").getByLabel("Reason").fill("It crashes");
   await button(page, "Undo now").click();
   await expectState(page, "Undone");
   await expect(region(page, "Timeline")).toContainText(/undid this.*It crashes/);

@@ -64,7 +64,8 @@ function Values({ namespace, change: { key, before, after } }: { namespace: stri
     const text = changesType && side.type === "string" ? JSON.stringify(side.value) : summaryOf(side);
     return (
       <span>
-        {side.omitted === "secret" && (
+        {side.erased && <span className="muted">erased</span>}
+        {side.omitted === "secret" && !side.erased && (
           <span className="muted">
             <LockIcon size={14} /> secret
           </span>

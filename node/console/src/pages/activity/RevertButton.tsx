@@ -39,6 +39,7 @@ export function RevertButton({ change }: { change: Activity }): ReactNode {
   const isReadable = useNamespace(namespace) !== undefined;
   if (!isReadable || !me.roles.some((held) => held.role !== "viewer" && isWithin(namespace, held.namespace)))
     return null;
+  if (change.keys.some(({ before }) => before?.erased)) return null;
   const action = actionFor(change);
   const onClose = (): void => setOpen(undefined);
   const title = `Revert the change to ${change.keys[0]?.key ?? namespace}`;

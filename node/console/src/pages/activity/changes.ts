@@ -18,10 +18,14 @@ export function changesValues({ action }: Activity): boolean {
   return action.startsWith("config.");
 }
 
-export function kindOf({ action, request }: Activity): [label: string, tone?: string] {
+export function kindOf({ action, request, reason, keys }: Activity): [label: string, tone?: string] {
   if (action === "config.published") return ["Published", "done"];
   if (action === "config.unreviewed") return ["Direct write", "warning"];
   if (action === "config.rolled-back") return [request ? "Undo" : "Rollback", "warning"];
+  // Sweeps have no action of their own. Only a reader of their namespace gets the reason.
+  if (action === "entry.described" && keys.length === 0) {
+    return request ? ["Erasure", "danger"] : [reason ? "Re-encryption" : "Settings"];
+  }
   return [action === "entry.described" ? "Key settings" : "Settings"];
 }
 
@@ -39,7 +43,7 @@ export function inverseOf({ namespace, keys }: Activity): KeyChange[] {
 function valueCells(side: ActivityKey["before"]): string[] {
   if (!side) return ["", "", ""];
   const text = side.omitted ? "" : typeof side.value === "string" ? side.value : JSON.stringify(side.value);
-  return [text, side.omitted ?? side.type ?? "", side.namespace];
+  return [text, side.erased ? "erased" : (side.omitted ?? side.type ?? ""), side.namespace];
 }
 
 /** One line for each key. */

@@ -14,14 +14,11 @@ import { urls } from "../../urls";
 
 /** What can be done about a closed request. */
 export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
-  if (request.governance) return null;
+  if (request.operation === "Govern") return null;
   // Resubmitting an activation would replace its standby change.
   if (request.temporary?.activates) return null;
-  return request.state === "Published" && !request.undone ? (
-    <Revert request={request} />
-  ) : (
-    <Resubmit request={request} />
-  );
+  if (request.state === "Published" && !request.undone) return <Revert request={request} />;
+  return request.erasure?.erasedKeys?.length ? null : <Resubmit request={request} />;
 }
 
 function Revert({ request }: { request: PublishRequest }): ReactNode {

@@ -13,7 +13,7 @@ import { summaryOf } from "../../values";
 const MAX_LISTED = 5;
 
 /** Why a request can no longer be published, and what was published instead. */
-export function Outdated({ request: { namespace, review, governance } }: { request: PublishRequest }): ReactNode {
+export function Outdated({ request: { namespace, review, operation } }: { request: PublishRequest }): ReactNode {
   const outdated = review?.outdated;
   const conflicts = review?.conflicts ?? [];
   if (!outdated && conflicts.length === 0) return null;
@@ -35,7 +35,7 @@ export function Outdated({ request: { namespace, review, governance } }: { reque
       {outdated && (
         <p>
           It cannot be approved or published. Withdraw or reject it, then{" "}
-          {governance ? "make the change again" : "edit and resubmit it"} if it is still needed.
+          {operation === "Govern" ? "make the change again" : "edit and resubmit it"} if it is still needed.
         </p>
       )}
     </Notice>

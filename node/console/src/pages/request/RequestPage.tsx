@@ -10,6 +10,7 @@ import { useIsUnreadable, useRequest } from "../../api/queries";
 import type { PublishRequest, Warning } from "../../api/types";
 import { Consequences, Impact, Warnings } from "../../components/consequences";
 import { FreezeNotice } from "../../components/FreezeNotice";
+import { onDemand } from "../../components/onDemand";
 import { Facts, Label, NamespaceLink, PageHeader } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
@@ -21,10 +22,12 @@ import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import { CutContext } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
+import { isErasure } from "../../erasure";
 import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
 import { titleOf } from "../../title";
 import { urls } from "../../urls";
+import { EraseSection } from "../erasure/EraseSection";
 import { RequestRollout } from "../rollout/RolloutPanel";
 import { Activate, ActiveUntil, Failure } from "../standby/Activation";
 import { AffectedReaders } from "./AffectedReaders";
@@ -38,6 +41,8 @@ import { ReviewForm } from "./ReviewForm";
 import { TermsPanel } from "./TermsPanel";
 import { Timeline } from "./Timeline";
 import { Undo } from "./Undo";
+
+const ErasureReview = onDemand("erasure", async () => (await import("../erasure/ErasureReview")).ErasureReview);
 
 /** Three lines on a phone. */
 const MAX_HEADING = 72;
@@ -74,11 +79,14 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
   const owner = object ?? governance?.settings?.claim;
   const title = titleOf({ ...request, keys: changes.length }, MAX_HEADING);
   const unchanged = request.changes?.filter((change) => change.unchanged).length ?? 0;
+  const erases = isErasure(request);
   const action = deletesNamespace
     ? "delete"
-    : governance
-      ? "change the governance of"
-      : `change ${count(changes.length, "key")} in`;
+    : erases
+      ? "erase history in"
+      : governance
+        ? "change the governance of"
+        : `change ${count(changes.length, "key")} in`;
   const { temporary } = request;
   const submittedAt = request.steps[0]?.at;
   const coauthors = request.contributors.filter((name) => name !== request.requestedBy);
@@ -113,7 +121,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
       </PageHeader>
       <div className="with-sidebar">
         <div className="stack">
-          {reason && !deletesNamespace && (reason.trim() !== title || splitLinks(reason).length > 1) && (
+          {reason && !deletesNamespace && !erases && (reason.trim() !== title || splitLinks(reason).length > 1) && (
             <section className="panel" aria-label="Reason">
               <div className="panel-header">
                 <Principal name={request.requestedBy} avatar /> <span className="muted">gave this reason</span>
@@ -122,12 +130,16 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             </section>
           )}
           <Notices request={request} />
-          {state === "Published" && !governance && !isUnreadable && <RequestRollout request={request} />}
+          {state === "Published" && request.operation !== "Govern" && !isUnreadable && (
+            <RequestRollout request={request} />
+          )}
           {request.delivery && <Delivery delivery={request.delivery} />}
           <PullRequests request={request} />
           {!recoversAdmins && <TermsPanel request={request} />}
           <CutContext value={cutContext}>
-            {governance ? (
+            {erases ? (
+              <ErasureReview request={request} />
+            ) : governance ? (
               <>
                 <EffectiveChanges changes={review?.effective ?? []} />
                 {!deletesNamespace && <ChangeList changes={changes} heading="Governance change" />}
@@ -175,6 +187,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
               ]}
             />
           </section>
+          <EraseSection request={request} />
         </aside>
       </div>
     </>
@@ -259,7 +272,7 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
           )}
         </Notice>
       )}
-      {isPublishable && !governance && !waiting && <FreezeNotice namespace={request.namespace} />}
+      {isPublishable && request.operation !== "Govern" && !waiting && <FreezeNotice namespace={request.namespace} />}
       <Outdated request={request} />
       {loosening && (
         <Notice

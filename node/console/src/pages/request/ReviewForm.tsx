@@ -122,7 +122,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       )}
       {main === "approve" &&
         !request.standby &&
-        !request.governance &&
+        request.operation !== "Govern" &&
         !review?.outdated &&
         effective &&
         effective.workflow.publish !== "manual" && (

@@ -41,7 +41,7 @@ export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
     <div className="stack tight">
       <Textarea
         aria-label={name ? `Your comment on ${name}` : "Add a comment"}
-        placeholder="Ask a question or reply. Comments cannot be edited or deleted."
+        placeholder="Ask a question or reply. Comments cannot be edited, so keep secrets out."
         rows={2}
         resize="vertical"
         autoFocus={onClose !== undefined}

@@ -1,0 +1,57 @@
+// What an erasure names, and how to tell its requests and traces from others.
+import type { Comment, ErasureTarget, Namespace, PublishRequest } from "./api/types";
+import { ancestorsOf, isWithin, joinPath } from "./paths";
+
+const NODES = "user:system:confman-node";
+const FINISHED = /^the erasure has finished(?:; .*: (\d+))?$/;
+
+/** Lists have no targets, but the nodes write the reason of every governance request. */
+export function isErasure({ operation, reason }: { operation: string; reason?: string | null }): boolean {
+  return operation === "Govern" && reason?.startsWith("erase every copy of ") === true;
+}
+
+/** False for what the nodes wrote, and for what an erasure has left. */
+export function isErasableText(text: string, author: string): boolean {
+  return author !== NODES && !/^\[erased by pr-\d+\]$/.test(text);
+}
+
+/** Undefined until the nodes report the end. `inUse` counts the copies that they had to leave. */
+export function outcomeOf(comments: Comment[]): { at: string; inUse: number } | undefined {
+  const report = comments.find(({ author, comment }) => author === NODES && FINISHED.test(comment));
+  return report && { at: report.at, inUse: Number(FINISHED.exec(report.comment)?.[1] ?? 0) };
+}
+
+export function describeTarget(target: ErasureTarget): string {
+  switch (target.kind) {
+    case "version":
+      return `version ${target.version} of ${joinPath(target.namespace, target.key)}`;
+    case "values":
+      return `${target.key ? `the value of ${target.key} in` : "the values of"} request ${target.requestId}`;
+    case "reason":
+      return `the reason of request ${target.requestId}`;
+    case "comment":
+      return `comment ${target.number} on request ${target.requestId}`;
+    case "step":
+      return `the comment on step ${target.index} of request ${target.requestId}`;
+    case "event":
+      return `the comment of audit event ${target.id}`;
+  }
+}
+
+/** The keys for which a request stores a value, even one that changed nothing. */
+export function keysWithValues(request: PublishRequest): string[] {
+  const changes = request.key ? [{ key: request.key, operation: request.operation }] : (request.changes ?? []);
+  return changes.filter(({ operation }) => operation === "Put" || operation === "Rollback").map(({ key }) => key);
+}
+
+/** The nearest namespace above `scope` whose erasure would reach all `paths`; undefined if that of `scope` does. */
+export function widerScope(scope: string, paths: string[], namespaces: Namespace[]): string | undefined {
+  const lineages = new Map(namespaces.map(({ path, effective }) => [path, effective?.inheritsFrom]));
+  // Like a role, an erasure ends at `inherit: false`, unless it is the root's.
+  const reachesAll = (from: string): boolean =>
+    from === "/" ||
+    paths.every((path) => path === from || (lineages.get(path)?.includes(from) ?? isWithin(path, from)));
+  if (reachesAll(scope)) return undefined;
+  const above = lineages.get(scope) ?? ancestorsOf(scope);
+  return above.find((path) => lineages.has(path) && reachesAll(path)) ?? "/";
+}

@@ -1,0 +1,44 @@
+import { Button, Modal } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
+import type { ReactNode } from "react";
+
+import { useNamespace } from "../../api/queries";
+import type { ErasureTarget } from "../../api/types";
+import { useIsAdmin } from "../../auth/login";
+import { onDemand } from "../../components/onDemand";
+import { Visible } from "../../components/Visible";
+import { describeTarget } from "../../erasure";
+
+const EraseForm = onDemand("erase", async () => (await import("./EraseForm")).EraseForm);
+
+interface Props {
+  namespace: string;
+  target: ErasureTarget;
+  /** For the values of a request: the keys to choose from. */
+  keys?: string[];
+  size?: "xs" | "compact-xs";
+}
+
+/** Nothing unless this login is an admin of `namespace`. */
+export function EraseButton({ size = "xs", ...props }: Props): ReactNode {
+  const [isOpen, { open, close }] = useDisclosure();
+  if (!useIsAdmin(useNamespace(props.namespace))) return null;
+  const { kind } = props.target;
+  const title = `Erase ${describeTarget(props.target)}`;
+  return (
+    <>
+      <Button variant="default" size={size} flex="none" aria-label={title} onClick={open}>
+        {kind === "values" || kind === "reason" ? `Erase the ${kind}` : "Erase"}
+      </Button>
+      <Modal
+        opened={isOpen}
+        onClose={close}
+        size={720}
+        title={<Visible text={title} />}
+        classNames={{ title: "wraps" }}
+      >
+        <EraseForm {...props} onClose={close} />
+      </Modal>
+    </>
+  );
+}

@@ -1,0 +1,78 @@
+// Takes the place of the diff on the page of an erasure.
+import type { ReactNode } from "react";
+import { Link } from "wouter";
+
+import { useComments } from "../../api/comments";
+import { useErasurePlan } from "../../api/erasures";
+import { useNamespace } from "../../api/queries";
+import type { ErasureTarget, PublishRequest } from "../../api/types";
+import { useIsAdmin } from "../../auth/login";
+import { isOpen } from "../../components/RequestState";
+import { Notice, Pending } from "../../components/states";
+import { Time } from "../../components/Time";
+import { Name, Visible } from "../../components/Visible";
+import { describeTarget, outcomeOf } from "../../erasure";
+import { capitalized } from "../../text";
+import { urls } from "../../urls";
+import { Plan } from "./Plan";
+
+function urlOf(target: ErasureTarget, namespace: string): string {
+  if (target.kind === "version") return urls.history(target.namespace, target.key, target.version);
+  return target.kind === "event" ? urls.audit({ namespace }) : urls.request(target.requestId);
+}
+
+export function ErasureReview({ request }: { request: PublishRequest }): ReactNode {
+  const { id, namespace, state } = request;
+  const targets = request.erasure?.targets ?? [];
+  const isAdmin = useIsAdmin(useNamespace(namespace));
+  const plan = useErasurePlan(isOpen(state) && isAdmin ? { namespace, targets } : undefined);
+  return (
+    <section className="stack" aria-label="Erasure">
+      {state === "Published" && <Progress id={id} />}
+      <h2>Erasure</h2>
+      <ul className="panel list">
+        {targets.map((target, index) => (
+          <li key={index}>
+            <Link className="wraps" href={urlOf(target, namespace)}>
+              <Visible text={capitalized(describeTarget(target))} />
+            </Link>
+          </li>
+        ))}
+      </ul>
+      {!isOpen(state) && state !== "Published" && <p className="muted">This request erased nothing.</p>}
+      {isOpen(state) && (
+        <>
+          <p>
+            Approval removes every copy of the above in <Name text={namespace} /> and below it. That cannot be undone.
+            What applications read does not change, and who changed what, and when, stays.
+          </p>
+          {!isAdmin ? (
+            <p className="muted">Only admins can list the copies.</p>
+          ) : plan.data && !plan.error ? (
+            <Plan plan={plan.data} />
+          ) : (
+            <Pending query={plan} />
+          )}
+        </>
+      )}
+    </section>
+  );
+}
+
+function Progress({ id }: { id: string }): ReactNode {
+  const comments = useComments(id).data;
+  if (!comments) return null;
+  const outcome = outcomeOf(comments);
+  if (!outcome) return <Notice tone="info" title="The copies are being erased" />;
+  return (
+    <Notice tone={outcome.inUse > 0 ? "warning" : "success"} title="The erasure has finished">
+      <p>
+        It ended <Time at={outcome.at} />. Each node then removes the bytes from its files; one that is down does so
+        when it returns. Older backups and copies outside Confman keep them, so rotate the secret.
+      </p>
+      {outcome.inUse > 0 && (
+        <p>Copies that stay because they are in use: {outcome.inUse}. Replace them, and erase again.</p>
+      )}
+    </Notice>
+  );
+}
