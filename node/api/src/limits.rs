@@ -70,6 +70,7 @@ limits! {
     HEADER_LINES = "header-lines", 64, "lines", "Most header lines of a request.";
     HEADER_TIMEOUT = "header-time", 30_000, "ms", "Timeout for receiving request headers. An idle connection is closed after one to two times this.";
     REQUEST_TIMEOUT = "request-time", 60_000, "ms", "Request timeout, including the body and the response.";
+    SCAN_TIMEOUT = "scan-time", 600_000, "ms", "Added to the request timeout for an erasure's dry run and for counting values by encryption key, which read the whole history.";
     LEADER_WAIT_TIMEOUT = "leader-wait", 3_000, "ms", "How long a write or a linearizable read waits for a leader.";
     WRITE_TIMEOUT = "write-time", 10_000, "ms", "How long a write waits for its commit before its outcome is unknown.";
     INDEX_WAIT_TIMEOUT = "index-wait", 10_000, "ms", "How long a read with `consistency=index=N` waits for N.";

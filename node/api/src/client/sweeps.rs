@@ -2,8 +2,11 @@
 
 use confman_core::ids::NamespacePath;
 use reqwest::Method;
+use serde::de::DeserializeOwned;
 
+use super::transport::{ClientRequest, RequestKind, TimeoutMode, read_json};
 use super::{Client, ClientError};
+use crate::limits;
 use crate::encryption::{EncryptionKeysView, ReencryptionBody};
 use crate::erasure::{ErasureBody, ErasureView};
 
@@ -11,7 +14,7 @@ impl Client {
     /// Lists the copies that an erasure would remove, and changes nothing.
     pub async fn plan_erasure(&self, body: &ErasureBody) -> Result<ErasureView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/erasures?dryRun=true".to_owned(), body)?;
-        self.send_write(&request).await
+        self.scan(request).await
     }
 
     /// Opens the request for an erasure, which a second admin approves like any other.

@@ -67,6 +67,10 @@ pub(super) fn obstacle(input: &Input, state: &State, workload: &Workload, desire
     if !existing.is_some_and(|it| it.spec.roles == desired.spec.roles && is_in_force(it)) {
         return Some(format!("the role of {} is not in force", subject(input, workload)));
     }
+    let mut conditions = existing.iter().flat_map(|it| it.governance_state().conditions);
+    if let Some(failed) = conditions.find(|it| it.type_ == "CaPublished" && it.status == "False") {
+        return Some(failed.message.clone());
+    }
     let ca = state.connection()?.ca_config_map.as_ref()?;
     (!state.config_maps.contains_key(ca)).then(|| {
         format!(
