@@ -3,6 +3,9 @@
 //! A snapshot that covers the end of a sweep is built only from a compacted state. Any such snapshot is therefore free
 //! of those bytes, and so is a state that was installed from one.
 
+#[cfg(test)]
+mod tests;
+
 use std::ffi::CStr;
 use std::time::Duration;
 

@@ -66,6 +66,7 @@ mod spans;
 mod spring;
 mod status;
 mod streams;
+mod sweeps;
 mod temporary;
 mod tokens;
 mod trust;

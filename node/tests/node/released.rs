@@ -267,6 +267,27 @@ async fn cluster_version_one_rejects_newer_schema_features() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn cluster_version_three_rejects_sweeps() {
+    let release = Release::all().find(|release| release.cluster_version == 3);
+    let recording = Recording::unpack(release.expect("release 0.3.0"));
+    let cluster = recording.open("stopped", Settings::nodes(1)).await;
+    let admin = cluster.api(0);
+    admin.get("/config?consistency=linearizable").await;
+    let erasure = json!({"namespace": "/", "targets": [crate::sweeps::version("/open", "text", 1)]});
+    for rejected in [
+        admin.post("/erasures", &erasure).await,
+        admin.post("/erasures?dryRun=true", &erasure).await,
+        admin
+            .post("/admin/encryption-keys:reencrypt", json!({"namespace": "/"}))
+            .await,
+    ] {
+        rejected.assert_status(409);
+        rejected.assert_contains("needs cluster version 4");
+    }
+    admin.get("/admin/encryption-keys").await.assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn released_backup_restores() {
     for recording in Recording::all() {
         let mut cluster = new_cluster();

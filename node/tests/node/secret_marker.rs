@@ -17,6 +17,7 @@ use crate::http::{ApiClient, HttpResponse};
 use crate::identity::cluster_with_admins;
 use crate::metrics::scrape;
 use crate::streams::WatchRequest;
+use crate::sweeps::{Admins, version};
 
 /// Starts every secret value. Its length is a multiple of three, so that its base64 form starts theirs.
 const MARKER: &str = "hunter2-mark";
@@ -328,4 +329,31 @@ async fn key_marked_by_sibling_is_flagged_and_hidden_from_violations_and_new_vie
     let settings = json!({"governance": {"roles": {"viewer": ["user:corp/eve"]}}});
     let created = world.ada.put("/namespaces/top/app/new", settings).await;
     created.assert_contains("would show the secret /top/app/pw to new subjects");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erased_value_and_reason_neither_leave_nor_break_any_route() {
+    let mut world = World::start().await;
+    let pasted =
+        json!({"namespace": "/top/app", "key": "pw", "value": {"url": MARKER}, "reason": format!("{MARKER}-1")});
+    world.publish(pasted).await;
+    for (key, value) in [("pw", json!({"url": "clean"})), ("last", json!(true))] {
+        let body = json!({"namespace": "/top/app", "key": key, "value": value, "undoWindow": "1h"});
+        world.publish(body).await;
+    }
+    // Also fills the caches.
+    let before = world.read_all(|_| true).await;
+    assert!(before.iter().any(|(_, _, response)| has_marker(&response.text)));
+    assert!(has_marker(&world.replay_stream().await));
+
+    let (ada, bob) = (world.ada.clone(), world.bob.clone());
+    let admins = Admins { ada, bob };
+    let targets = json!([version("/top/app", "pw", 1), {"kind": "reason", "requestId": world.requests[0]["id"]}]);
+    world.requests.push(admins.erase("/top", targets).await);
+    admins.wait_finished().await;
+    for (_, url, response) in world.read_all(|_| true).await {
+        let is_sound = response.status != 500 && !has_marker(&response.text);
+        assert!(is_sound, "{url}: {}", response.text);
+    }
+    assert!(!has_marker(&world.replay_stream().await));
 }
