@@ -11,13 +11,14 @@ pub use confman_core::sweep::ErasureTarget;
 pub const FINISHED: &str = confman_core::sweep::Erasure::FINISHED;
 
 /// What no erasure can remove, as sentences for the person who asks for one.
-pub const BEYOND_REACH: [&str; 6] = [
+pub const BEYOND_REACH: [&str; 7] = [
     "Rotate the secret: whoever could read it may have kept it.",
-    "Backups and audit exports from before the erasure keep it, as do volumes that were removed or set aside.",
+    "Backups and audit exports from before the erasure keep it, as do removed volumes and the before-recovery-* folders of a recovery.",
     "Kubernetes objects keep it: PublishRequests, ConfigSets, ConfigMaps, Events, and the backups of etcd.",
     "Git, pull requests, webhook receivers, log collectors and the applications that read it keep it.",
     "Digests and hashes stay, so a short or common value or text can be confirmed by guessing.",
-    "A larger value or text that only contains it is no copy: name that version or comment too.",
+    "Descriptions, schemas and the reasons of freezes are not searched: change them, and see that no settings request has it.",
+    "Name these too, since they have another digest: a larger value or text that contains it, and versions from before or after its key became secret or got a new encryption key.",
 ];
 
 /// Asks a second admin to erase every copy of some values or texts.

@@ -183,6 +183,7 @@ impl MemoryState {
             boxed(self.comments.values().flatten(), Row::Comment),
             boxed(&self.audit, Row::Event),
             boxed(self.idempotency.values(), Row::Idempotency),
+            boxed(self.namespaces.values().map(Arc::as_ref), Row::Namespace),
         ];
         tables.concat()
     }

@@ -8,3 +8,4 @@ pub mod path_target;
 pub mod proof;
 pub(crate) mod reservation;
 pub use crate::compat::http_extract::*;
+pub(crate) mod released_client;

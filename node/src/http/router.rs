@@ -9,6 +9,7 @@
 //! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
 //! skip steps 1 to 4.
 
+use confman_core::outcome::Rejection;
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
@@ -39,6 +40,7 @@ use super::routes::{
 };
 use super::{App, SharedApp};
 pub use crate::compat::http_router::*;
+use crate::http::extract::released_client::is_released_client;
 use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
 use crate::shares::Quota;
@@ -105,6 +107,7 @@ async fn respond(
     let uri = request.uri().clone();
     // A long poll has its own time limit, in addition to the request timeout.
     let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
+    let is_released = is_released_client(request.headers());
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observer.trace().clone(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
@@ -116,7 +119,11 @@ async fn respond(
         }
         Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
     };
-    let mut response = result.unwrap_or_else(|problem| problem_response(&app, problem, uri.path(), &observer));
+    let mut response = result.unwrap_or_else(|mut problem| {
+        // Without it, a released client still shows the problem's detail.
+        problem.rejection.take_if(|it| is_released && is_new_since_0_3(it));
+        problem_response(&app, problem, uri.path(), &observer)
+    });
     observer.end(&app.metrics, waited, &mut response);
     response
 }
@@ -149,6 +156,13 @@ fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request
     let mut response = problem_response(app, problem, request.uri().path(), &observer);
     observer.end(&app.metrics, Duration::ZERO, &mut response);
     response
+}
+
+const fn is_new_since_0_3(rejection: &Rejection) -> bool {
+    matches!(
+        rejection,
+        Rejection::RolloutRefused { .. } | Rejection::VersionErased { .. } | Rejection::ValueInUse { .. }
+    )
 }
 
 fn problem_response(app: &App, mut problem: Problem, path: &str, observer: &RequestObserver) -> Response<Body> {

@@ -106,6 +106,19 @@ impl Backups {
         }
     }
 
+    fn log_path(&self) -> PathBuf {
+        self.inner.options.scratch.join("backup-log")
+    }
+
+    async fn remove_log(&self) {
+        let path = self.log_path();
+        if let Err(error) = tokio::fs::remove_file(&path).await
+            && error.kind() != std::io::ErrorKind::NotFound
+        {
+            tracing::warn!(path = %path.display(), %error, "a file that is no longer needed cannot be removed");
+        }
+    }
+
     /// Takes a backup now, then prunes old ones.
     ///
     /// # Errors
@@ -115,18 +128,14 @@ impl Backups {
         let destination = self.destination()?;
         let _guard = self.inner.run_lock.try_lock().map_err(|_| TakeBackupError::Busy)?;
         let mut upload_dir = None;
-        let log_path = self.inner.options.scratch.join("backup-log");
+        let log_path = self.log_path();
         // Clean up first, since incomplete backups may occupy the space that this one needs.
         let cleanup = match self.inner.state.cluster() {
             Some(cluster) => remove_incomplete_backups(destination, &cluster.cluster_id).await,
             None => Ok(()),
         };
         let outcome = self.upload_backup(destination, &log_path, &mut upload_dir).await;
-        if let Err(error) = tokio::fs::remove_file(&log_path).await
-            && error.kind() != std::io::ErrorKind::NotFound
-        {
-            tracing::warn!(path = %log_path.display(), %error, "a file that is no longer needed cannot be removed");
-        }
+        self.remove_log().await;
         if let (Err(_), Some(dir)) = (&outcome, upload_dir)
             && let Err(error) = destination.delete_dir(&dir).await
         {
@@ -170,6 +179,10 @@ impl Backups {
 
     /// Takes scheduled backups while this node is the leader, until `stop` is cancelled.
     pub async fn run(self, is_leader: watch::Receiver<bool>, stop: CancellationToken) {
+        if let Ok(_guard) = self.inner.run_lock.try_lock() {
+            // A crash during a backup leaves log entries here, where no erasure would find them.
+            self.remove_log().await;
+        }
         let interval = self.inner.options.interval;
         if self.inner.options.destination.is_none() || interval.is_zero() {
             return;

@@ -136,7 +136,6 @@ impl Sweeper {
 
     async fn apply_retention(&self, needs_purge: &mut bool) -> Result<(), SweepError> {
         let purged_at = || self.validator.state.cluster()?.sweeps.purged_at;
-        *needs_purge &= purged_at().is_some();
         *needs_purge |= self.pass(&Sweep::Retention).await?.changed > 0;
         if *needs_purge && purged_at().is_none_or(|at| RETENTION_PURGE_INTERVAL.end_from(at) <= now()) {
             self.finish(&Sweep::Retention, 0).await?;

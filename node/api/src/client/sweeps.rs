@@ -25,10 +25,14 @@ impl Client {
 
     /// Counts the values of the subtree `namespace` by encryption key. The node reads its whole history for that.
     pub async fn list_encryption_keys(&self, namespace: &NamespacePath) -> Result<EncryptionKeysView, ClientError> {
-        self.get(format!(
-            "/api/v1/admin/encryption-keys?consistency=linearizable&namespace={namespace}"
-        ))
-        .await
+        let path = format!("/api/v1/admin/encryption-keys?consistency=linearizable&namespace={namespace}");
+        self.scan(self.read_request(path)).await
+    }
+
+    async fn scan<T: DeserializeOwned>(&self, mut request: ClientRequest) -> Result<T, ClientError> {
+        request.kind = RequestKind::Read;
+        request.timeout_mode = TimeoutMode::LongPoll(limits::SCAN_TIMEOUT.duration());
+        read_json(self.transport.send(&request).await?, RequestKind::Read).await
     }
 
     /// Starts re-encrypting the subtree `namespace`, and returns at once.

@@ -131,8 +131,6 @@ impl VerifiedChain {
     /// # Errors
     /// If the stub does not follow the previous event.
     pub fn push_hidden(&mut self, stub: &AuditStub) -> Result<(), ChainError> {
-        // An erased event whose attestation is hidden is as unverified as a hidden one.
-        self.unattested.remove(&(stub.position.index, stub.seq));
         let link = ChainLink {
             position: stub.position,
             seq: stub.seq,

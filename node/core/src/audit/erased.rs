@@ -28,7 +28,7 @@ impl AuditEvent {
     }
 
     /// If this is an attestation, the erased event's hash before and after.
-    pub(super) fn attested_hashes(&self) -> Option<(Digest, Digest)> {
+    pub(crate) fn attested_hashes(&self) -> Option<(Digest, Digest)> {
         let is_attestation = self.action == AuditAction::RequestCommented && self.actor.principal == Principal::nodes();
         let change = self.change.as_ref().filter(|_| is_attestation)?;
         change.previous_digest.zip(change.new_digest)

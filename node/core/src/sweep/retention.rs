@@ -1,5 +1,7 @@
 //! Decides what `historyRetention` drops: versions at each publish and, with `allCopies`, any copy at any time.
 
+use std::collections::BTreeSet;
+
 use super::Row;
 use super::usage::held_versions;
 use crate::entry::{ConfigEntry, Version};
@@ -76,7 +78,7 @@ pub fn expire<V: StateView>(view: &V, mut row: Row, now: Timestamp) -> Result<Ve
             ends_at: record.ends_at,
             key: record.key,
         }]),
-        Row::Request(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) => Ok(Vec::new()),
+        Row::Request(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) | Row::Namespace(_) => Ok(Vec::new()),
     }
 }
 
@@ -127,7 +129,7 @@ fn expire_request<V: StateView>(
     if !request.state.is_final() || request.steps.last().is_none_or(|step| step.at > cutoff) {
         return Ok(Vec::new());
     }
-    let mut expired = std::collections::BTreeSet::new();
+    let mut expired = BTreeSet::new();
     for change in request
         .changes()
         .filter(|it| it.value.is_some_and(|value| !value.is_erased()))
@@ -141,10 +143,6 @@ fn expire_request<V: StateView>(
     for (_, value) in row.values_mut().into_iter().filter(|(key, _)| expired.contains(key)) {
         value.erase();
     }
-    Ok(match row {
-        Row::Request(request) if !expired.is_empty() => vec![Change::PutRequest(request)],
-        Row::Request(_) | Row::Version(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) => {
-            Vec::new()
-        }
-    })
+    let Row::Request(request) = row else { return Ok(Vec::new()) };
+    Ok(Vec::from_iter((!expired.is_empty()).then_some(Change::PutRequest(request))))
 }

@@ -1,7 +1,11 @@
 //! The kinds of rows that can hold a value or a person's text, behind one interface.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
+use crate::rollout::HeldState;
+use crate::namespace::ConfigNamespace;
 use crate::audit::{AuditAction, AuditEvent};
 use crate::comment::Comment;
 use crate::digest::Digest;
@@ -9,7 +13,7 @@ use crate::entry::{Draft, Version};
 use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::outcome::Outcome;
-use crate::publish_request::{PublishRequest, Subject};
+use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
@@ -21,12 +25,13 @@ pub enum Table {
     Comments,
     Audit,
     Idempotency,
+    Namespaces,
 }
 
 impl Table {
     /// Versions come first: retention keeps a request's value as long as its version.
     pub const WITH_VALUES: [Self; 4] = [Self::Versions, Self::Requests, Self::Drafts, Self::Idempotency];
-    pub(super) const WITH_TEXTS: [Self; 4] = [Self::Requests, Self::Comments, Self::Audit, Self::Idempotency];
+    pub(super) const WITH_TEXTS: [Self; 5] = [Self::Requests, Self::Comments, Self::Audit, Self::Idempotency, Self::Namespaces];
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -39,6 +44,7 @@ pub enum RowId {
     /// The log index and the position within that entry.
     Event(u64, u32),
     Idempotency(Digest),
+    Namespace(NamespacePath),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,6 +56,8 @@ pub enum Row {
     Event(Box<AuditEvent>),
     /// The stored response to a write, which may repeat a request or a comment.
     Idempotency(Box<IdempotencyRecord>),
+    /// Its rollout says why changes have failed or were aborted.
+    Namespace(Box<ConfigNamespace>),
 }
 
 impl Row {
@@ -63,6 +71,7 @@ impl Row {
                 comment.map(Box::new).map(Self::Comment)
             }
             RowId::Event(index, seq) => view.audit_event(*index, *seq)?.map(Box::new).map(Self::Event),
+            RowId::Namespace(path) => view.namespace(path)?.map(|it| Self::Namespace(Box::new(Arc::unwrap_or_clone(it)))),
             RowId::Idempotency(key) => view.idempotency(*key)?.map(Box::new).map(Self::Idempotency),
         })
     }
@@ -75,13 +84,14 @@ impl Row {
             Self::Comment(it) => RowId::Comment(it.request_id.clone(), it.number),
             Self::Event(it) => RowId::Event(it.position.index, it.seq),
             Self::Idempotency(it) => RowId::Idempotency(it.key),
+            Self::Namespace(it) => RowId::Namespace(it.path.clone()),
         }
     }
 
     /// The request that the row's texts belong to.
     pub(crate) fn request_id(&self) -> Option<&RequestId> {
         match self {
-            Self::Version(_) | Self::Draft(_) => None,
+            Self::Version(_) | Self::Draft(_) | Self::Namespace(_) => None,
             Self::Request(it) => Some(&it.id),
             Self::Comment(it) => Some(&it.request_id),
             Self::Event(it) => it.workflow.as_ref().map(|workflow| &workflow.request_id),
@@ -103,6 +113,7 @@ impl Row {
             Self::Version(it) => Some(it.namespace.clone()),
             Self::Request(it) => Some(it.namespace.clone()),
             Self::Draft(it) => Some(it.namespace.clone()),
+            Self::Namespace(it) => Some(it.path.clone()),
             Self::Event(it) => Some(it.resource.namespace.clone()),
             Self::Comment(_) | Self::Idempotency(_) => {
                 let request = self.request_id().map(|id| view.request(id)).transpose()?;
@@ -136,7 +147,7 @@ impl Row {
                     Vec::new()
                 }
             }
-            Self::Draft(_) | Self::Comment(_) | Self::Event(_) => Vec::new(),
+            Self::Draft(_) | Self::Comment(_) | Self::Event(_) | Self::Namespace(_) => Vec::new(),
         };
         values.retain(|(_, value)| !value.is_erased());
         values
@@ -153,7 +164,17 @@ impl Row {
         match self {
             Self::Request(request) => request_texts(request),
             Self::Comment(it) => vec![&mut it.text],
-            Self::Event(it) if !descriptive.contains(&it.action) => it.comment.iter_mut().collect(),
+            Self::Event(it) if !descriptive.contains(&it.action) && it.attested_hashes().is_none() => {
+                it.comment.iter_mut().collect()
+            }
+            Self::Namespace(it) => {
+                let changes = it.rollout.iter_mut().flat_map(|it| &mut Arc::make_mut(it).changes);
+                let reasons = changes.filter_map(|change| match &mut change.state {
+                    HeldState::Failed(reason) => Some(reason),
+                    HeldState::Queued | HeldState::Running | HeldState::Paused => None,
+                });
+                reasons.collect()
+            }
             Self::Idempotency(it) => {
                 let outcome = &mut it.outcome;
                 if let Outcome::Request(request) = outcome {
@@ -182,9 +203,17 @@ fn request_values(request: &mut PublishRequest) -> Vec<(ConfigKey, &mut ConfigVa
 }
 
 fn request_texts(request: &mut PublishRequest) -> Vec<&mut String> {
+    // The digest of an open governance request covers its summary.
+    let has_own_summary = request.is_admin_recovery() && request.state.is_final();
     let reason = match &mut request.subject {
         Subject::Key(spec) => spec.reason.as_mut(),
-        Subject::Governance(_) => None,
+        Subject::Governance(change) => {
+            if let GovernanceChange::Settings(change) = change.as_mut() {
+                Some(&mut change.loosens).filter(|_| has_own_summary)
+            } else {
+                None
+            }
+        }
     };
     let steps = request.steps.iter_mut().filter_map(|step| step.comment.as_mut());
     let undo = request.undone.as_mut().and_then(|it| it.comment.as_mut());

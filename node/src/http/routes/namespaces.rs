@@ -26,6 +26,7 @@ use http::{HeaderValue, Response, StatusCode};
 use self::subresource::Subresource;
 use super::schemas;
 use super::write::{self, AcceptedWrite, IncomingWrite};
+use crate::http::extract::released_client::is_released_client;
 use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
@@ -81,7 +82,7 @@ fn namespace_view(
     if let Some((effective, cluster)) = view.effective.as_mut().zip(cluster) {
         effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
     }
-    if released_clients::is_released_client(ctx) {
+    if is_released_client(ctx.headers()) {
         released_clients::hide_new_fields(&mut view.settings);
         released_clients::hide_new_workflow_fields(view.effective.as_mut().map(|it| &mut it.workflow));
     }
@@ -139,7 +140,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             (settings, Some(expected.unwrap_or(current.revision)))
         }
     };
-    if released_clients::is_released_client(ctx) {
+    if is_released_client(ctx.headers()) {
         app.read_barrier().await?;
         released_clients::keep_new_fields(&mut settings, app.reader.state().namespace(&path).as_deref());
     }

@@ -21,6 +21,7 @@ impl SnapshotView<'_> {
             Table::Drafts => keys::DRAFTS_PREFIX,
             Table::Comments => keys::COMMENTS_PREFIX,
             Table::Audit => keys::AUDIT_EVENTS_PREFIX,
+            Table::Namespaces => keys::NAMESPACES_PREFIX,
             Table::Idempotency => keys::IDEMPOTENCY_PREFIX,
         }];
         let range = RangeScan::for_prefix(Family::for_key(&prefix), prefix).starting_after(after);
@@ -32,6 +33,7 @@ impl SnapshotView<'_> {
                 Table::Drafts => Row::Draft(Box::new(decode_row(key, bytes)?)),
                 Table::Comments => Row::Comment(Box::new(decode_row(key, bytes)?)),
                 Table::Audit => Row::Event(Box::new(decode_row(key, bytes)?)),
+                Table::Namespaces => Row::Namespace(Box::new(decode_row(key, bytes)?)),
                 Table::Idempotency => Row::Idempotency(Box::new(decode_row(key, bytes)?)),
             });
             key.clone_into(&mut last);

@@ -160,13 +160,13 @@ impl AuditExporter {
                 if self.exported == self.head.count {
                     return FilterAction::End;
                 }
-                failed = failed.take().or_else(|| self.write_event(event).err());
+                failed = failed.take().or_else(|| self.write_event(view, event).err());
                 FilterAction::PassOver
             });
             page.map_err(io::Error::other)?;
         }
         if let Some(error) = failed {
-            return Err(error.into());
+            return Err(error);
         }
         if self.exported == self.head.count {
             self.is_done = true;
@@ -182,11 +182,23 @@ impl AuditExporter {
         Ok(())
     }
 
-    fn write_event(&mut self, event: &AuditEvent) -> Result<(), serde_json::Error> {
+    /// An erased event is shown only together with its attestation, without which it would count as altered.
+    fn is_shown(&self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
         let namespace = &event.resource.namespace;
         let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
-        let has_attestation = |(index, _)| self.scope.shows_erased && index <= self.last_index;
-        let line = if is_inside && event.erased_in().is_none_or(has_attestation) && (self.scope.is_visible)(event) {
+        let is_visible = is_inside && (self.scope.is_visible)(event);
+        let Some((index, seq)) = event.erased_in().filter(|_| is_visible) else {
+            return Ok(is_visible);
+        };
+        if !self.scope.shows_erased || index > self.last_index {
+            return Ok(false);
+        }
+        let attestation = view.audit_event(index, seq).map_err(io::Error::other)?;
+        attestation.map_or(Ok(true), |it| self.is_shown(view, &it))
+    }
+
+    fn write_event(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<()> {
+        let line = if self.is_shown(view, event)? {
             AuditLine::Event(Box::new(event.clone()))
         } else {
             self.hidden += 1;
@@ -197,6 +209,6 @@ impl AuditExporter {
             index: event.position.index,
             seq: event.seq,
         });
-        line.write(&mut self.lines)
+        Ok(line.write(&mut self.lines)?)
     }
 }

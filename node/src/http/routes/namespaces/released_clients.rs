@@ -2,15 +2,6 @@
 //! reject settings with an unknown field and would erase it when they write them.
 
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, Workflow};
-use http::header::USER_AGENT;
-
-use crate::http::extract::context::RequestContext;
-
-pub(super) fn is_released_client(ctx: &RequestContext) -> bool {
-    let agent = ctx.headers().get(USER_AGENT).and_then(|it| it.to_str().ok());
-    let minor = agent.and_then(|it| it.strip_prefix("confman-client/0.")?.split_once('.'));
-    minor.is_some_and(|(minor, _)| matches!(minor, "1" | "2" | "3"))
-}
 
 pub(super) fn hide_new_fields(settings: &mut NamespaceSettings) {
     hide_new_workflow_fields(settings.governance.workflow.as_mut());

@@ -1,7 +1,7 @@
 //! The settings of a namespace that can be read and replaced separately, such as `:roles`, and the dry run for
 //! `:schema`.
 
-use super::released_clients::{hide_new_workflow_fields, is_released_client};
+use super::released_clients::hide_new_workflow_fields;
 use axum::body::Body;
 use confman_api::namespaces::{FreezeSettingView, RolesView, SchemaBindingView, WorkflowView};
 use confman_api::problem::{Problem, ProblemType};
@@ -13,6 +13,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
+use crate::http::extract::released_client::is_released_client;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::extract::context::storage_problem;
@@ -78,7 +79,7 @@ pub(super) fn read(
         }),
         Subresource::Workflow => {
             let (mut workflow, review_rules) = (governance.workflow, governance.review_rules.clone());
-            hide_new_workflow_fields(workflow.as_mut().filter(|_| is_released_client(ctx)));
+            hide_new_workflow_fields(workflow.as_mut().filter(|_| is_released_client(ctx.headers())));
             reply::json(&WorkflowView { workflow, review_rules })
         }
         Subresource::Freeze => reply::json(&FreezeSettingView {

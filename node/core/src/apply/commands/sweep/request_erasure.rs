@@ -80,7 +80,8 @@ impl<V: StateView> Resolver<'_, '_, V> {
             }
             ErasureTarget::Reason { request_id } => {
                 let request = self.load_request(request_id)?;
-                self.add_text(request.spec().and_then(|it| it.reason.as_deref()), Some(request_id))
+                let is_written = request.spec().is_some() || request.is_admin_recovery();
+                self.add_text(request.reason().filter(|_| is_written), Some(request_id))
             }
             ErasureTarget::Step { request_id, index } => {
                 let request = self.load_request(request_id)?;
@@ -151,7 +152,9 @@ impl<V: StateView> Resolver<'_, '_, V> {
         let namespace = row.namespace_within(view, self.scope).map_err(ApplyError::Storage)?;
         let text = row.texts_mut().pop().cloned();
         let text = text.filter(|_| namespace.is_some());
-        Ok(self.add_text(text.as_deref(), row.request_id()))
+        let text = text.as_deref();
+        let text = if let Row::Event(_) = row { text.and_then(without_own_words) } else { text };
+        Ok(self.add_text(text, row.request_id()))
     }
 
     fn add_text(&mut self, text: Option<&str>, request_id: Option<&RequestId>) -> bool {
@@ -161,6 +164,15 @@ impl<V: StateView> Resolver<'_, '_, V> {
             request_id: request_id.cloned(),
         }));
         text.is_some()
+    }
+}
+
+/// The part of an event's comment that a person wrote. What the nodes put before it says what has happened.
+fn without_own_words(comment: &str) -> Option<&str> {
+    let starts = ["to version ", "dismissed the approval of ", "rollout: "];
+    match starts.iter().find_map(|start| comment.strip_prefix(start)) {
+        Some(rest) => rest.split_once(": ").map(|(_, quoted)| quoted),
+        None => Some(comment),
     }
 }
 
