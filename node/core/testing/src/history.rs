@@ -29,6 +29,11 @@ struct HistoryRunner {
 }
 
 pub fn play(history: &History) -> World {
+    play_with(history, |_, _| {})
+}
+
+/// Like `play`, but calls `before` ahead of each action, with its number.
+pub fn play_with(history: &History, mut before: impl FnMut(&mut World, usize)) -> World {
     let mut runner = HistoryRunner {
         world: World::with_floor(history.floor),
         seconds: 0,
@@ -37,9 +42,10 @@ pub fn play(history: &History) -> World {
         request_ids: Vec::new(),
     };
     runner.create_namespaces(history.below);
-    for action in &history.actions {
+    for (number, action) in history.actions.iter().enumerate() {
         runner.seconds += 1;
         runner.world.now = seconds(runner.seconds);
+        before(&mut runner.world, number);
         runner.perform(action);
     }
     runner.world

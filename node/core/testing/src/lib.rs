@@ -9,4 +9,5 @@ pub mod calls;
 pub mod forge;
 pub mod git_history;
 pub mod history;
+pub mod sweeps;
 pub mod world;

@@ -20,6 +20,7 @@ use confman_core::proposal::{
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, spec_digest};
 use confman_core::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement};
 use confman_core::state::{Change, StateView as _};
+use confman_core::sweep::Sweep;
 
 use crate::builders::{
     KEY, KEY_DAYS, KUBERNETES_NAMESPACE, claim, cluster_id, governance, initialise, key, nonce, path,
@@ -120,7 +121,10 @@ impl World {
             && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.is_held);
         let is_report = stays_held || matches!(proposal.command, Command::ReportPullRequestCheck(_));
         let is_audited = changes_governed_state(&applied) && !is_report;
-        assert_eq!(events, is_audited, "{:?}", applied.changes);
+        // Only the start and end of a sweep are always audited, and retention never is.
+        let is_sweep = matches!(proposal.command, Command::SweepRows(_))
+            || matches!(&proposal.command, Command::FinishSweep(it) if it.sweep == Sweep::Retention);
+        assert!(is_sweep || events == is_audited, "{:?}", applied.changes);
         self.state.commit(applied.changes.clone());
         self.log.push(LoggedProposal {
             at,

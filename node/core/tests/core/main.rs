@@ -27,6 +27,7 @@ mod safeguards;
 mod scenario;
 mod scenarios;
 mod stamps;
+mod sweeps;
 mod transitions;
 mod values;
 mod vectors;

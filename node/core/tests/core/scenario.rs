@@ -9,7 +9,7 @@
 //!
 //! `live PATH KEY`, `version PATH KEY NUMBER`, `draft PATH KEY`, `counted ID`, `noted ID`, `status ID`,
 //! `setting PATH FIELD`, `needs PATH`, `obstacles PATH`, `inbox USER`, `would ID USER`, `expiry PATH KEY`,
-//! `failure ID` and `deliveries` query the state.
+//! `failure ID`, `values ID`, `copies TEXT`, `commented ACTION` and `deliveries` query the state.
 //! A user is `ada`, or `ada+staff` with groups; over HTTP it can be any subject.
 //! `called=ID` names a request made over HTTP, `repeat=KEY` sets an idempotency key, `seconded` has ruth approve a
 //! loosening, and `#` starts a comment.
@@ -27,6 +27,7 @@
 mod git;
 mod http;
 mod step;
+mod sweep;
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -43,8 +44,10 @@ use confman_core::outcome::Outcome;
 use confman_core::proposal::Command;
 use confman_core::reviewers::{assess_approval, is_waiting_for};
 use confman_core::state::StateView as _;
+use confman_core::sweep::Sweep;
+use confman_core::value::ConfigValue;
 use confman_core::webhook::Delivery;
-use confman_testing::builders::{action_name, caller, key, path, reason, seconds, user};
+use confman_testing::builders::{action_name, caller, key, path, reason, request_id, seconds, user};
 use confman_testing::forge::Branch;
 use confman_testing::world::{World, lineage};
 use step::Step;
@@ -177,6 +180,10 @@ impl ScenarioRunner {
 
     fn execute_action(&mut self, who: &str, verb: &str, target: &str, options: &[&str]) -> String {
         let target = self.id(target);
+        if verb == "sweeps" {
+            let erasure = (target != "retention").then(|| Sweep::Erasure(request_id(&target)));
+            return format!("kept {}", self.world.sweep(&erasure.unwrap_or(Sweep::Retention)));
+        }
         let (request_options, options): (Vec<&str>, Vec<&str>) = options
             .iter()
             .partition(|option| option.starts_with("called=") || option.starts_with("repeat="));
@@ -184,7 +191,7 @@ impl ScenarioRunner {
         let options: Vec<String> = options
             .into_iter()
             .map(|option| match option.split_once('=') {
-                Some((option @ ("again" | "digest-of"), name)) => format!("{option}={}", self.id(name)),
+                Some((option @ ("again" | "digest-of" | "request"), name)) => format!("{option}={}", self.id(name)),
                 Some(_) | None => option.to_owned(),
             })
             .collect();
@@ -227,6 +234,7 @@ impl ScenarioRunner {
             "pushes" => self.branch.files = step.edit_files(&self.branch.files),
             _ => {
                 let command = step.git_command(&self.world, &self.branch, verb);
+                let command = command.or_else(|| step.sweep_command(&self.world, verb));
                 return Some(command.unwrap_or_else(|| step.command(&self.world, verb)));
             }
         }
@@ -242,12 +250,17 @@ fn request_of(applied: &Transition) -> Option<String> {
     }
 }
 
+fn describe_value(value: Option<&ConfigValue>) -> String {
+    match value {
+        None => "deleted".to_owned(),
+        Some(value) if value.is_erased() => "erased".to_owned(),
+        Some(value) => value.to_json_text(),
+    }
+}
+
 fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> String {
     let shown = |version: confman_core::entry::Version| {
-        let value = version
-            .value
-            .map_or_else(|| "deleted".to_owned(), |value| value.to_json_text());
-        format!("{value} version {}", version.number)
+        format!("{} version {}", describe_value(version.value.as_ref()), version.number)
     };
     match query {
         ["live", namespace, name] => world
@@ -320,6 +333,22 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
         ["deliveries"] => {
             let label = |it: &Delivery| format!("{}:{}@{}", it.event.payload_type(), it.target, it.namespace);
             world.state.deliveries().map(label).collect::<Vec<_>>().join(" ")
+        }
+        other => execute_sweep_query(world, other, id),
+    }
+}
+
+fn execute_sweep_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> String {
+    match query {
+        ["values", name] => {
+            let request = world.request(&id(name)).expect("the request exists");
+            let values: Vec<String> = request.changes().map(|it| describe_value(it.value)).collect();
+            values.join(" ")
+        }
+        ["copies", text] => sweep::describe_copies(world, text),
+        ["commented", action] => {
+            let event = world.state.audit().iter().rfind(|it| action_name(it.action) == *action);
+            event.and_then(|it| it.comment.clone()).unwrap_or_default()
         }
         other => unreachable!("unknown query: {other:?}"),
     }

@@ -73,7 +73,7 @@ impl Step<'_> {
                     namespace,
                     key,
                     to_version: self.number("to").expect("a version"),
-                    comment: None,
+                    comment: self.option("saying").map(str::to_owned),
                 })
             }
             "deletes" => {
@@ -187,6 +187,7 @@ impl Step<'_> {
                 operation,
                 value: has_value.then(|| value(self.option_or("value", "1"))),
                 expected_version: self.number("expecting"),
+                reason: self.option("reason").map(str::to_owned),
                 on_behalf_of: self.list("for").into_iter().map(str::to_owned).collect(),
                 to_version,
                 draft,

@@ -20,6 +20,7 @@ use confman_core::proposal::{
     RetireStampKey, RolloutOutcome, RolloutResult, RolloutStep, SubmitRequest, UndoRollout,
 };
 use confman_core::publish_request::{Decision, Terms};
+use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
     KEY, caller, claim, cluster_id, http_review_command, initialise, nonce, path, put_entry_command, request_id,
@@ -108,9 +109,13 @@ impl<'a> Step<'a> {
 
     pub(super) fn settings(&self) -> NamespaceSettings {
         let soak = self.option("soak").map(|soak| (SOAK_LABEL.to_owned(), soak.to_owned()));
+        let stages = r#"{"rollout":{"stages":[{"name":"canary","readers":["key:canary"]}]}}"#;
+        let rollout = self
+            .has("rollout")
+            .then(|| (SAFEGUARDS_LABEL.to_owned(), stages.to_owned()));
         NamespaceSettings {
             webhooks: self.webhooks(),
-            labels: soak.into_iter().collect(),
+            labels: soak.into_iter().chain(rollout).collect(),
             ..settings(self.governance())
         }
     }
@@ -154,7 +159,7 @@ impl<'a> Step<'a> {
     fn retention(&self) -> Option<HistoryRetention> {
         self.number("keep").map(|versions| HistoryRetention {
             versions: u32::try_from(versions).expect("a few versions"),
-            days: 0,
+            days: self.option_or("days", "0").parse().expect("a number of days"),
             all_copies: self.has("all-copies"),
         })
     }
