@@ -1,11 +1,12 @@
 //! An independent verifier of audit exports. It is written from `docs/reference/audit-format.md` alone and shares no
 //! code with the product, so that a bug there is not repeated here.
 //!
-//! `verify` parses each line (`event`), checks the hash chain (`chain`), and checks versions and approvals (`rules`,
-//! `approvals`, `undo`, `standby`, `versions`).
+//! `verify` parses each line (`event`), checks the hash chain (`chain`, `erasures`), and checks versions and approvals
+//! (`rules`, `approvals`, `undo`, `standby`, `versions`).
 
 mod approvals;
 mod chain;
+mod erasures;
 mod event;
 mod json;
 mod pull_request;
@@ -18,7 +19,8 @@ mod versions;
 use std::io::{self, BufRead, Read as _};
 
 use self::chain::Chain;
-use self::event::{Line, Position};
+use self::erasures::Erasures;
+use self::event::{Event, Line, Position};
 use self::rules::Rules;
 
 const MAX_LINE_BYTES: usize = 1 << 20;
@@ -47,6 +49,8 @@ pub struct Report {
     pub events: u64,
     /// Number of events that appear only as stubs.
     pub hidden: u64,
+    /// Number of events that are shown with an erased comment, and attested.
+    pub erased: u64,
     pub hash: String,
     /// Whether the export has its `end` line; without it, truncation cannot be ruled out.
     pub has_end: bool,
@@ -54,7 +58,7 @@ pub struct Report {
     pub judged: u64,
     /// Number of changes that are recorded as made without review.
     pub unreviewed: u64,
-    /// Number of changes that could not be checked, because their request is hidden.
+    /// Number of changes that could not be checked, because their request or an erased approval is hidden.
     pub unjudged: u64,
     /// The first 100 violations.
     pub objections: Vec<Objection>,
@@ -66,7 +70,9 @@ pub struct Report {
 /// # Errors
 /// Only if `input` cannot be read; violations are in the report.
 pub fn verify(mut input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Report> {
-    let mut verifier = Verifier::default();
+    // That some stubs are erased events shows only at their attestations, so the rules are checked both ways.
+    let (mut strict, mut lenient) = (Verifier::default(), Verifier::default());
+    lenient.rules.expects_erased_stubs = true;
     let mut line = Vec::new();
     loop {
         line.clear();
@@ -75,20 +81,32 @@ pub fn verify(mut input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Re
         if line.is_empty() {
             break;
         }
-        verifier.line_number += 1;
-        if line.len() > MAX_LINE_BYTES {
-            verifier.add_objection("is too long");
+        let is_too_long = line.len() > MAX_LINE_BYTES;
+        let parsed = if is_too_long {
+            Err("is too long".to_owned())
+        } else {
+            Line::parse(&line)
+        };
+        strict.check_line(parsed.as_ref(), anchor);
+        lenient.check_line(parsed.as_ref(), anchor);
+        if is_too_long {
             break;
         }
-        verifier.check_line(&line, anchor);
     }
-    Ok(verifier.finish(anchor))
+    let has_erased_stubs = strict.report.hidden > 0 && strict.erasures.has_unnamed_attestation;
+    let report = strict.finish(anchor);
+    Ok(if has_erased_stubs && !report.objections.is_empty() {
+        lenient.finish(anchor)
+    } else {
+        report
+    })
 }
 
 #[derive(Default)]
 struct Verifier {
     line_number: u64,
     chain: Chain,
+    erasures: Erasures,
     rules: Rules,
     report: Report,
 }
@@ -103,30 +121,29 @@ impl Verifier {
         self.report.objections.push(Objection { line, what });
     }
 
-    fn check_line(&mut self, bytes: &[u8], anchor: Option<&Anchor>) {
+    fn check_line(&mut self, line: Result<&Line, &String>, anchor: Option<&Anchor>) {
+        self.line_number += 1;
         if self.report.has_end {
             self.add_objection("comes behind the end");
             return;
         }
-        match Line::parse(bytes) {
+        match line {
             Err(what) => self.add_objection(what),
             Ok(Line::Begin { cluster_id, filtered }) => {
                 if self.line_number != 1 {
                     self.add_objection("begins an export in the middle of one");
                 }
-                self.rules.on_begin(cluster_id, filtered);
+                self.rules.on_begin(cluster_id.clone(), *filtered);
             }
             Ok(Line::Hidden(position)) => {
                 self.report.hidden += 1;
-                self.rules.on_hidden_event();
-                self.check_link(&position, anchor);
+                self.rules.on_hidden_event(position.index);
+                self.check_link(position, anchor);
             }
             Ok(Line::Event(event)) => {
-                if event.computed_hash != event.position.hash {
-                    self.add_objection(format!("{} was altered: its hash is another", event.position.id));
-                }
+                self.check_hash(event);
                 self.check_link(&event.position, anchor);
-                for what in self.rules.check_event(&event) {
+                for what in self.rules.check_event(event) {
                     self.add_objection(format!("{}: {what}", event.position.id));
                 }
             }
@@ -135,15 +152,24 @@ impl Verifier {
                 if let Some(id) = self.rules.unfinished_request() {
                     self.add_objection(format!("ends after only a part of change set {id}"));
                 }
-                if (count, hash.as_str()) != (self.chain.count, self.chain.hash()) {
+                if (*count, hash.as_str()) != (self.chain.count, self.chain.hash()) {
                     self.add_objection(format!(
                         "says that there are {count} events, the last {hash}: some are missing"
                     ));
                 }
-                if hidden != self.report.hidden {
+                if *hidden != self.report.hidden {
                     self.add_objection(format!("says that {hidden} events are hidden"));
                 }
             }
+        }
+    }
+
+    fn check_hash(&mut self, event: &Event) {
+        if let Some(what) = self.erasures.check_attestation(event, self.rules.erasure_scope(event)) {
+            self.add_objection(what);
+        }
+        if event.computed_hash != event.position.hash && !self.erasures.await_attestation(self.line_number, event) {
+            self.add_objection(format!("{} was altered: its hash is another", event.position.id));
         }
     }
 
@@ -157,11 +183,16 @@ impl Verifier {
     }
 
     fn finish(mut self, anchor: Option<&Anchor>) -> Report {
+        for (line, what) in self.erasures.take_unattested() {
+            self.line_number = line;
+            self.add_objection(what);
+        }
         self.line_number = 0;
         if anchor.is_some_and(|anchor| anchor.count > self.chain.count) {
             self.add_objection("the export ends before the head that was noted");
         }
         self.report.events = self.chain.count;
+        self.report.erased = self.erasures.attested;
         self.chain.hash().clone_into(&mut self.report.hash);
         self.report.judged = self.rules.checked;
         self.report.unreviewed = self.rules.unreviewed;

@@ -43,6 +43,9 @@ fn print_report(report: &Report) -> io::Result<()> {
         writeln!(out, "and {} more", report.more_objections)?;
     }
     writeln!(out, "events: {}, hidden: {}", report.events, report.hidden)?;
+    if report.erased > 0 {
+        writeln!(out, "erased: {}, which only their attestations cover", report.erased)?;
+    }
     writeln!(
         out,
         "changes: {} with enough approvals looked for, {} unreviewed, {} whose request is hidden",

@@ -21,7 +21,12 @@ pub(super) struct Rules {
     cluster_id: Option<String>,
     /// Whether a filter may hide some events of the exported namespace.
     filtered: bool,
+    /// Whether a stub may be an erased event, and so any approval or version.
+    pub(super) expects_erased_stubs: bool,
     has_hidden: bool,
+    last_hidden_index: u64,
+    /// The namespace of each erasure that was approved and published, by its request ID.
+    erasures: BTreeMap<String, String>,
     keys: BTreeMap<(String, String), KeyState>,
     versions: Versions,
     requests: BTreeMap<String, Request>,
@@ -101,11 +106,11 @@ impl Request {
 impl Rules {
     pub(super) fn on_begin(&mut self, cluster_id: String, filtered: bool) {
         self.cluster_id = Some(cluster_id);
-        self.filtered = filtered;
+        self.filtered = filtered || self.expects_erased_stubs;
     }
 
-    pub(super) fn on_hidden_event(&mut self) {
-        self.has_hidden = true;
+    pub(super) fn on_hidden_event(&mut self, index: u64) {
+        (self.has_hidden, self.last_hidden_index) = (true, index);
         self.undos.on_hidden_event();
         self.set = None;
     }
@@ -114,6 +119,12 @@ impl Rules {
     pub(super) fn unfinished_request(&self) -> Option<&str> {
         let set_id = self.set.as_ref().map(|set| set.request_id.as_str());
         set_id.or(self.undos.unfinished_request())
+    }
+
+    /// The namespace of the approved erasure that `event` belongs to.
+    pub(super) fn erasure_scope(&self, event: &Event) -> Option<&str> {
+        let scope = self.erasures.get(&event.workflow.as_ref()?.request_id)?;
+        (*scope == event.namespace).then_some(scope.as_str())
     }
 
     /// Returns the rules that `event` breaks.
@@ -325,10 +336,25 @@ impl Rules {
             violations.push("put something into force that is not what was approved".to_owned());
         }
         let is_judged = fits || !content.is_base_hidden;
-        if self.check_approvals(&approved_id, event, workflow, violations) {
+        let mut faults = Vec::new();
+        let is_counted = self.check_approvals(&approved_id, event, workflow, &mut faults);
+        if !faults.is_empty() && self.may_lack_erased_approval(&approved_id) {
+            self.unchecked += 1;
+            return;
+        }
+        if is_counted {
             self.checked += u64::from(is_judged);
             self.unchecked += u64::from(!is_judged);
         }
+        if is_counted && faults.is_empty() && is_erasure(event, workflow) {
+            self.erasures.insert(approved_id, event.namespace.clone());
+        }
+        violations.append(&mut faults);
+    }
+
+    fn may_lack_erased_approval(&self, id: &str) -> bool {
+        let is_before_stub = |request: &Request| request.index < self.last_hidden_index;
+        self.expects_erased_stubs && self.requests.get(id).is_some_and(is_before_stub)
     }
 
     /// Checks that the request `approved_id` allows this publication. Returns whether its approvals were counted.
@@ -444,6 +470,11 @@ impl Rules {
 
 fn event_target(event: &Event) -> (String, Option<String>) {
     (event.namespace.clone(), event.key.clone())
+}
+
+/// Whether `event` publishes an erasure. A change of metadata has the same action, and a key.
+fn is_erasure(event: &Event, workflow: &Workflow) -> bool {
+    event.action == "entry.described" && event.key.is_none() && workflow.operation.as_deref() == Some("Govern")
 }
 
 /// If `event` submits a recovery of root admins, returns the end of its delay.

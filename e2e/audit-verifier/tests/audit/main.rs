@@ -2,6 +2,7 @@
 
 mod admin_recovery;
 mod comments;
+mod erasures;
 mod pull_requests;
 mod temporary;
 mod undo;
