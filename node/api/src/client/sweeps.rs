@@ -6,9 +6,9 @@ use serde::de::DeserializeOwned;
 
 use super::transport::{ClientRequest, RequestKind, TimeoutMode, read_json};
 use super::{Client, ClientError};
-use crate::limits;
 use crate::encryption::{EncryptionKeysView, ReencryptionBody};
 use crate::erasure::{ErasureBody, ErasureView};
+use crate::limits;
 
 impl Client {
     /// Lists the copies that an erasure would remove, and changes nothing.

@@ -78,7 +78,9 @@ pub fn expire<V: StateView>(view: &V, mut row: Row, now: Timestamp) -> Result<Ve
             ends_at: record.ends_at,
             key: record.key,
         }]),
-        Row::Request(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) | Row::Namespace(_) => Ok(Vec::new()),
+        Row::Request(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) | Row::Namespace(_) => {
+            Ok(Vec::new())
+        }
     }
 }
 
@@ -143,6 +145,10 @@ fn expire_request<V: StateView>(
     for (_, value) in row.values_mut().into_iter().filter(|(key, _)| expired.contains(key)) {
         value.erase();
     }
-    let Row::Request(request) = row else { return Ok(Vec::new()) };
-    Ok(Vec::from_iter((!expired.is_empty()).then_some(Change::PutRequest(request))))
+    let Row::Request(request) = row else {
+        return Ok(Vec::new());
+    };
+    Ok(Vec::from_iter(
+        (!expired.is_empty()).then_some(Change::PutRequest(request)),
+    ))
 }

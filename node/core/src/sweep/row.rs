@@ -4,16 +4,16 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::rollout::HeldState;
-use crate::namespace::ConfigNamespace;
 use crate::audit::{AuditAction, AuditEvent};
 use crate::comment::Comment;
 use crate::digest::Digest;
 use crate::entry::{Draft, Version};
 use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::namespace::ConfigNamespace;
 use crate::outcome::Outcome;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
+use crate::rollout::HeldState;
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
@@ -31,7 +31,13 @@ pub enum Table {
 impl Table {
     /// Versions come first: retention keeps a request's value as long as its version.
     pub const WITH_VALUES: [Self; 4] = [Self::Versions, Self::Requests, Self::Drafts, Self::Idempotency];
-    pub(super) const WITH_TEXTS: [Self; 5] = [Self::Requests, Self::Comments, Self::Audit, Self::Idempotency, Self::Namespaces];
+    pub(super) const WITH_TEXTS: [Self; 5] = [
+        Self::Requests,
+        Self::Comments,
+        Self::Audit,
+        Self::Idempotency,
+        Self::Namespaces,
+    ];
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -71,7 +77,9 @@ impl Row {
                 comment.map(Box::new).map(Self::Comment)
             }
             RowId::Event(index, seq) => view.audit_event(*index, *seq)?.map(Box::new).map(Self::Event),
-            RowId::Namespace(path) => view.namespace(path)?.map(|it| Self::Namespace(Box::new(Arc::unwrap_or_clone(it)))),
+            RowId::Namespace(path) => view
+                .namespace(path)?
+                .map(|it| Self::Namespace(Box::new(Arc::unwrap_or_clone(it)))),
             RowId::Idempotency(key) => view.idempotency(*key)?.map(Box::new).map(Self::Idempotency),
         })
     }

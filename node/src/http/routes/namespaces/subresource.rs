@@ -13,10 +13,10 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
-use crate::http::extract::released_client::is_released_client;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::extract::context::storage_problem;
+use crate::http::extract::released_client::is_released_client;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 use crate::tasks::webhooks::status::webhooks_view;

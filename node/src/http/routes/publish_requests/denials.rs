@@ -23,7 +23,8 @@ pub(super) fn compute_for_caller(
 ) -> Result<RefusalsView, ReadError> {
     let is_http_only = is_kubernetes_login && request.review_stamp_binding().is_none();
     let denial = |decision| {
-        let decides_erasure = request.erasure().is_some() && matches!(decision, Decision::Approve | Decision::Reject | Decision::Withdraw);
+        let decides_erasure = request.erasure().is_some()
+            && matches!(decision, Decision::Approve | Decision::Reject | Decision::Withdraw);
         let review = AuthenticatedReview {
             actor: caller.login.clone(),
             digest: request.digest,
@@ -46,10 +47,11 @@ pub(super) fn compute_for_caller(
         }))
     };
     // A governance change made through a Kubernetes object can be approved or rejected there, but not withdrawn.
-    let governance_withdrawal = (is_kubernetes_login && request.object.is_none() && request.erasure().is_none()).then(|| RefusalView {
-        code: "kubernetesLogin".to_owned(),
-        message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
-    });
+    let governance_withdrawal =
+        (is_kubernetes_login && request.object.is_none() && request.erasure().is_none()).then(|| RefusalView {
+            code: "kubernetesLogin".to_owned(),
+            message: "to withdraw a governance change, apply the object's earlier spec again".to_owned(),
+        });
     Ok(RefusalsView {
         approve: denial(Decision::Approve)?,
         reject: denial(Decision::Reject)?,

@@ -153,7 +153,11 @@ impl<V: StateView> Resolver<'_, '_, V> {
         let text = row.texts_mut().pop().cloned();
         let text = text.filter(|_| namespace.is_some());
         let text = text.as_deref();
-        let text = if let Row::Event(_) = row { text.and_then(without_own_words) } else { text };
+        let text = if let Row::Event(_) = row {
+            text.and_then(without_own_words)
+        } else {
+            text
+        };
         Ok(self.add_text(text, row.request_id()))
     }
 
