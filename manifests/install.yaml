@@ -136,6 +136,12 @@ spec:
                   Default: inherited from the parent, else keep all.
                 nullable: true
                 properties:
+                  allCopies:
+                    description: |-
+                      Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+                      requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+                      Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                    type: boolean
                   days:
                     description: Minimum number of days to retain a version.
                     format: int32
@@ -964,7 +970,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-                  `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Delivered`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1002,6 +1008,22 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              connection:
+                description: How applications in this Kubernetes namespace reach the nodes.
+                nullable: true
+                properties:
+                  caConfigMap:
+                    description: |-
+                      Name of the `ConfigMap` in this Kubernetes namespace whose `ca.crt` verifies the nodes. Absent for plain HTTP,
+                      for a certificate that comes without a CA, and while the condition `CaPublished` is false.
+                    nullable: true
+                    type: string
+                  url:
+                    description: Base URL inside Kubernetes, without `/api/v1`. It uses `https` if the cluster offers TLS.
+                    type: string
+                required:
+                - url
+                type: object
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
@@ -1628,6 +1650,35 @@ spec:
                         format: int64
                         type: integer
                       type: array
+                    pendingOutcomes:
+                      description: Outcomes that the audit log does not have yet, oldest first.
+                      items:
+                        description: How the rollout or watch of a change has ended.
+                        properties:
+                          endedAt:
+                            description: Time at which the operator saw the outcome.
+                            type: string
+                          message:
+                            description: Where the change was delivered, or why it was not.
+                            type: string
+                          reason:
+                            description: The outcome, as a reason of the `Delivered` condition.
+                            type: string
+                          requestId:
+                            description: ID of the publish request.
+                            nullable: true
+                            type: string
+                          revision:
+                            description: Log index of the publish.
+                            format: int64
+                            type: integer
+                        required:
+                        - endedAt
+                        - message
+                        - reason
+                        - revision
+                        type: object
+                      type: array
                     problem:
                       description: The current problem with the rollout's `ConfigMap`s, also reported in the `Projected` condition.
                       nullable: true
@@ -2091,6 +2142,35 @@ spec:
                     description: Time since which all workloads and checks have been continuously healthy.
                     nullable: true
                     type: string
+                  pendingOutcomes:
+                    description: Outcomes that the audit log does not have yet, oldest first.
+                    items:
+                      description: How the rollout or watch of a change has ended.
+                      properties:
+                        endedAt:
+                          description: Time at which the operator saw the outcome.
+                          type: string
+                        message:
+                          description: Where the change was delivered, or why it was not.
+                          type: string
+                        reason:
+                          description: The outcome, as a reason of the `Delivered` condition.
+                          type: string
+                        requestId:
+                          description: ID of the publish request.
+                          nullable: true
+                          type: string
+                        revision:
+                          description: Log index of the publish.
+                          format: int64
+                          type: integer
+                      required:
+                      - endedAt
+                      - message
+                      - reason
+                      - revision
+                      type: object
+                    type: array
                   pendingUndos:
                     description: IDs of the publish requests that still have to be undone because of the failure.
                     items:
@@ -2938,6 +3018,12 @@ spec:
                     description: 'Retention of old versions in namespaces that set none. Default: keep all.'
                     nullable: true
                     properties:
+                      allCopies:
+                        description: |-
+                          Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+                          requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+                          Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                        type: boolean
                       days:
                         description: Minimum number of days to retain a version.
                         format: int32
@@ -4668,8 +4754,9 @@ spec:
                   rule: has(self.storageClassName) || !has(oldSelf.storageClassName)
               tls:
                 description: |-
-                  TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-                  Default: plain HTTP.
+                  TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+                  Setting it closes plain HTTP, unless `keepPlainHttp` is true. Default: plain HTTP on port 8080, and TLS with a
+                  `managed` certificate on port 8443.
                 nullable: true
                 properties:
                   hosts:
@@ -4711,6 +4798,11 @@ spec:
                     required:
                     - name
                     type: object
+                  keepPlainHttp:
+                    description: |-
+                      Keeps plain HTTP on port 8080, and uses the certificate only on port 8443, while readers move to TLS. Default:
+                      false, so both ports use TLS.
+                    type: boolean
                   mode:
                     description: |-
                       Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
@@ -5099,6 +5191,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - reviewer
                 x-kubernetes-list-type: map
+              serverCaDigest:
+                description: Digest of the CAs that clients verify the nodes with. Absent if the certificate comes without a CA.
+                maxLength: 71
+                nullable: true
+                type: string
               signedGovernanceStamp:
                 description: |-
                   Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
@@ -5111,6 +5208,10 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              tlsEndpoint:
+                description: URL of the HTTP API on port 8443, which always uses TLS. Set once every node serves that port.
+                nullable: true
+                type: string
             type: object
         required:
         - spec
@@ -6142,7 +6243,7 @@ metadata:
     app.kubernetes.io/part-of: confman
 ---
 # Source: confman/templates/operator-rbac.yaml
-# What the operator may do everywhere: read our kinds and write their status. It reads no Secret outside of the Kubernetes
+# What the operator may do everywhere: read our kinds, write their status and publish a CA. It reads no Secret outside of the Kubernetes
 # namespaces that bind confman-cluster-host to it, above all not the one with the stamp keys.
 apiVersion: v1
 kind: ServiceAccount
@@ -6233,6 +6334,11 @@ rules:
   - apiGroups: [apps]
     resources: [statefulsets]
     verbs: [get, list, watch]
+  # The copy of a cluster's CA beside each ConfigNamespace. Changing its owners needs delete on some platforms.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [confman.io-server-ca]
+    verbs: [get, create, update, patch, delete]
   # Whether a node that does not answer can come back.
   - apiGroups: [""]
     resources: [nodes]
@@ -6339,7 +6445,7 @@ metadata:
 rules:
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, list, watch, create, update, delete]
+    verbs: [get, list, watch, create, update, patch, delete]
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What a team binds to the operator where rollouts restart or watch its workloads. The policy confman-rollout limits the writes.

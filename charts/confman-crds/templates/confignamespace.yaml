@@ -123,6 +123,12 @@ spec:
                   Default: inherited from the parent, else keep all.
                 nullable: true
                 properties:
+                  allCopies:
+                    description: |-
+                      Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+                      requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+                      Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                    type: boolean
                   days:
                     description: Minimum number of days to retain a version.
                     format: int32
@@ -951,7 +957,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-                  `Delivered`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Delivered`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -989,6 +995,22 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              connection:
+                description: How applications in this Kubernetes namespace reach the nodes.
+                nullable: true
+                properties:
+                  caConfigMap:
+                    description: |-
+                      Name of the `ConfigMap` in this Kubernetes namespace whose `ca.crt` verifies the nodes. Absent for plain HTTP,
+                      for a certificate that comes without a CA, and while the condition `CaPublished` is false.
+                    nullable: true
+                    type: string
+                  url:
+                    description: Base URL inside Kubernetes, without `/api/v1`. It uses `https` if the cluster offers TLS.
+                    type: string
+                required:
+                - url
+                type: object
               deletionPolicy:
                 description: |-
                   What the operator deletes with this object. `Retain`: nothing. `Delete`: its projected `ConfigMap`s, and the
@@ -1615,6 +1637,35 @@ spec:
                         format: int64
                         type: integer
                       type: array
+                    pendingOutcomes:
+                      description: Outcomes that the audit log does not have yet, oldest first.
+                      items:
+                        description: How the rollout or watch of a change has ended.
+                        properties:
+                          endedAt:
+                            description: Time at which the operator saw the outcome.
+                            type: string
+                          message:
+                            description: Where the change was delivered, or why it was not.
+                            type: string
+                          reason:
+                            description: The outcome, as a reason of the `Delivered` condition.
+                            type: string
+                          requestId:
+                            description: ID of the publish request.
+                            nullable: true
+                            type: string
+                          revision:
+                            description: Log index of the publish.
+                            format: int64
+                            type: integer
+                        required:
+                        - endedAt
+                        - message
+                        - reason
+                        - revision
+                        type: object
+                      type: array
                     problem:
                       description: The current problem with the rollout's `ConfigMap`s, also reported in the `Projected` condition.
                       nullable: true
@@ -2078,6 +2129,35 @@ spec:
                     description: Time since which all workloads and checks have been continuously healthy.
                     nullable: true
                     type: string
+                  pendingOutcomes:
+                    description: Outcomes that the audit log does not have yet, oldest first.
+                    items:
+                      description: How the rollout or watch of a change has ended.
+                      properties:
+                        endedAt:
+                          description: Time at which the operator saw the outcome.
+                          type: string
+                        message:
+                          description: Where the change was delivered, or why it was not.
+                          type: string
+                        reason:
+                          description: The outcome, as a reason of the `Delivered` condition.
+                          type: string
+                        requestId:
+                          description: ID of the publish request.
+                          nullable: true
+                          type: string
+                        revision:
+                          description: Log index of the publish.
+                          format: int64
+                          type: integer
+                      required:
+                      - endedAt
+                      - message
+                      - reason
+                      - revision
+                      type: object
+                    type: array
                   pendingUndos:
                     description: IDs of the publish requests that still have to be undone because of the failure.
                     items:

@@ -153,6 +153,12 @@ spec:
                     description: 'Retention of old versions in namespaces that set none. Default: keep all.'
                     nullable: true
                     properties:
+                      allCopies:
+                        description: |-
+                          Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+                          requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+                          Needs cluster version 4. Default: false, which applies the limits only when a key is published.
+                        type: boolean
                       days:
                         description: Minimum number of days to retain a version.
                         format: int32
@@ -1883,8 +1889,9 @@ spec:
                   rule: has(self.storageClassName) || !has(oldSelf.storageClassName)
               tls:
                 description: |-
-                  TLS on the client port; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
-                  Default: plain HTTP.
+                  TLS on the client ports; see `docs/operations/configuration.md`. Nodes reload certificates without a restart.
+                  Setting it closes plain HTTP, unless `keepPlainHttp` is true. Default: plain HTTP on port 8080, and TLS with a
+                  `managed` certificate on port 8443.
                 nullable: true
                 properties:
                   hosts:
@@ -1926,6 +1933,11 @@ spec:
                     required:
                     - name
                     type: object
+                  keepPlainHttp:
+                    description: |-
+                      Keeps plain HTTP on port 8080, and uses the certificate only on port 8443, while readers move to TLS. Default:
+                      false, so both ports use TLS.
+                    type: boolean
                   mode:
                     description: |-
                       Source of the certificate. `managed`: the operator issues it from the cluster's CA and renews it every eight
@@ -2314,6 +2326,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - reviewer
                 x-kubernetes-list-type: map
+              serverCaDigest:
+                description: Digest of the CAs that clients verify the nodes with. Absent if the certificate comes without a CA.
+                maxLength: 71
+                nullable: true
+                type: string
               signedGovernanceStamp:
                 description: |-
                   Digest of the governance stamp in effect as admission signed it. Set if the stamp's annotation holds a MAC
@@ -2326,6 +2343,10 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              tlsEndpoint:
+                description: URL of the HTTP API on port 8443, which always uses TLS. Set once every node serves that port.
+                nullable: true
+                type: string
             type: object
         required:
         - spec

@@ -1,6 +1,8 @@
 //! Types of the routes that erase values and texts from the history.
 
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::publish_request::PublishRequest;
+use confman_core::value::ConfigValue;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -79,16 +81,22 @@ pub struct RequestErasureView {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub erased_keys: Vec<ConfigKey>,
+    /// True if retention alone has removed them, so that nothing speaks against submitting them again.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub expired: bool,
 }
 
 impl RequestErasureView {
-    pub(crate) fn from_request(request: &confman_core::publish_request::PublishRequest) -> Option<Self> {
-        let erased = request
-            .changes()
-            .filter(|it| it.value.is_some_and(confman_core::value::ConfigValue::is_erased));
+    pub(crate) fn from_request(request: &PublishRequest) -> Option<Self> {
+        let erased = || {
+            request
+                .changes()
+                .filter(|it| it.value.is_some_and(ConfigValue::is_erased))
+        };
         let view = Self {
             targets: request.erasure().map(|it| it.targets.clone()).unwrap_or_default(),
-            erased_keys: erased.map(|it| it.key.clone()).collect(),
+            erased_keys: erased().map(|it| it.key.clone()).collect(),
+            expired: erased().next().is_some() && erased().all(|it| it.value.is_some_and(ConfigValue::is_expired)),
         };
         (view != Self::default()).then_some(view)
     }

@@ -37,7 +37,9 @@ pub enum Sweep {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Sweeps {
     pub pending: BTreeSet<Sweep>,
-    /// Log index at which the last sweep finished. Each member removes the replaced bytes from its files up to here.
+    /// Whether a sweep has changed a row since the last purge.
+    pub needs_purge: bool,
+    /// Log index at which the last sweep that needed a purge finished. Each member removes the replaced bytes from its files up to here.
     pub purge_index: u64,
     pub purged_at: Option<Timestamp>,
 }

@@ -11,8 +11,9 @@ use sha2::{Digest as _, Sha256};
 use crate::canonical_json;
 use crate::digest::Digest;
 
-/// Not a valid name for an encryption key.
+/// Neither is a valid name for an encryption key.
 const ERASED_KEY_ID: &str = "(erased)";
+const EXPIRED_KEY_ID: &str = "(expired)";
 
 /// Kind of a value; part of its digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display)]
@@ -190,7 +191,16 @@ impl ConfigValue {
     /// Drops the bytes and keeps the type and digest. The value then counts as encrypted with a key that cannot exist,
     /// so whatever masks secrets masks it too.
     pub(crate) fn erase(&mut self) {
-        let (key_id, digest) = (ERASED_KEY_ID.to_owned(), self.digest());
+        self.drop_bytes(ERASED_KEY_ID);
+    }
+
+    /// Like [`Self::erase`], for retention.
+    pub(crate) fn expire(&mut self) {
+        self.drop_bytes(EXPIRED_KEY_ID);
+    }
+
+    fn drop_bytes(&mut self, key_id: &str) {
+        let (key_id, digest) = (key_id.to_owned(), self.digest());
         self.canonical = Vec::new();
         self.protection = Some(Box::new(Protection {
             key_id,
@@ -201,7 +211,11 @@ impl ConfigValue {
 
     /// Whether an erasure or retention has removed the bytes.
     pub fn is_erased(&self) -> bool {
-        self.protection.as_ref().is_some_and(|it| it.key_id == ERASED_KEY_ID)
+        self.protection.as_ref().is_some_and(|it| it.key_id == ERASED_KEY_ID) || self.is_expired()
+    }
+
+    pub fn is_expired(&self) -> bool {
+        self.protection.as_ref().is_some_and(|it| it.key_id == EXPIRED_KEY_ID)
     }
 
     /// Returns this encrypted value under the digest of `original`, which has the same plain text.

@@ -58,6 +58,8 @@ impl Components {
         let sweeper = sweep::Sweeper {
             validator: self.app.validator().clone(),
             proposer: proposer(),
+            stats: stats(),
+            disk_space: disk_space(),
         };
         tracker.spawn(sweeper.run(leading(), stop()));
         tracker.spawn(purge::run(raft(), stats(), stop()));

@@ -102,6 +102,12 @@ impl DiskSpace {
         eligible_successors(others, self.inner.reserve)
     }
 
+    /// Whether `bytes` more would leave the reserve of the local volume untouched.
+    pub(crate) fn has_room_for(&self, bytes: u64) -> bool {
+        let [free, total] = [&self.inner.free_bytes, &self.inner.total_bytes].map(|it| it.load(Ordering::Relaxed));
+        free.saturating_sub(bytes) > effective_reserve(total, self.inner.reserve)
+    }
+
     /// Measures the local volume periodically, until `stop` is cancelled.
     pub async fn poll_local_volume(self, stop: CancellationToken) {
         let mut ticks = tokio::time::interval(POLL_INTERVAL);

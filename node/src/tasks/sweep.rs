@@ -3,6 +3,7 @@
 //! A step reads one page of rows and proposes those that the sweep would change. No cursor is stored: a new leader
 //! reads from the start, and finds only what is left to do.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -11,10 +12,11 @@ use confman_core::ids::{NamespacePath, Period};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, FinishSweep, SweepRows};
 use confman_core::sweep::{Erasure, Row, Sweep, Table, Usage, expire};
-use confman_store::{NamespaceMap, Page, PageBudget, SnapshotView, StateReader};
+use confman_store::{NamespaceMap, Page, PageBudget, SnapshotView, StateReader, StoreStats};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use crate::raft::disk_space::DiskSpace;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::time::now;
 use crate::validate::{ValidationError, Validator};
@@ -60,6 +62,8 @@ pub(crate) async fn read_page<T: Send + 'static>(
 pub(crate) struct Sweeper {
     pub(crate) validator: Validator,
     pub(crate) proposer: Proposer,
+    pub(crate) stats: StoreStats,
+    pub(crate) disk_space: DiskSpace,
 }
 
 /// A sweep with what it needs to select rows.
@@ -93,33 +97,61 @@ impl Sweeper {
     }
 
     async fn run_pending(&self, is_wanted: fn(&Sweep) -> bool) {
+        let mut swept = BTreeMap::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             let Some(cluster) = self.validator.state.cluster() else {
                 continue;
             };
             for sweep in cluster.sweeps.pending.iter().filter(|it| is_wanted(it)) {
-                if let Err(error) = self.complete(sweep).await {
+                if let Err(error) = self.advance(sweep, &mut swept).await {
                     tracing::warn!(?sweep, error = with_causes(&error), "a sweep is postponed");
                 }
             }
         }
     }
 
-    async fn complete(&self, sweep: &Sweep) -> Result<(), SweepError> {
-        // A rollback or a request may have copied a value to a row that the pass had left behind.
+    /// `swept` has the sweeps that only wait for their purge, each with the number of rows that it has skipped.
+    async fn advance(&self, sweep: &Sweep, swept: &mut BTreeMap<Sweep, u64>) -> Result<(), SweepError> {
+        let skipped = match swept.remove(sweep) {
+            Some(skipped) => skipped,
+            None => self.pass_until_done(sweep).await?,
+        };
+        if self.can_purge() {
+            return self.finish(sweep, skipped).await;
+        }
+        swept.insert(sweep.clone(), skipped);
+        Ok(())
+    }
+
+    /// A rollback or a request may copy a value to a row that a pass has left behind.
+    async fn pass_until_done(&self, sweep: &Sweep) -> Result<u64, SweepError> {
         let mut totals = self.pass(sweep).await?;
         while totals.changed > 0 {
             totals = self.pass(sweep).await?;
         }
-        self.finish(sweep, totals.skipped).await
+        if !self.has_space() {
+            tracing::warn!(
+                ?sweep,
+                "a sweep cannot finish until the volume has free space of the state's size"
+            );
+        }
+        Ok(totals.skipped)
+    }
+
+    /// Every member starts its purge at once, so one that ran out of space would stop them all.
+    fn has_space(&self) -> bool {
+        self.disk_space.has_room_for(self.stats.state_disk_bytes())
+    }
+
+    /// Purges follow each other, so that snapshots and backups get their turn.
+    fn can_purge(&self) -> bool {
+        self.has_space() && matches!(self.stats.pending_purge(), Ok(None))
     }
 
     /// Applies retention hourly, and at once when its settings change.
     async fn run_retention(&self) {
         let mut last = None;
-        // An earlier leader may have left bytes to purge.
-        let mut needs_purge = true;
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             let settings = retention_settings(&self.validator.state.namespaces());
@@ -127,19 +159,21 @@ impl Sweeper {
             if settings.is_empty() || last.as_ref().is_some_and(is_done) {
                 continue;
             }
-            match self.apply_retention(&mut needs_purge).await {
+            match self.apply_retention().await {
                 Ok(()) => last = Some((Instant::now(), settings)),
                 Err(error) => tracing::warn!(error = with_causes(&error), "retention is postponed"),
             }
         }
     }
 
-    async fn apply_retention(&self, needs_purge: &mut bool) -> Result<(), SweepError> {
-        let purged_at = || self.validator.state.cluster()?.sweeps.purged_at;
-        *needs_purge |= self.pass(&Sweep::Retention).await?.changed > 0;
-        if *needs_purge && purged_at().is_none_or(|at| RETENTION_PURGE_INTERVAL.end_from(at) <= now()) {
+    async fn apply_retention(&self) -> Result<(), SweepError> {
+        self.pass(&Sweep::Retention).await?;
+        let has_rested = |at| RETENTION_PURGE_INTERVAL.end_from(at) <= now();
+        let cluster = self.validator.state.cluster();
+        if cluster.is_some_and(|it| it.sweeps.needs_purge && it.sweeps.purged_at.is_none_or(has_rested))
+            && self.can_purge()
+        {
             self.finish(&Sweep::Retention, 0).await?;
-            *needs_purge = false;
         }
         Ok(())
     }

@@ -19,7 +19,7 @@ fn remediation_message(owner: &NamespacePath, versions: &[u64]) -> String {
     let numbers = versions.iter().map(u64::to_string).collect::<Vec<_>>().join(", ");
     let noun = if versions.len() == 1 { "version" } else { "versions" };
     format!(
-        "is stored in plain text in {owner} ({noun} {numbers}); once the schema is in force, encrypt them with \
+        "is stored in plain text in {owner} ({noun} {numbers}); once a schema that applies to {owner} marks it, encrypt them with \
          `kubectl confman encryption-keys reencrypt {owner}`, and rotate the secret, which older backups keep"
     )
 }

@@ -128,18 +128,15 @@ fn stubs_of_erased_events_leave_their_changes_unjudged() {
 }
 
 #[test]
-fn erased_attestation_and_twice_erased_event_are_valid() {
+fn attestation_and_own_words_of_the_nodes_cannot_be_erased() {
     let mut world = erased();
     let is_rollback = |event: &AuditEvent| event.action == AuditAction::ConfigRolledBack;
     for is_wanted in [is_rollback as fn(&AuditEvent) -> bool, is_attestation] {
         let event = world.state.audit().iter().find(|it| is_wanted(it));
         let id = event.expect("such an event").id.clone();
-        world.erase("/", ErasureTarget::Event { id }).expect("an erasure");
+        let refusal = world.erase("/", ErasureTarget::Event { id }).expect_err("a refusal");
+        assert!(refusal.to_string().contains("nothing to erase"), "{refusal}");
     }
-    let report = verify_lines(&export(&world, |_| true), None);
-    assert_valid(&report);
-    assert_eq!(report.erased, 5);
-    assert_valid(&verify_lines(&export(&world, is_intact), None));
 }
 
 #[test]

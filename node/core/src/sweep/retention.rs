@@ -143,7 +143,7 @@ fn expire_request<V: StateView>(
     }
     let mut row = Row::Request(request);
     for (_, value) in row.values_mut().into_iter().filter(|(key, _)| expired.contains(key)) {
-        value.erase();
+        value.expire();
     }
     let Row::Request(request) = row else {
         return Ok(Vec::new());

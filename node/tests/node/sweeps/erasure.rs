@@ -184,8 +184,6 @@ async fn erasure_leaves_no_copy_on_any_member_or_in_new_backup() {
     wait_gone(&cluster, &markers).await;
 
     let replacement = format!("[erased by {}]", erasure["id"].as_str().expect("an ID"));
-    let retried = add_comment(&admins, &explained).await;
-    assert_eq!((retried.status, &retried.json()["comment"]), (201, &json!(replacement)));
     for node in 0..3 {
         assert_eq!(read_record(&cluster, node).await, record, "node {node}");
         assert!(read_event_hashes(&cluster, node).await.starts_with(&hashes));

@@ -50,7 +50,7 @@ async fn find_erased_keys(connection: &Connection, name: &str) -> Option<Vec<Con
         .filter(|it| it.observed_generation >= set.metadata.generation)?;
     let (nodes, id) = connect_to_request(&connection.options, &status.request?).await.ok()?;
     let request = nodes.client.get_publish_request(&id).await.ok()??;
-    Some(request.erasure?.erased_keys).filter(|keys| !keys.is_empty())
+    Some(request.erasure.filter(|it| !it.expired)?.erased_keys).filter(|keys| !keys.is_empty())
 }
 
 fn resubmit_outcome(set: &ConfigSet, generation: Option<i64>) -> WaitStep {

@@ -530,7 +530,7 @@ pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Optio
     let is_shorter = before
         .is_none_or(|before| versions < before.versions || days < before.days || (all_copies && !before.all_copies));
     let copies = if all_copies {
-        ", and with allCopies also those of idle and deleted keys, and the values of closed requests"
+        ", and with allCopies also those of idle and deleted keys, the values of closed requests, and all that deleted namespaces have left, whatever their own retention was"
     } else {
         ""
     };

@@ -16,7 +16,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &FinishSwee
     if !cluster.sweeps.pending.remove(&command.sweep) && command.sweep != Sweep::Retention {
         return Ok(StateUpdate::unchanged(outcome));
     }
-    (cluster.sweeps.purge_index, cluster.sweeps.purged_at) = (context.position.index, Some(context.time));
+    // An erasure always purges: files may still have copies whose rows were deleted earlier.
+    if std::mem::take(&mut cluster.sweeps.needs_purge) || matches!(command.sweep, Sweep::Erasure(_)) {
+        (cluster.sweeps.purge_index, cluster.sweeps.purged_at) = (context.position.index, Some(context.time));
+    }
     let (mut journal, nodes) = (Journal::new(context), Principal::nodes());
     let note = |end: &str, rest: &str| match command.skipped {
         0 => end.to_owned(),

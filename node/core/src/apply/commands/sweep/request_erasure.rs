@@ -86,6 +86,12 @@ impl<V: StateView> Resolver<'_, '_, V> {
             ErasureTarget::Step { request_id, index } => {
                 let request = self.load_request(request_id)?;
                 let comment = request.steps.get(*index).and_then(|it| it.comment.as_deref());
+                let is_activation = request.activates().is_some();
+                let comment = if is_activation {
+                    comment.and_then(without_own_words)
+                } else {
+                    comment
+                };
                 self.add_text(comment, Some(request_id))
             }
             ErasureTarget::Comment { request_id, number } => {
@@ -173,8 +179,12 @@ impl<V: StateView> Resolver<'_, '_, V> {
 
 /// The part of an event's comment that a person wrote. What the nodes put before it says what has happened.
 fn without_own_words(comment: &str) -> Option<&str> {
-    let starts = ["to version ", "dismissed the approval of ", "rollout: "];
-    match starts.iter().find_map(|start| comment.strip_prefix(start)) {
+    let starts = ["to version ", "dismissed the approval of ", "activates ", "rollout: "];
+    let outcome = comment
+        .strip_prefix("rollout ")
+        .and_then(|it| it.split_once(": revision "));
+    let rest = starts.iter().find_map(|start| comment.strip_prefix(start));
+    match rest.or(outcome.map(|(_, rest)| rest)) {
         Some(rest) => rest.split_once(": ").map(|(_, quoted)| quoted),
         None => Some(comment),
     }

@@ -38,6 +38,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SweepRows)
         };
         rows += u64::from(is_changed.map_err(ApplyError::Storage)?);
     }
+    if rows > 0 && !context.cluster()?.sweeps.needs_purge {
+        let mut cluster = context.cluster()?.clone();
+        cluster.sweeps.needs_purge = true;
+        sweeper.journal.put(Change::PutCluster(cluster));
+    }
     Ok(sweeper.journal.finish(Outcome::Swept { rows }))
 }
 
