@@ -1,10 +1,12 @@
-//! Reads a repository on a forge. Gitea's API follows GitHub's, so most of this is shared, and `github` and `gitea`
-//! hold the differences.
+//! Reads a repository on a forge. Gitea's API follows GitHub's, so most of this is shared, and `dialect` names the
+//! differences.
 
 mod api;
 mod cache;
 mod client;
+mod conventions;
 mod credentials;
+mod dialect;
 mod files;
 mod gitea;
 mod github;
@@ -21,15 +23,17 @@ use confman_core::ids::Timestamp;
 use confman_core::pull_request::{ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision};
 use confman_core::review_rules::PullRequestSource;
 use parking_lot::Mutex;
+use reqwest::Url;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::api::{Api, Pages};
 use self::cache::Cache;
 use self::client::Client;
+use self::dialect::Dialect;
 pub(super) use self::model::PullRequest;
-use self::model::{Account, ChangedFile, Commit, Id, ObjectId, Refs};
-use self::pushes::{Pushes, TipRange};
+use self::model::{Account, ChangedFile, Commit, Id, ObjectId};
+use self::pushes::{Pushes, Recording, Span, TipRange};
 use super::error::{CheckError, Result, optional};
 use crate::budget::MemoryBudget;
 use crate::egress::EgressProxy;
@@ -38,10 +42,19 @@ use crate::time::now;
 
 /// Pull requests are large objects and slow to list, and the first few usually suffice.
 const PULL_REQUESTS_PER_PAGE: usize = 25;
-/// GitHub lists no more commits of a pull request, and does not say that it left some out.
-const MAX_COMMITS: usize = 250;
 /// How long after a merge a push that is missing from the forge's record is still expected.
 const RECORDING_MS: i64 = 60_000;
+
+fn dialect_of(kind: ForgeKind) -> &'static dyn Dialect {
+    match kind {
+        ForgeKind::Github => &github::Github,
+        ForgeKind::Gitea => &gitea::Gitea,
+    }
+}
+
+fn api_url(kind: ForgeKind, web_url: &str) -> Option<Url> {
+    dialect_of(kind).api_url(Url::parse(web_url).ok().filter(|url| url.scheme() == "https")?)
+}
 
 /// The connections to the cluster's forges.
 pub(crate) struct Forges {
@@ -71,7 +84,7 @@ impl Forges {
     /// Logs in, and checks that the repository's name still belongs to the pinned ID.
     pub(super) async fn open<'a>(&'a self, forge: &Forge, source: &'a PullRequestSource) -> Result<Repository<'a>> {
         let client = self.client(forge)?;
-        let credentials = credentials::read(self.secrets_dir.as_deref(), forge).await?;
+        let credentials = credentials::read(self.secrets_dir.as_deref(), forge, client.conventions.has_apps).await?;
         let api = Api::new(client, credentials, source, &self.cache);
         let (name, pinned) = (&source.repository, source.repository_id);
         let found: Id = optional(api.get("", &[]).await)?.ok_or_else(|| {
@@ -87,7 +100,11 @@ impl Forges {
                 found.id
             )));
         }
-        Ok(Repository { api, source })
+        Ok(Repository {
+            api,
+            dialect: dialect_of(forge.kind),
+            source,
+        })
     }
 
     fn client(&self, forge: &Forge) -> Result<Arc<Client>> {
@@ -95,7 +112,14 @@ impl Forges {
         if let Some(client) = clients.get(&forge.name).filter(|client| client.connects_to(forge)) {
             return Ok(Arc::clone(client));
         }
-        let client = Arc::new(Client::new(forge, self.proxy.as_ref(), self.metrics.clone())?);
+        let (url, conventions) = (api_url(forge.kind, &forge.url), dialect_of(forge.kind).conventions());
+        let client = Arc::new(Client::new(
+            forge,
+            url,
+            conventions,
+            self.proxy.as_ref(),
+            self.metrics.clone(),
+        )?);
         clients.insert(forge.name.clone(), Arc::clone(&client));
         Ok(client)
     }
@@ -109,6 +133,7 @@ pub(super) struct Change {
 
 pub(super) struct Repository<'a> {
     api: Api<'a>,
+    dialect: &'static dyn Dialect,
     source: &'a PullRequestSource,
 }
 
@@ -120,7 +145,7 @@ impl Repository<'_> {
     /// Returns the ID of the commit at the tip of the branch, and its manifest.
     pub(super) async fn read_tip(&self) -> Result<(String, Manifest)> {
         let branch = &self.source.branch;
-        let tip = optional(self.resolve(&format!("heads/{branch}")).await)?.ok_or_else(|| {
+        let tip = optional(self.api.resolve(&format!("heads/{branch}")).await)?.ok_or_else(|| {
             CheckError::NotCovered(format!(
                 "branch {branch} is not in {}; correct workflow.pullRequests.branch, or give the forge's credentials \
                  read access to the repository's contents",
@@ -140,19 +165,10 @@ impl Repository<'_> {
         self.api.remember(&format!("{key} {:?}", self.source), value);
     }
 
-    /// The closed pull requests, most recently updated first. Older Gitea versions ignore the filter by branch.
+    /// The closed pull requests, most recently updated first.
     pub(super) fn closed_pull_requests(&self) -> Pages<'_, PullRequest> {
-        let branch = self.source.branch.as_str();
-        let query: &[_] = match self.api.kind() {
-            ForgeKind::Github => &[
-                ("state", "closed"),
-                ("base", branch),
-                ("sort", "updated"),
-                ("direction", "desc"),
-            ],
-            ForgeKind::Gitea => &[("state", "closed"), ("base_branch", branch), ("sort", "recentupdate")],
-        };
-        self.api.pages("pulls", query, PULL_REQUESTS_PER_PAGE)
+        let query = self.dialect.closed_query(&self.source.branch);
+        self.api.pages("pulls", &query, PULL_REQUESTS_PER_PAGE)
     }
 
     /// Returns what the merged `pull` changed in the manifest on the branch; `None` if nothing.
@@ -161,17 +177,10 @@ impl Repository<'_> {
         if !is_into_branch || !self.may_touch_files(pull).await? {
             return Ok(None);
         }
-        let commit = match self.api.kind() {
-            ForgeKind::Github => ObjectId::parse(&pull.head.sha)?,
-            // Gitea's `head.sha` may follow the branch after the merge.
-            ForgeKind::Gitea => {
-                let name = format!("pull/{}/head", pull.number);
-                self.api.memoize(&name, self.resolve(&name)).await?
-            }
-        };
-        let base = match self.api.kind() {
-            ForgeKind::Github => self.base_at_merge(pull, &commit, &commit).await?,
-            ForgeKind::Gitea => pull.recorded_base()?,
+        let commit = self.dialect.last_commit(&self.api, pull).await?;
+        let base = match self.dialect.kept_merge_base(pull) {
+            Some(base) => base?,
+            None => self.base_at_merge(pull, &commit, &commit).await?,
         };
         let diff = self.diff(&base, &commit).await?;
         Ok((!diff.is_empty()).then_some(Change { commit, diff }))
@@ -179,19 +188,23 @@ impl Repository<'_> {
 
     /// Reads who wrote, pushed to and reviewed the merged `pull`.
     pub(super) async fn describe(&self, pull: &PullRequest, change: Change) -> Result<MergedPullRequest> {
-        let history = async {
-            match self.api.kind() {
-                ForgeKind::Github => github::read_history(&self.api, pull).await,
-                ForgeKind::Gitea => gitea::read_history(&self.api, pull).await,
-            }
-        };
+        let history = self.dialect.history(&self.api, pull);
         let (mut history, committers) = tokio::try_join!(history, self.committers(pull, &change.commit))?;
         let (api, last, approved_at) = (&self.api, &change.commit, history.first_approval());
         let is_from_fork = !pull.head.is_in(self.source.repository_id);
-        let activity = match api.kind() {
-            kind if is_from_fork => Pushes::new(kind),
-            ForgeKind::Github => github::read_pushes(api, pull, last, approved_at).await?,
-            ForgeKind::Gitea => gitea::read_pushes(api, pull, last, approved_at).await?,
+        let activity = if is_from_fork {
+            Pushes::new(Recording::default())
+        } else {
+            self.dialect
+                .pushes(
+                    api,
+                    Span {
+                        pull,
+                        last,
+                        approved_at,
+                    },
+                )
+                .await?
         };
         let pushers = activity.pushers(pull, last);
         let mut is_established = pushers.is_some();
@@ -239,16 +252,6 @@ impl Repository<'_> {
         })
     }
 
-    /// Resolves `refs/NAME`. The endpoints that take a short name would also accept a tag.
-    async fn resolve(&self, name: &str) -> Result<ObjectId> {
-        let path = match self.api.kind() {
-            ForgeKind::Github => format!("git/ref/{name}"),
-            ForgeKind::Gitea => format!("git/refs/{name}"),
-        };
-        let refs: Refs = self.api.get(&path, &[]).await?;
-        refs.find(&format!("refs/{name}")).ok_or(CheckError::NotFound)
-    }
-
     /// Looks at one page of changed files. For a larger pull request, comparing the manifests is cheaper.
     async fn may_touch_files(&self, pull: &PullRequest) -> Result<bool> {
         let path = format!("pulls/{}/files", pull.number);
@@ -284,12 +287,7 @@ impl Repository<'_> {
     }
 
     async fn merge_base(&self, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
-        let finding = async {
-            match self.api.kind() {
-                ForgeKind::Github => github::merge_base(&self.api, branch, commit).await,
-                ForgeKind::Gitea => gitea::merge_base(&self.api, branch, commit).await,
-            }
-        };
+        let finding = self.dialect.merge_base(&self.api, branch, commit);
         let key = format!("merge base of {commit} and {branch}");
         self.api.memoize(&key, finding).await
     }
@@ -309,7 +307,7 @@ impl Repository<'_> {
     async fn parents(&self, commit: &ObjectId) -> Result<Vec<ObjectId>> {
         let found: Commit = self
             .api
-            .get(&format!("git/commits/{commit}"), self.commit_query())
+            .get(&format!("git/commits/{commit}"), self.api.conventions().commit_query)
             .await?;
         Ok(found.parents.into_iter().map(|parent| parent.sha).collect())
     }
@@ -335,8 +333,8 @@ impl Repository<'_> {
         let tips = pushes.tips_at(at, commit, &pull.merge_commit()?);
         let tips = tips.ok_or(CheckError::NotFound)?;
         let (mut heads, mut diffs) = (BTreeSet::from([commit]), Vec::new());
-        if self.api.kind() == ForgeKind::Github {
-            // After a force push, GitHub may move a review to the new commit, which belongs to a later base.
+        if self.api.conventions().moves_reviews {
+            // After a force push, the forge may move a review to the new commit, which belongs to a later base.
             if pushes.first_push(commit).is_some_and(|push| push.at > at) {
                 heads.clear();
                 diffs.push((self.base_at_merge(pull, last, commit).await?, commit));
@@ -359,10 +357,15 @@ impl Repository<'_> {
 
     async fn committers(&self, pull: &PullRequest, last: &ObjectId) -> Result<Vec<ForgeUser>> {
         let path = format!("pulls/{}/commits", pull.number);
-        let commits: Vec<Commit> = self.api.list(&path, self.commit_query()).await?;
+        let commits: Vec<Commit> = self.api.list(&path, self.api.conventions().commit_query).await?;
         let number = pull.number;
-        if self.api.kind() == ForgeKind::Github && commits.len() >= MAX_COMMITS {
-            let reason = format!("pull request {number} has {MAX_COMMITS} commits or more, and GitHub lists no more");
+        if let Some(limit) = self
+            .api
+            .conventions()
+            .max_commits
+            .filter(|limit| commits.len() >= *limit)
+        {
+            let reason = format!("pull request {number} has {limit} commits or more, and the forge lists no more");
             return Err(CheckError::NotCovered(reason));
         }
         if commits.iter().all(|commit| commit.sha != *last) {
@@ -373,17 +376,40 @@ impl Repository<'_> {
         let users = accounts.map(|account| Account::to_user(account.as_ref()));
         Ok(distinct(users.filter(|user| user.id > 0).collect()))
     }
-
-    fn commit_query(&self) -> &'static [(&'static str, &'static str)] {
-        match self.api.kind() {
-            ForgeKind::Github => &[],
-            ForgeKind::Gitea => &gitea::WITHOUT_DIFFS,
-        }
-    }
 }
 
 fn distinct(mut users: Vec<ForgeUser>) -> Vec<ForgeUser> {
     users.sort_by_key(|user| user.id);
     users.dedup_by_key(|user| user.id);
     users
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn api_url_follows_the_kind_of_host() {
+        for (kind, web, expected) in [
+            (ForgeKind::Github, "https://github.com", Some("https://api.github.com/")),
+            (
+                ForgeKind::Github,
+                "https://example.ghe.com",
+                Some("https://api.example.ghe.com/"),
+            ),
+            (
+                ForgeKind::Github,
+                "https://git.example:8443",
+                Some("https://git.example:8443/api/v3"),
+            ),
+            (
+                ForgeKind::Gitea,
+                "https://example.com/git",
+                Some("https://example.com/git/api/v1"),
+            ),
+            (ForgeKind::Gitea, "http://example.com", None),
+        ] {
+            assert_eq!(api_url(kind, web).as_ref().map(Url::as_str), expected);
+        }
+    }
 }

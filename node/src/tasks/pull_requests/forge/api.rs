@@ -3,7 +3,6 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use confman_core::identity::ForgeKind;
 use confman_core::review_rules::PullRequestSource;
 use http::HeaderMap;
 use http::header::{ETAG, LINK};
@@ -13,7 +12,9 @@ use serde::{Deserialize, Serialize};
 
 use super::cache::Cache;
 use super::client::{Client, header_text};
+use super::conventions::Conventions;
 use super::credentials::Credentials;
+use super::model::{ObjectId, Refs};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
 /// The most pages that are read of one list.
@@ -53,8 +54,15 @@ impl<'a> Api<'a> {
         }
     }
 
-    pub(super) fn kind(&self) -> ForgeKind {
-        self.client.kind()
+    pub(super) fn conventions(&self) -> &'static Conventions {
+        self.client.conventions
+    }
+
+    /// Resolves `refs/NAME`. The endpoints that take a short name would also accept a tag.
+    pub(super) async fn resolve(&self, name: &str) -> Result<ObjectId> {
+        let path = format!("{}/{name}", self.conventions().ref_path);
+        let refs: Refs = self.get(&path, &[]).await?;
+        refs.find(&format!("refs/{name}")).ok_or(CheckError::NotFound)
     }
 
     /// Reads something that may change. GitHub does not count a conditional request that finds no change.
@@ -95,16 +103,16 @@ impl<'a> Api<'a> {
 
     /// Starts a list, with pages of `size` items or the forge's maximum.
     pub(super) fn pages<T>(&self, path: &str, query: Query<'_>, size: usize) -> Pages<'_, T> {
-        let (parameter, size) = match self.kind() {
-            ForgeKind::Github => ("per_page", size.min(100)),
-            ForgeKind::Gitea => ("limit", size.min(50)),
-        };
+        let conventions = self.conventions();
+        let (parameter, size) = (conventions.page_size_parameter, size.min(conventions.max_page_size));
         let url = self.url(path, &[query, &[(parameter, &size.to_string())]].concat());
-        // Without a page number, Gitea ignores the size for some lists.
-        let is_gitea = self.kind() == ForgeKind::Gitea;
         Pages {
             api: self,
-            next: Some(if is_gitea { with_page(&url, 1) } else { url.clone() }),
+            next: Some(if conventions.needs_page_number {
+                with_page(&url, 1)
+            } else {
+                url.clone()
+            }),
             url,
             count: 0,
             largest: 1,

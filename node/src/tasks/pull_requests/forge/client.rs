@@ -3,14 +3,15 @@
 use std::time::{Duration, Instant};
 
 use confman_core::causes::with_causes;
-use confman_core::identity::{Forge, ForgeKind};
+use confman_core::identity::Forge;
 use confman_core::ids::Timestamp;
-use http::header::{ACCEPT, IF_NONE_MATCH};
+use http::header::IF_NONE_MATCH;
 use http::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
 use reqwest::{RequestBuilder, Url};
 use serde::Deserialize;
 
+use super::conventions::Conventions;
 use super::credentials::{App, Credentials};
 use crate::auth::fetch;
 use crate::egress::EgressProxy;
@@ -37,6 +38,7 @@ struct InstallationToken {
 
 pub(super) struct Client {
     forge: Forge,
+    pub(super) conventions: &'static Conventions,
     base: Url,
     http: reqwest::Client,
     metrics: Metrics,
@@ -47,14 +49,21 @@ pub(super) struct Client {
 }
 
 impl Client {
-    pub(super) fn new(forge: &Forge, proxy: Option<&EgressProxy>, metrics: Metrics) -> Result<Self> {
+    pub(super) fn new(
+        forge: &Forge,
+        api_url: Option<Url>,
+        conventions: &'static Conventions,
+        proxy: Option<&EgressProxy>,
+        metrics: Metrics,
+    ) -> Result<Self> {
         let invalid =
             |field| CheckError::unavailable(format!("has an unusable {field}; correct it in identity.forges"));
-        let base = api_url(forge.kind, &forge.url).ok_or_else(|| invalid("url"))?;
+        let base = api_url.ok_or_else(|| invalid("url"))?;
         let tls = fetch::tls_config(forge.ca_pem.as_deref()).map_err(|_| invalid("caPem"))?;
         Ok(Self {
             http: fetch::build_client(&base, &tls, proxy, REQUEST_TIMEOUT).map_err(|_| invalid("url"))?,
             forge: forge.clone(),
+            conventions,
             base,
             metrics,
             pause: Mutex::default(),
@@ -64,10 +73,6 @@ impl Client {
 
     pub(super) fn connects_to(&self, forge: &Forge) -> bool {
         (self.forge.kind, &self.forge.url, &self.forge.ca_pem) == (forge.kind, &forge.url, &forge.ca_pem)
-    }
-
-    pub(super) const fn kind(&self) -> ForgeKind {
-        self.forge.kind
     }
 
     /// Returns the URL of `path` below the API's root, with each segment percent-encoded.
@@ -132,13 +137,9 @@ impl Client {
         if let Some((_, error)) = self.pause.lock().as_ref().filter(|(until, _)| *until > Instant::now()) {
             return Err(error.clone());
         }
-        request = match self.forge.kind {
-            // Later versions of the API drop `merge_commit_sha`.
-            ForgeKind::Github => request
-                .header(ACCEPT, "application/vnd.github+json")
-                .header("x-github-api-version", "2022-11-28"),
-            ForgeKind::Gitea => request.header(ACCEPT, "application/json"),
-        };
+        for (name, value) in self.conventions.headers {
+            request = request.header(*name, *value);
+        }
         let mut response = request.send().await.map_err(|error| self.transport_error(&error))?;
         let (status, headers) = (response.status(), std::mem::take(response.headers_mut()));
         let body = fetch::read_body(response, MAX_BODY_BYTES).await;
@@ -197,20 +198,6 @@ impl Client {
     }
 }
 
-fn api_url(kind: ForgeKind, web_url: &str) -> Option<Url> {
-    let mut url = Url::parse(web_url).ok().filter(|url| url.scheme() == "https")?;
-    let host = url.host_str()?.to_owned();
-    let prefix = match kind {
-        ForgeKind::Github if host == "github.com" || host.ends_with(".ghe.com") => {
-            return Url::parse(&format!("https://api.{host}")).ok();
-        }
-        ForgeKind::Github => ["api", "v3"],
-        ForgeKind::Gitea => ["api", "v1"],
-    };
-    url.path_segments_mut().ok()?.pop_if_empty().extend(prefix);
-    Some(url)
-}
-
 fn status_error(status: StatusCode) -> CheckError {
     CheckError::unavailable(match status.as_u16() {
         // The forges also answer 400 and 422 for a commit that they do not have.
@@ -251,31 +238,6 @@ fn requested_pause(status: StatusCode, headers: &HeaderMap, body: &[u8], now: Ti
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn api_url_follows_the_kind_of_host() {
-        for (kind, web, expected) in [
-            (ForgeKind::Github, "https://github.com", Some("https://api.github.com/")),
-            (
-                ForgeKind::Github,
-                "https://example.ghe.com",
-                Some("https://api.example.ghe.com/"),
-            ),
-            (
-                ForgeKind::Github,
-                "https://git.example:8443",
-                Some("https://git.example:8443/api/v3"),
-            ),
-            (
-                ForgeKind::Gitea,
-                "https://example.com/git",
-                Some("https://example.com/git/api/v1"),
-            ),
-            (ForgeKind::Gitea, "http://example.com", None),
-        ] {
-            assert_eq!(api_url(kind, web).as_ref().map(Url::as_str), expected);
-        }
-    }
 
     #[test]
     fn pause_follows_the_rate_limit_headers() {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use confman_core::identity::{Forge, ForgeKind};
+use confman_core::identity::Forge;
 use confman_core::ids::Timestamp;
 use ring::rand::SystemRandom;
 use ring::signature::{RSA_PKCS1_SHA256, RsaKeyPair};
@@ -27,7 +27,7 @@ pub(super) struct App {
     private_key: String,
 }
 
-pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge) -> Result<Credentials> {
+pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge, has_apps: bool) -> Result<Credentials> {
     let dir = secrets_dir.map(|dir| dir.join(&forge.name));
     let read = |key: &'static str| read_file(dir.as_deref(), key);
     // Files change at once, while a new URL waits for a second root admin.
@@ -49,8 +49,8 @@ pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge) -> Result<Cr
         read("installationId").await?,
         read("privateKey").await?,
     );
-    let keys = match (forge.kind, app) {
-        (ForgeKind::Github, (Some(id), Some(installation_id), Some(private_key))) => {
+    let keys = match (has_apps, app) {
+        (true, (Some(id), Some(installation_id), Some(private_key))) => {
             let installation_id = installation_id.parse();
             return Ok(Credentials::App(App {
                 id,
@@ -58,8 +58,8 @@ pub(super) async fn read(secrets_dir: Option<&Path>, forge: &Forge) -> Result<Cr
                 private_key,
             }));
         }
-        (ForgeKind::Github, _) => "token, or appId, installationId and privateKey",
-        (ForgeKind::Gitea, _) => "token",
+        (true, _) => "token, or appId, installationId and privateKey",
+        (false, _) => "token",
     };
     Err(CheckError::unavailable(format!(
         "has no credentials; provide {keys} in the Secret that its secretRef names, or as files in {}/ below \

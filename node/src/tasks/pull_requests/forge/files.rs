@@ -5,7 +5,6 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_core::identity::ForgeKind;
 use confman_core::pull_request::Manifest;
 use confman_core::review_rules::PullRequestSource;
 use confman_formats::config_set::{ManifestFile, render};
@@ -95,8 +94,7 @@ async fn find_file(api: &Api<'_>, commit: &ObjectId, path: &str) -> Result<Optio
 
 async fn find_entry(api: &Api<'_>, tree: &ObjectId, name: &str) -> Result<Option<Entry>> {
     let path = format!("git/trees/{tree}");
-    // Only Gitea splits a large tree into pages.
-    let pages = if api.kind() == ForgeKind::Gitea { MAX_PAGES } else { 1 };
+    let pages = if api.conventions().has_tree_pages { MAX_PAGES } else { 1 };
     let truncated = || CheckError::unavailable("sent a truncated list of a directory's files");
     for page in 1..=pages {
         let number = page.to_string();

@@ -2,17 +2,77 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::identity::ForgeKind;
 use confman_core::ids::Timestamp;
+use reqwest::Url;
 use serde::{Deserialize, Serialize};
 
 use super::api::{Api, MAX_PAGES};
+use super::conventions::Conventions;
+use super::dialect::{Answer, Dialect};
 use super::model::{Account, Commit, History, ObjectId, PullRequest, Review};
-use super::pushes::{GITEA_LAG_MS, Push, PushKind, Pushes};
+use super::pushes::{Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
+/// Gitea records a push from a queue, and leaves out those of users who hide their activity.
+const RECORDING: Recording = Recording {
+    lag_ms: 30_000,
+    has_gaps: true,
+};
 /// Without these, Gitea computes a diff and checks a signature for every commit.
-pub(super) const WITHOUT_DIFFS: [(&str, &str); 3] = [("stat", "false"), ("files", "false"), ("verification", "false")];
+const WITHOUT_DIFFS: [(&str, &str); 3] = [("stat", "false"), ("files", "false"), ("verification", "false")];
+
+pub(super) struct Gitea;
+
+impl Dialect for Gitea {
+    fn conventions(&self) -> &'static Conventions {
+        &Conventions {
+            headers: &[("accept", "application/json")],
+            has_apps: false,
+            page_size_parameter: "limit",
+            max_page_size: 50,
+            needs_page_number: true,
+            has_tree_pages: true,
+            ref_path: "git/refs",
+            commit_query: &WITHOUT_DIFFS,
+            max_commits: None,
+            moves_reviews: false,
+        }
+    }
+
+    fn api_url(&self, mut web: Url) -> Option<Url> {
+        web.path_segments_mut().ok()?.pop_if_empty().extend(["api", "v1"]);
+        Some(web)
+    }
+
+    /// Older versions ignore the filter by branch.
+    fn closed_query<'a>(&self, branch: &'a str) -> Vec<(&'static str, &'a str)> {
+        vec![("state", "closed"), ("base_branch", branch), ("sort", "recentupdate")]
+    }
+
+    /// `head.sha` may follow the branch after the merge.
+    fn last_commit<'a>(&self, api: &'a Api<'a>, pull: &'a PullRequest) -> Answer<'a, ObjectId> {
+        Box::pin(async move {
+            let name = format!("pull/{}/head", pull.number);
+            api.memoize(&name, api.resolve(&name)).await
+        })
+    }
+
+    fn kept_merge_base(&self, pull: &PullRequest) -> Option<Result<ObjectId>> {
+        Some(pull.recorded_base())
+    }
+
+    fn merge_base<'a>(&self, api: &'a Api<'a>, branch: &'a ObjectId, commit: &'a ObjectId) -> Answer<'a, ObjectId> {
+        Box::pin(merge_base(api, branch, commit))
+    }
+
+    fn history<'a>(&self, api: &'a Api<'a>, pull: &'a PullRequest) -> Answer<'a, History> {
+        Box::pin(read_history(api, pull))
+    }
+
+    fn pushes<'a>(&self, api: &'a Api<'a>, span: Span<'a>) -> Answer<'a, Pushes> {
+        Box::pin(read_pushes(api, span))
+    }
+}
 
 #[derive(Serialize, Deserialize)]
 struct Event {
@@ -55,7 +115,7 @@ struct PushedCommit {
 }
 
 /// Gitea has no endpoint for a merge base. It is the newest parent at which the commits that `branch` lacks end.
-pub(super) async fn merge_base(api: &Api<'_>, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
+async fn merge_base(api: &Api<'_>, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
     let commits = list_commits(api, commit, branch).await?;
     let parents = commits.iter().flat_map(|commit| &commit.parents).map(|it| &it.sha);
     let shared: BTreeSet<_> = parents.filter(|id| commits.iter().all(|it| it.sha != **id)).collect();
@@ -76,7 +136,7 @@ async fn list_commits(api: &Api<'_>, from: &ObjectId, without: &ObjectId) -> Res
     api.list("commits", &[&range[..], &WITHOUT_DIFFS].concat()).await
 }
 
-pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
+async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
     let reviews: Vec<Review> = api.list(&format!("pulls/{}/reviews", pull.number), &[]).await?;
     let timeline = read_timeline(api, pull.number).await?;
     let events = |kind: &'static str| timeline.iter().filter(move |event| event.kind == kind);
@@ -123,11 +183,13 @@ async fn read_timeline(api: &Api<'_>, number: u32) -> Result<Vec<Event>> {
 ///
 /// The timeline cannot replace it: that has no pushes from before the pull request was opened or while it was closed,
 /// and a force push deletes the earlier ones.
-pub(super) async fn read_pushes(
+async fn read_pushes(
     api: &Api<'_>,
-    pull: &PullRequest,
-    last: &ObjectId,
-    approved_at: Option<Timestamp>,
+    Span {
+        pull,
+        last,
+        approved_at,
+    }: Span<'_>,
 ) -> Result<Pushes> {
     let head = pull
         .head
@@ -136,7 +198,7 @@ pub(super) async fn read_pushes(
         .filter(|_| pull.head.name.starts_with("refs/pull/"));
     let head = head.unwrap_or(&pull.head.name);
     let mut pages = api.pages::<Action>("activities/feeds", &[], usize::MAX);
-    let (mut actions, mut pushes) = (BTreeMap::new(), Pushes::new(ForgeKind::Gitea));
+    let (mut actions, mut pushes) = (BTreeMap::new(), Pushes::new(RECORDING));
     while !(pushes.spans_head(pull, last) && pushes.spans_base(approved_at)) && pages.can_continue() {
         let page = pages.next().await?.unwrap_or_default();
         // The feed is sorted only by second, so the next page may have more of this page's last second.
@@ -172,7 +234,7 @@ fn to_pushes<'a>(oldest_first: impl Iterator<Item = &'a Action>, branch: &str) -
             (last.kind, kind) == (PushKind::Creation, PushKind::Update)
                 && last.after.is_none()
                 && last.pusher == push.pusher
-                && push.at.as_millis() - last.at.as_millis() <= GITEA_LAG_MS
+                && push.at.as_millis() - last.at.as_millis() <= RECORDING.lag_ms
         };
         match pushes.last_mut().filter(is_its_creation) {
             Some(creation) => creation.after = push.after,

@@ -1,19 +1,86 @@
 //! What only GitHub does its own way: merge bases, pushes and base branch changes.
 
-use confman_core::identity::ForgeKind;
 use confman_core::ids::Timestamp;
+use reqwest::Url;
 use serde::{Deserialize, Serialize};
 
 use super::api::{Api, Pages};
+use super::conventions::Conventions;
+use super::dialect::{Answer, Dialect};
 use super::model::{Account, History, Object, ObjectId, PullRequest, Review};
-use super::pushes::{Push, PushKind, Pushes};
+use super::pushes::{Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
+const RECORDING: Recording = Recording {
+    lag_ms: 0,
+    has_gaps: false,
+};
 const BASE_CHANGES: [&str; 3] = [
     "base_ref_changed",
     "automatic_base_change_succeeded",
     "base_ref_force_pushed",
 ];
+
+pub(super) struct Github;
+
+impl Dialect for Github {
+    fn conventions(&self) -> &'static Conventions {
+        &Conventions {
+            // Later versions of the API drop `merge_commit_sha`.
+            headers: &[
+                ("accept", "application/vnd.github+json"),
+                ("x-github-api-version", "2022-11-28"),
+            ],
+            has_apps: true,
+            page_size_parameter: "per_page",
+            max_page_size: 100,
+            needs_page_number: false,
+            has_tree_pages: false,
+            ref_path: "git/ref",
+            commit_query: &[],
+            max_commits: Some(250),
+            moves_reviews: true,
+        }
+    }
+
+    fn api_url(&self, mut web: Url) -> Option<Url> {
+        let host = web.host_str()?;
+        if host == "github.com" || host.ends_with(".ghe.com") {
+            return Url::parse(&format!("https://api.{host}")).ok();
+        }
+        web.path_segments_mut().ok()?.pop_if_empty().extend(["api", "v3"]);
+        Some(web)
+    }
+
+    fn closed_query<'a>(&self, branch: &'a str) -> Vec<(&'static str, &'a str)> {
+        vec![
+            ("state", "closed"),
+            ("base", branch),
+            ("sort", "updated"),
+            ("direction", "desc"),
+        ]
+    }
+
+    fn last_commit<'a>(&self, _: &'a Api<'a>, pull: &'a PullRequest) -> Answer<'a, ObjectId> {
+        Box::pin(std::future::ready(ObjectId::parse(&pull.head.sha)))
+    }
+
+    fn kept_merge_base(&self, _: &PullRequest) -> Option<Result<ObjectId>> {
+        None
+    }
+
+    fn merge_base<'a>(&self, api: &'a Api<'a>, branch: &'a ObjectId, commit: &'a ObjectId) -> Answer<'a, ObjectId> {
+        Box::pin(merge_base(api, branch, commit))
+    }
+
+    fn history<'a>(&self, api: &'a Api<'a>, pull: &'a PullRequest) -> Answer<'a, History> {
+        Box::pin(read_history(api, pull))
+    }
+
+    fn pushes<'a>(&self, api: &'a Api<'a>, span: Span<'a>) -> Answer<'a, Pushes> {
+        Box::pin(read_pushes(api, span))
+    }
+}
 
 #[derive(Serialize, Deserialize)]
 struct Comparison {
@@ -58,7 +125,7 @@ impl Activity {
     }
 }
 
-pub(super) async fn merge_base(api: &Api<'_>, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
+async fn merge_base(api: &Api<'_>, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
     let path = format!("compare/{branch}...{commit}");
     let comparison: Comparison = match api.get(&path, &[("per_page", "1")]).await {
         // Only the first page has the patches.
@@ -68,7 +135,7 @@ pub(super) async fn merge_base(api: &Api<'_>, branch: &ObjectId, commit: &Object
     Ok(comparison.merge_base_commit.sha)
 }
 
-pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
+async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
     let number = pull.number;
     let reviews: Vec<Review> = api.list(&format!("pulls/{number}/reviews"), &[]).await?;
     let events: Vec<Event> = api.list(&format!("issues/{number}/events"), &[]).await?;
@@ -84,13 +151,15 @@ pub(super) async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<Hi
 }
 
 /// Reads the activity of the head branch back to its creation, and that of the base branch back to `approved_at`.
-pub(super) async fn read_pushes(
+async fn read_pushes(
     api: &Api<'_>,
-    pull: &PullRequest,
-    last: &ObjectId,
-    approved_at: Option<Timestamp>,
+    Span {
+        pull,
+        last,
+        approved_at,
+    }: Span<'_>,
 ) -> Result<Pushes> {
-    let mut pushes = Pushes::new(ForgeKind::Github);
+    let mut pushes = Pushes::new(RECORDING);
     let mut pages = list_activity(api, &pull.head.name);
     while !pushes.spans_head(pull, last) && pages.can_continue() {
         prepend_page(&mut pushes.head, &mut pages).await?;

@@ -2,14 +2,27 @@
 //!
 //! Commits cannot prove either, because whoever pushes them chooses their authors, dates and parents.
 
-use confman_core::identity::ForgeKind;
 use confman_core::ids::Timestamp;
 use confman_core::pull_request::ForgeUser;
 
 use super::model::{ObjectId, PullRequest};
 
-/// Gitea records a push from a queue, so its time can be this much too late.
-pub(super) const GITEA_LAG_MS: i64 = 30_000;
+/// How exact a forge's record of pushes is.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Recording {
+    /// How much too late the time of a push can be.
+    pub(super) lag_ms: i64,
+    /// Whether pushes can be left out.
+    pub(super) has_gaps: bool,
+}
+
+/// How far back the record of pushes is needed.
+#[derive(Clone, Copy)]
+pub(super) struct Span<'a> {
+    pub(super) pull: &'a PullRequest,
+    pub(super) last: &'a ObjectId,
+    pub(super) approved_at: Option<Timestamp>,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum PushKind {
@@ -34,15 +47,15 @@ pub(super) type TipRange<'a> = (Option<&'a ObjectId>, &'a ObjectId);
 
 /// The latest pushes to the two branches of a pull request, oldest first.
 pub(super) struct Pushes {
-    forge: ForgeKind,
+    recording: Recording,
     pub(super) base: Vec<Push>,
     pub(super) head: Vec<Push>,
 }
 
 impl Pushes {
-    pub(super) const fn new(forge: ForgeKind) -> Self {
+    pub(super) const fn new(recording: Recording) -> Self {
         Self {
-            forge,
+            recording,
             base: Vec::new(),
             head: Vec::new(),
         }
@@ -82,7 +95,7 @@ impl Pushes {
             let from = if is_restored { &push.after } else { &push.before };
             from.is_some() && pushes.iter().any(|(other, it)| other != index && it.after == *from)
         };
-        let is_complete = self.forge == ForgeKind::Github || pushes.iter().skip(1).all(is_continuation);
+        let is_complete = !self.recording.has_gaps || pushes.iter().skip(1).all(is_continuation);
         is_complete.then(|| pushes.iter().map(|(_, push)| push.pusher.clone()).collect())
     }
 
@@ -119,19 +132,23 @@ impl Pushes {
     }
 
     fn with_lag(&self, at: Timestamp) -> Timestamp {
-        match self.forge {
-            ForgeKind::Github => at,
-            ForgeKind::Gitea => Timestamp::from_millis(at.as_millis().saturating_add(GITEA_LAG_MS)),
-        }
+        Timestamp::from_millis(at.as_millis().saturating_add(self.recording.lag_ms))
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use confman_core::identity::ForgeKind::{Gitea, Github};
-
     use super::super::model::Account;
     use super::*;
+
+    const GITHUB: Recording = Recording {
+        lag_ms: 0,
+        has_gaps: false,
+    };
+    const GITEA: Recording = Recording {
+        lag_ms: 30_000,
+        has_gaps: true,
+    };
 
     fn id(digit: &str) -> Option<ObjectId> {
         ObjectId::parse(&digit.repeat(40)).ok()
@@ -165,17 +182,17 @@ mod tests {
     fn pushers_are_known_only_from_creation_to_merge() {
         // The pull request was opened at second 10, and merged at second 100 with `f` as its last commit.
         for (case, forge, head, expected) in [
-            ("deleted pusher", Github, "5:>a:1 15:a>f:0", Some(vec![1, 0])),
-            ("no creation", Github, "15:a>f:1", None),
-            ("no last commit", Github, "5:>a:1", None),
-            ("name reused", Github, "1:>c:2 5:>f:1 101:>b:3", Some(vec![1])),
-            ("restored", Github, "5:>f:2 15:f>:3 16:>f:1", Some(vec![2, 1])),
-            ("restored", Gitea, "5:>f:2 55:f>:3 56:>f:1", Some(vec![2, 1])),
-            ("restored elsewhere", Gitea, "5:>a:2 55:a>:3 56:>f:1", None),
-            ("recorded late", Gitea, "12:>a:1 102:a>f:2 103:f>b:3", Some(vec![1, 2])),
-            ("reordered", Gitea, "5:>a:1 50:b>f:3 50:a>b:2", Some(vec![1, 3, 2])),
-            ("hidden push", Gitea, "5:>a:1 50:b>f:1", None),
-            ("renamed", Gitea, "5:>:1 50:b>f:2", None),
+            ("deleted pusher", GITHUB, "5:>a:1 15:a>f:0", Some(vec![1, 0])),
+            ("no creation", GITHUB, "15:a>f:1", None),
+            ("no last commit", GITHUB, "5:>a:1", None),
+            ("name reused", GITHUB, "1:>c:2 5:>f:1 101:>b:3", Some(vec![1])),
+            ("restored", GITHUB, "5:>f:2 15:f>:3 16:>f:1", Some(vec![2, 1])),
+            ("restored", GITEA, "5:>f:2 55:f>:3 56:>f:1", Some(vec![2, 1])),
+            ("restored elsewhere", GITEA, "5:>a:2 55:a>:3 56:>f:1", None),
+            ("recorded late", GITEA, "12:>a:1 102:a>f:2 103:f>b:3", Some(vec![1, 2])),
+            ("reordered", GITEA, "5:>a:1 50:b>f:3 50:a>b:2", Some(vec![1, 3, 2])),
+            ("hidden push", GITEA, "5:>a:1 50:b>f:1", None),
+            ("renamed", GITEA, "5:>:1 50:b>f:2", None),
         ] {
             let mut pushes = Pushes::new(forge);
             pushes.head = parse(head);
@@ -189,24 +206,24 @@ mod tests {
     fn tips_at_a_review_include_every_candidate() {
         // The review of `e` was at second 50, and `f` is the merge commit.
         for (case, forge, base, expected) in [
-            ("moved later", Github, "1:>a 9:a>b 51:b>c 60:c>f", Some("b-b")),
-            ("same second", Github, "9:a>b 50:b>c 50:c>d 60:d>f", Some("b-b c-c d-d")),
-            ("merged at once", Github, "9:a>b 50:b>f 50:f>d", Some("b-b")),
-            ("merged before", Github, "9:a>f 60:f>d", Some("f-f")),
-            ("no earlier push", Github, "60:b>f", Some("?-b")),
-            ("no later push", Github, "9:a>b", None),
-            ("deleted", Github, "9:a> 60:>f", None),
+            ("moved later", GITHUB, "1:>a 9:a>b 51:b>c 60:c>f", Some("b-b")),
+            ("same second", GITHUB, "9:a>b 50:b>c 50:c>d 60:d>f", Some("b-b c-c d-d")),
+            ("merged at once", GITHUB, "9:a>b 50:b>f 50:f>d", Some("b-b")),
+            ("merged before", GITHUB, "9:a>f 60:f>d", Some("f-f")),
+            ("no earlier push", GITHUB, "60:b>f", Some("?-b")),
+            ("no later push", GITHUB, "9:a>b", None),
+            ("deleted", GITHUB, "9:a> 60:>f", None),
             (
                 "recorded late",
-                Gitea,
+                GITEA,
                 "9:a>b:1 55:b>c:6 90:c>d:7 99:d>f:8",
                 Some("b-b c-c"),
             ),
-            ("older than the commit", Gitea, "9:a>b:1 52:b>c:4 53:c>f:6", Some("c-c")),
-            ("hidden push", Gitea, "9:a>b:1 90:c>f:6", Some("b-c")),
+            ("older than the commit", GITEA, "9:a>b:1 52:b>c:4 53:c>f:6", Some("c-c")),
+            ("hidden push", GITEA, "9:a>b:1 90:c>f:6", Some("b-c")),
         ] {
             let mut pushes = Pushes::new(forge);
-            (pushes.base, pushes.head) = (parse(base), parse(if forge == Gitea { "52:>e:5" } else { "40:>e" }));
+            (pushes.base, pushes.head) = (parse(base), parse(if forge == GITEA { "52:>e:5" } else { "40:>e" }));
             let [commit, merge] = ["e", "f"].map(|digit| id(digit).expect("an ID"));
             let show =
                 |(from, to): TipRange<'_>| format!("{:.1}-{:.1}", from.map_or("?", |it| it.as_str()), to.as_str());
@@ -218,7 +235,7 @@ mod tests {
 
     #[test]
     fn heads_at_a_review_include_those_of_the_same_second() {
-        let mut pushes = Pushes::new(Github);
+        let mut pushes = Pushes::new(GITHUB);
         pushes.head = parse("5:>a 7:a>b 9:b>c 9:c>");
         for (seconds, expected) in [(4, None), (6, Some("a")), (7, Some("ab")), (9, Some("bc")), (10, None)] {
             let heads = pushes.heads_at(Timestamp::from_millis(seconds * 1000));
