@@ -84,6 +84,10 @@ pub struct Forge {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub groups: BTreeMap<String, Vec<String>>,
+    /// Up to 64 names of accounts that are never people, even with an alias, such as `renovate`. Needs cluster version 4.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 64), inner(length(chars, min = 1, max = 64)))]
+    pub bots: Vec<String>,
     /// Secret with read-only credentials: the entry `token`, or for a GitHub App `appId`, `installationId` and
     /// `privateKey`. Nodes pick up new contents without a restart. Naming another Secret needs no approval, and
     /// restarts the nodes one at a time, as does changing `url`. The credentials are sent only to the `url` beside

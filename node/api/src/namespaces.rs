@@ -172,6 +172,7 @@ impl NamespaceView {
             revision,
             governance_request,
             pull_requests_merged_after: _,
+            pull_request_ledger: _,
             rollout: _,
         } = namespace;
         Self {

@@ -20,3 +20,6 @@ pub const STAGED_READS_VERSION: u16 = 4;
 pub(crate) const TEMPORARY_CHANGES_VERSION: u16 = 4;
 /// From this cluster version on, sweeps erase, expire and re-encrypt stored values.
 pub(crate) const SWEEPS_VERSION: u16 = 4;
+/// From this cluster version on, the contributors of a pull request are those who wrote its change, and forges have bots
+/// and teams.
+pub const CONTRIBUTION_VERSION: u16 = 4;

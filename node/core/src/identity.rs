@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::REVIEW_RULES_VERSION;
+use crate::cluster_version::{CONTRIBUTION_VERSION, REVIEW_RULES_VERSION};
 use crate::principal::Principal;
 
 pub use crate::compat::identity::*;
@@ -277,6 +277,9 @@ impl Identity {
                 || issuer.require_email_verified.is_some()
                 || issuer.console.is_some()
         };
+        if self.forges.iter().any(Forge::classifies_accounts) {
+            return CONTRIBUTION_VERSION;
+        }
         if !self.forges.is_empty() {
             return REVIEW_RULES_VERSION;
         }

@@ -4,6 +4,7 @@
 mod fields;
 mod freeze;
 mod json;
+mod ledger;
 mod lineage;
 pub(crate) mod rollout_record;
 
@@ -37,6 +38,8 @@ pub use self::lineage::{
     is_authorized, iter_lineage, schema_lineage, strongest_role,
 };
 pub use crate::compat::namespace::*;
+pub use ledger::Ledger;
+pub(crate) use ledger::RejectedValue;
 
 /// The label that holds the total soak time of a namespace's longest rollout. The operator sets it, and nodes reject a
 /// request with `autoUndo` whose undo window is not longer than that.
@@ -503,9 +506,12 @@ pub struct ConfigNamespace {
     #[serde(default)]
     pub governance_request: Option<RequestId>,
     /// Only pull requests that were merged later can approve a request. Advances when `workflow.pullRequests` is set,
-    /// when a request is rejected, and past the pull requests of each published request.
+    /// when a rejection does not fit into the ledger, and past the pull requests of each published request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_requests_merged_after: Option<Timestamp>,
+    /// Left out for released operators, like `rollout`.
+    #[serde(skip)]
+    pub pull_request_ledger: Option<Arc<Ledger>>,
     /// The progress of the rollout to HTTP readers. It is not a setting, and released operators would reject it.
     #[serde(skip)]
     pub rollout: Option<Arc<Rollout>>,
@@ -538,6 +544,17 @@ impl ConfigNamespace {
             pull_requests_merged_after: self.pull_requests_merged_after.max(Some(time)),
             ..self.clone()
         })
+    }
+
+    pub(crate) fn ledger(&self) -> Ledger {
+        self.pull_request_ledger.as_deref().cloned().unwrap_or_default()
+    }
+
+    pub(crate) fn with_ledger(&self, ledger: Ledger) -> Self {
+        Self {
+            pull_request_ledger: Some(Arc::new(ledger)),
+            ..self.clone()
+        }
     }
 
     /// The strongest role that this namespace itself assigns to `actor`.

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
 use crate::cluster_version::{
-    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION, REVIEW_RULES_VERSION,
-    STAGED_READS_VERSION, SWEEPS_VERSION, TEMPORARY_CHANGES_VERSION,
+    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION, CURRENT_RULES_VERSION,
+    REVIEW_RULES_VERSION, STAGED_READS_VERSION, SWEEPS_VERSION, TEMPORARY_CHANGES_VERSION,
 };
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
@@ -151,6 +151,9 @@ impl Command {
             | Self::NoteRotation(MarkRotationDue { key, .. }) => key.min_cluster_version(),
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
             | Self::PutNamespace(PutNamespace { settings, .. }) => settings.min_cluster_version(),
+            Self::VerifyPullRequests(command) if command.pull_requests.iter().any(|it| it.is_by_content) => {
+                CONTRIBUTION_VERSION
+            }
             Self::SetIdentity(command) => command.identity.min_cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,

@@ -204,9 +204,18 @@ impl std::fmt::Display for ApproverRule {
 impl PullRequestSource {
     pub const MAX_FILES: usize = 16;
 
-    /// Identifies the files and the server that they are read from. Evidence counts only while this is unchanged.
+    /// Identifies the files, their server, and which of its accounts are people. Evidence counts only while this is unchanged.
     pub fn digest(&self, forge: &Forge) -> Digest {
-        Digest::of_canonical(&(self.without_native_approvals(), forge.kind, &forge.url))
+        let files = Digest::of_canonical(&(self.without_native_approvals(), forge.kind, &forge.url));
+        if forge.classifies_accounts() {
+            return Digest::of_canonical(&(files, &forge.bots));
+        }
+        files
+    }
+
+    pub(crate) fn has_same_branch(&self, other: &Self) -> bool {
+        (&self.forge, &self.repository, self.repository_id, &self.branch)
+            == (&other.forge, &other.repository, other.repository_id, &other.branch)
     }
 
     pub(crate) fn has_same_files(&self, other: &Self) -> bool {

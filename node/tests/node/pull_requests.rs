@@ -163,7 +163,10 @@ async fn pull_request_without_a_valid_approval_publishes_nothing() {
         ("before the base branch changed", |it| it.retarget_to_main(1)),
         ("pat had their review dismissed", |it| it.dismiss_last_review(1)),
         ("pat requested changes", |it| it.review(1, "pat", "CHANGES_REQUESTED")),
-        ("pat wrote or pushed", |it| it.push(1, "pat", &[])),
+        ("pat wrote or pushed", |it| {
+            it.push(1, "pat", &[("a", 2)]);
+            it.push(1, "eve", &[("a", 1)]);
+        }),
         ("renovate[bot] is a bot", |it| {
             it.dismiss_last_review(1);
             it.review(1, "renovate[bot]", "APPROVED");

@@ -80,6 +80,7 @@ fn convert_forge(field: &str, given: &ForgeSpec) -> Result<Forge, FieldError> {
         url,
         ca_pem,
         groups,
+        bots,
         // Credentials are mounted into the pods rather than replicated.
         secret_ref: _,
     } = given;
@@ -99,6 +100,7 @@ fn convert_forge(field: &str, given: &ForgeSpec) -> Result<Forge, FieldError> {
         url: url.clone(),
         ca_pem: ca_pem.clone(),
         groups: members_by_group,
+        bots: bots.iter().cloned().collect(),
     })
 }
 

@@ -22,6 +22,9 @@ pub struct Forge {
     /// The members of each group, for roles and approver rules. A review on a forge carries no groups of its own.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub groups: BTreeMap<Principal, BTreeSet<Principal>>,
+    /// The names of accounts that are never people, even with an alias.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub bots: BTreeSet<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,6 +44,16 @@ impl Forge {
             realm: self.name.clone(),
             name: id.to_string(),
         }
+    }
+
+    /// Forges ignore case in the names of accounts.
+    pub(crate) fn declares_bot(&self, name: &str) -> bool {
+        self.bots.iter().any(|bot| bot.eq_ignore_ascii_case(name))
+    }
+
+    /// Whether any setting needs [`crate::cluster_version::CONTRIBUTION_VERSION`].
+    pub(crate) fn classifies_accounts(&self) -> bool {
+        !self.bots.is_empty()
     }
 
     pub(crate) fn groups_of(&self, person: &Principal) -> BTreeSet<Principal> {

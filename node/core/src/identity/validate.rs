@@ -84,6 +84,15 @@ fn validate_forge(path: &str, forge: &Forge) -> Result<(), IdentityError> {
     validate_url(&field("url"), &forge.url)?;
     require(!forge.url.ends_with('/'), field("url"), "without a trailing slash")?;
     validate_pem(&field("caPem"), forge.ca_pem.as_deref())?;
+    let is_account = |name: &String| {
+        (1..=64).contains(&name.len()) && name.bytes().all(|it| it.is_ascii_graphic() && !b"/:".contains(&it))
+    };
+    let limit = format!("at most {} names of accounts, such as renovate", Identity::MAX_PATTERNS);
+    require(
+        forge.bots.len() <= Identity::MAX_PATTERNS && forge.bots.iter().all(is_account),
+        field("bots"),
+        limit,
+    )?;
     let members = || forge.groups.values().flatten();
     let is_valid = forge.groups.len() <= Identity::MAX_PATTERNS
         && members().count() <= Identity::MAX_ALIASES

@@ -8,7 +8,7 @@ use super::facts::{Manifest, ManifestChange, ManifestTerms};
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, RequestId, Timestamp};
-use crate::namespace::ConfigNamespace;
+use crate::namespace::{ConfigNamespace, Ledger, RejectedValue};
 use crate::publish_request::{Operation, PublishRequest, RequestedChange, Terms};
 use crate::state::StateView;
 use crate::value::ConfigValue;
@@ -30,6 +30,7 @@ pub struct Baseline {
     terms: Terms,
     submitted_at: Timestamp,
     merged_after: Timestamp,
+    ledger: Ledger,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -77,6 +78,7 @@ impl Baseline {
             terms: spec.terms,
             submitted_at,
             merged_after: namespace.pull_requests_merged_after.unwrap_or(oldest).max(oldest),
+            ledger: namespace.ledger(),
         }))
     }
 
@@ -133,6 +135,14 @@ impl Baseline {
             coverage.insert(index, self.changes.keys().cloned().collect());
         }
         cover_replaced_values(manifest, &newest_first, &mut coverage)?;
+        for (_, (merged_at, change)) in newest_first.iter().filter(|(index, _)| coverage.contains_key(index)) {
+            if let Some(rejected) = self.ledger.rejected.iter().find(|it| uses_up(it, *merged_at, change)) {
+                return Err(format!(
+                    "the change of {} was rejected after its pull request was merged",
+                    rejected.key
+                ));
+            }
+        }
         Ok(coverage)
     }
 
@@ -177,6 +187,15 @@ fn before_temporary_changes<V: StateView>(
         base = earlier;
     }
     Ok(base)
+}
+
+/// Whether a rejection came after a pull request that makes the same change.
+fn uses_up(rejected: &RejectedValue, merged_at: Timestamp, change: &ManifestChange) -> bool {
+    merged_at <= rejected.at
+        && change
+            .values
+            .get(&rejected.key)
+            .is_some_and(|it| it.after == rejected.value)
 }
 
 fn ineligible_reason(change: &RequestedChange<'_>) -> Option<String> {

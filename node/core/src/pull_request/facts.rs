@@ -80,6 +80,9 @@ pub struct MergedPullRequest {
     /// The accounts that its commits name as author or committer. Anyone can name anyone there, so they only ever
     /// disqualify a reviewer.
     pub committers: Vec<ForgeUser>,
+    /// True if `pushers` and `committers` have only those who wrote `change`. Opening it then makes nobody a contributor.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_by_content: bool,
     /// When its base branch last changed. That alters the diff without a new commit.
     pub retargeted_at: Option<Timestamp>,
     /// Oldest first, without plain comments.

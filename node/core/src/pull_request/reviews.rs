@@ -34,7 +34,11 @@ impl ReviewContext<'_> {
         keys: BTreeSet<ConfigKey>,
     ) -> Result<CoveringPullRequest, String> {
         let number = pull.number;
-        let pushers = pull.pushers.as_ref().ok_or_else(|| {
+        let pushers = pull
+            .pushers
+            .as_ref()
+            .filter(|it| !(pull.is_by_content && it.is_empty()));
+        let pushers = pushers.ok_or_else(|| {
             format!(
                 "the forge does not say who pushed to pull request {number}; that needs a branch of the repository, not a fork, \
                  with its whole activity visible"
@@ -50,13 +54,14 @@ impl ReviewContext<'_> {
                 "more than {MAX_ACCOUNTS} accounts took part in pull request {number}"
             ));
         }
-        let authors = || [&pull.author].into_iter().chain(pushers);
+        let opener = Some(&pull.author).filter(|_| !pull.is_by_content);
+        let authors = || opener.into_iter().chain(pushers);
         let logins = authors().chain(&pull.committers).map(|user| self.forge.login(user.id));
         let contributors: BTreeSet<_> = logins
             .flat_map(|login| [self.identity.resolve_person(&login), login])
             .collect();
         let unknown_author = authors().find_map(|user| {
-            let reason = self.map_person(user).err()?;
+            let reason = self.map_person(user, pull.is_by_content).err()?;
             Some(format!(
                 "the author is not established: {} {reason}",
                 display_name(user)
@@ -117,7 +122,7 @@ impl ReviewContext<'_> {
         if contributors.contains(&self.identity.resolve_person(&login)) {
             Err("wrote or pushed to the pull request")?;
         }
-        let actor = self.map_person(&review.user)?;
+        let actor = self.map_person(&review.user, pull.is_by_content)?;
         let person = &actor.principal;
         let mut others = self.request.contributors.iter();
         if others.any(|other| self.identity.resolve_person(other) == *person) {
@@ -146,13 +151,21 @@ impl ReviewContext<'_> {
     }
 
     /// Maps an account to a person through the aliases. The error completes a sentence that starts with its name.
-    fn map_person(&self, user: &ForgeUser) -> Result<Actor, String> {
-        if user.is_bot {
+    fn map_person(&self, user: &ForgeUser, may_declare_bots: bool) -> Result<Actor, String> {
+        if user.is_bot || self.forge.declares_bot(&user.name) {
             Err("is a bot")?;
         }
         let login = self.forge.login(user.id);
         let person = self.identity.aliases.get(&login);
-        let person = person.ok_or_else(|| format!("has no alias; map {login} in the cluster's identity.aliases"))?;
+        let person = person.ok_or_else(|| {
+            if may_declare_bots {
+                format!("has no alias; if it is a person, map {login} in the cluster's identity.aliases, but list a bot in the \
+                         forge's bots instead")
+            } else {
+                // Replicas store this, so it is fixed for the entries of earlier cluster versions.
+                format!("has no alias; map {login} in the cluster's identity.aliases")
+            }
+        })?;
         let groups = self.forge.groups_of(person);
         let checked = self.identity.check_person(&login, &groups);
         checked.map_err(|_| format!("is {person}, who does not count as a person"))?;

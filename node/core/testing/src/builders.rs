@@ -131,6 +131,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
         revision: 1,
         governance_request: None,
         pull_requests_merged_after: None,
+        pull_request_ledger: None,
         rollout: None,
     }
 }

@@ -52,6 +52,7 @@ pub fn forge_identity() -> Identity {
             kind: ForgeKind::Gitea,
             url: "https://git.example.org".to_owned(),
             ca_pem: None,
+            bots: [].into(),
             groups: groups
                 .map(|(group, name)| (subject(group), [subject(name)].into()))
                 .into(),
@@ -144,6 +145,7 @@ impl Branch {
             author: account(author),
             pushers: Some(vec![account(author)]),
             committers: vec![account(author)],
+            is_by_content: false,
             retargeted_at: None,
         });
         self.pull_requests.last_mut().expect("it was just added")

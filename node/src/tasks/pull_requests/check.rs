@@ -42,6 +42,7 @@ struct Inputs {
     baseline: Result<Baseline>,
     /// An approved request only has to stay equal to the branch until it is published.
     is_approved: bool,
+    cluster_version: u16,
 }
 
 impl Checker {
@@ -93,7 +94,7 @@ impl Checker {
                 source.forge
             ))
         })?;
-        let repository = self.forges.open(forge, source).await?;
+        let repository = self.forges.open(forge, source, inputs.cluster_version).await?;
         let (manifest, pull_requests) = if inputs.is_approved {
             (repository.manifest_at_tip().await?, Vec::new())
         } else {
@@ -149,6 +150,7 @@ fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<O
     Ok(Some(Inputs {
         digest: request.digest,
         is_approved,
+        cluster_version: cluster.version,
         source,
         forge: forge.map(|(_, forge)| forge.clone()),
         baseline: Baseline::load(view, &request, &namespace)?.map_err(CheckError::NotCovered),

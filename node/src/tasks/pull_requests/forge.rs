@@ -2,6 +2,7 @@
 //! differences.
 
 mod api;
+mod attribution;
 mod cache;
 mod client;
 mod conventions;
@@ -17,6 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use confman_core::cluster_version::CONTRIBUTION_VERSION;
 use confman_core::digest::Digest;
 use confman_core::identity::{Forge, ForgeKind};
 use confman_core::ids::Timestamp;
@@ -28,6 +30,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::api::{Api, Pages};
+use self::attribution::{ATTEMPTS, Attribution, Subject};
 use self::cache::Cache;
 use self::client::Client;
 use self::dialect::Dialect;
@@ -82,7 +85,12 @@ impl Forges {
     }
 
     /// Logs in, and checks that the repository's name still belongs to the pinned ID.
-    pub(super) async fn open<'a>(&'a self, forge: &Forge, source: &'a PullRequestSource) -> Result<Repository<'a>> {
+    pub(super) async fn open<'a>(
+        &'a self,
+        forge: &Forge,
+        source: &'a PullRequestSource,
+        cluster_version: u16,
+    ) -> Result<Repository<'a>> {
         let client = self.client(forge)?;
         let credentials = credentials::read(self.secrets_dir.as_deref(), forge, client.conventions.has_apps).await?;
         let api = Api::new(client, credentials, source, &self.cache);
@@ -103,6 +111,7 @@ impl Forges {
         Ok(Repository {
             api,
             dialect: dialect_of(forge.kind),
+            is_by_content: cluster_version >= CONTRIBUTION_VERSION,
             source,
         })
     }
@@ -127,13 +136,17 @@ impl Forges {
 
 /// What a pull request changed in the manifest, at its last commit.
 pub(super) struct Change {
+    base: ObjectId,
     commit: ObjectId,
+    /// The files of the manifest that it renames.
+    renames: Vec<ChangedFile>,
     pub(super) diff: ManifestChange,
 }
 
 pub(super) struct Repository<'a> {
     api: Api<'a>,
     dialect: &'static dyn Dialect,
+    is_by_content: bool,
     source: &'a PullRequestSource,
 }
 
@@ -152,7 +165,7 @@ impl Repository<'_> {
                 self.source.repository
             ))
         })?;
-        let manifest = files::read_manifest(&self.api, self.source, &tip).await?;
+        let manifest = files::read_manifest(&self.api, self.source, &tip, &[]).await?;
         Ok((tip.into(), manifest))
     }
 
@@ -174,39 +187,83 @@ impl Repository<'_> {
     /// Returns what the merged `pull` changed in the manifest on the branch; `None` if nothing.
     pub(super) async fn change(&self, pull: &PullRequest) -> Result<Option<Change>> {
         let is_into_branch = pull.base.name == self.source.branch && pull.base.is_in(self.source.repository_id);
-        if !is_into_branch || !self.may_touch_files(pull).await? {
+        if !is_into_branch {
             return Ok(None);
         }
+        let Some(mut renames) = self.touched_files(pull).await? else {
+            return Ok(None);
+        };
+        let is_renamed = |file: &ChangedFile| self.source.files.iter().any(|path| file.renamed_to(path).is_some());
+        renames.retain(|file| self.is_by_content && is_renamed(file));
+        let (base, commit) = self.range(pull).await?;
+        let diff = self.diff(&base, &commit, &renames).await?;
+        Ok((!diff.is_empty()).then_some(Change {
+            base,
+            commit,
+            renames,
+            diff,
+        }))
+    }
+
+    /// Returns the merge base and the last commit of the merged `pull`.
+    async fn range(&self, pull: &PullRequest) -> Result<(ObjectId, ObjectId)> {
         let commit = self.dialect.last_commit(&self.api, pull).await?;
         let base = match self.dialect.kept_merge_base(pull) {
             Some(base) => base?,
             None => self.base_at_merge(pull, &commit, &commit).await?,
         };
-        let diff = self.diff(&base, &commit).await?;
-        Ok((!diff.is_empty()).then_some(Change { commit, diff }))
+        Ok((base, commit))
     }
 
-    /// Reads who wrote, pushed to and reviewed the merged `pull`.
-    pub(super) async fn describe(&self, pull: &PullRequest, change: Change) -> Result<MergedPullRequest> {
-        let history = self.dialect.history(&self.api, pull);
-        let (mut history, committers) = tokio::try_join!(history, self.committers(pull, &change.commit))?;
-        let (api, last, approved_at) = (&self.api, &change.commit, history.first_approval());
-        let is_from_fork = !pull.head.is_in(self.source.repository_id);
-        let activity = if is_from_fork {
-            Pushes::new(Recording::default())
-        } else {
-            self.dialect
-                .pushes(
-                    api,
-                    Span {
-                        pull,
-                        last,
-                        approved_at,
-                    },
-                )
-                .await?
+    /// Before cluster version 4, everyone who pushed to the branch or is named by a commit is a contributor.
+    async fn participants(
+        &self,
+        pull: &PullRequest,
+        last: &ObjectId,
+        approved_at: Option<Timestamp>,
+    ) -> Result<(Attribution, Pushes)> {
+        let commits = self.commits(pull, last).await?;
+        let (span, mut pushes) = (Span::of(pull, approved_at), Pushes::new(Recording::default()));
+        if pull.head.is_in(self.source.repository_id) {
+            for pages in ATTEMPTS {
+                pushes = self.dialect.pushes(&self.api, Span { pages, ..span }).await?;
+                if !pushes.has_older || pushes.pushers(pull, last).is_some() {
+                    break;
+                }
+            }
+        }
+        let accounts = commits.iter().flat_map(|commit| [&commit.author, &commit.committer]);
+        let users = accounts.map(|account| Account::to_user(account.as_ref()));
+        let pushers = pushes.pushers(pull, last);
+        let found = Attribution {
+            is_complete: pushers.is_some(),
+            pushers: pushers.unwrap_or_default(),
+            named: users.filter(|user| user.id > 0).collect(),
         };
-        let pushers = activity.pushers(pull, last);
+        Ok((found, pushes))
+    }
+
+    /// Reads who wrote and reviewed the merged `pull`.
+    pub(super) async fn describe(&self, pull: &PullRequest, change: Change) -> Result<MergedPullRequest> {
+        let mut history = self.dialect.history(&self.api, pull).await?;
+        let (last, approved_at) = (&change.commit, history.first_approval());
+        let is_from_fork = !pull.head.is_in(self.source.repository_id);
+        let (writers, activity) = if self.is_by_content {
+            history.pushers.clear();
+            let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
+            parts.extend((change.diff.terms_before != change.diff.terms_after).then_some(None));
+            let subject = Subject {
+                parts: &parts,
+                last,
+                base: Some(&change.base),
+                renames: &change.renames,
+                depth: 0,
+            };
+            Box::pin(self.attribute(pull, subject, approved_at)).await?
+        } else {
+            self.participants(pull, last, approved_at).await?
+        };
+        let pushers = writers.is_complete.then_some(writers.pushers);
         let mut is_established = pushers.is_some();
         history.reviews.sort_by_key(|(review, _)| review.submitted_at);
         let mut reviews = Vec::<ForgeReview>::new();
@@ -214,7 +271,7 @@ impl Repository<'_> {
             let is_latest = reviews.iter().all(|later| later.user.id != review.user.id);
             if let Some(commit) = commit.filter(|_| is_latest && review.decision == ReviewDecision::Approved) {
                 review.change = match self
-                    .reviewed_change(pull, last, &activity, review.submitted_at, &commit)
+                    .reviewed_change(pull, &change, &activity, review.submitted_at, &commit)
                     .await
                 {
                     Err(CheckError::NotFound | CheckError::NotCovered(_)) => None,
@@ -246,14 +303,16 @@ impl Repository<'_> {
             change: change.diff,
             author: Account::to_user(pull.user.as_ref()),
             pushers: pushers.map(|pushers| distinct([pushers, history.pushers].concat())),
-            committers,
+            committers: distinct(writers.named),
+            is_by_content: self.is_by_content,
             retargeted_at: history.retargeted_at,
             reviews,
         })
     }
 
-    /// Looks at one page of changed files. For a larger pull request, comparing the manifests is cheaper.
-    async fn may_touch_files(&self, pull: &PullRequest) -> Result<bool> {
+    /// Looks at one page of changed files. For a larger pull request, comparing the manifests is cheaper, so it yields no
+    /// files. `None` if the manifest is certainly untouched.
+    async fn touched_files(&self, pull: &PullRequest) -> Result<Option<Vec<ChangedFile>>> {
         let path = format!("pulls/{}/files", pull.number);
         let listing = async {
             let mut pages = self.api.pages::<ChangedFile>(&path, &[], usize::MAX);
@@ -264,7 +323,10 @@ impl Repository<'_> {
         };
         let touches = |file: &ChangedFile| self.source.files.iter().any(|path| file.has_path(path));
         let files = self.api.memoize(&path, listing).await?;
-        Ok(files.is_none_or(|files| files.iter().any(touches)))
+        Ok(match files {
+            Some(files) => files.iter().any(touches).then_some(files),
+            None => Some(Vec::new()),
+        })
     }
 
     /// Finds where `commit` left the branch as it was before the merge. Afterwards, the branch may contain `commit`.
@@ -312,9 +374,12 @@ impl Repository<'_> {
         Ok(found.parents.into_iter().map(|parent| parent.sha).collect())
     }
 
-    async fn diff(&self, base: &ObjectId, commit: &ObjectId) -> Result<ManifestChange> {
-        let read = |commit| files::read_manifest(&self.api, self.source, commit);
-        let (before, after) = tokio::join!(read(base), read(commit));
+    async fn diff(&self, base: &ObjectId, commit: &ObjectId, renames: &[ChangedFile]) -> Result<ManifestChange> {
+        // Only the base follows renames: approving a change of another file says nothing about this one.
+        let (before, after) = tokio::join!(
+            files::read_manifest(&self.api, self.source, base, renames),
+            files::read_manifest(&self.api, self.source, commit, &[])
+        );
         Ok(ManifestChange::between(&before?, &after?))
     }
 
@@ -325,7 +390,7 @@ impl Repository<'_> {
     async fn reviewed_change(
         &self,
         pull: &PullRequest,
-        last: &ObjectId,
+        change: &Change,
         pushes: &Pushes,
         at: Timestamp,
         commit: &ObjectId,
@@ -337,7 +402,7 @@ impl Repository<'_> {
             // After a force push, the forge may move a review to the new commit, which belongs to a later base.
             if pushes.first_push(commit).is_some_and(|push| push.at > at) {
                 heads.clear();
-                diffs.push((self.base_at_merge(pull, last, commit).await?, commit));
+                diffs.push((self.base_at_merge(pull, &change.commit, commit).await?, commit));
             }
             heads.extend(pushes.heads_at(at).ok_or(CheckError::NotFound)?);
         }
@@ -349,13 +414,13 @@ impl Repository<'_> {
         diffs.dedup();
         let mut digests = Vec::new();
         for (base, head) in diffs {
-            digests.push(self.diff(&base, head).await?.digest());
+            digests.push(self.diff(&base, head, &change.renames).await?.digest());
         }
         digests.dedup();
         digests.pop().filter(|_| digests.is_empty()).ok_or(CheckError::NotFound)
     }
 
-    async fn committers(&self, pull: &PullRequest, last: &ObjectId) -> Result<Vec<ForgeUser>> {
+    async fn commits(&self, pull: &PullRequest, last: &ObjectId) -> Result<Vec<Commit>> {
         let path = format!("pulls/{}/commits", pull.number);
         let commits: Vec<Commit> = self.api.list(&path, self.api.conventions().commit_query).await?;
         let number = pull.number;
@@ -372,9 +437,7 @@ impl Repository<'_> {
             let predicate = format!("does not list every commit of pull request {number}");
             return Err(CheckError::Unavailable(predicate));
         }
-        let accounts = commits.iter().flat_map(|commit| [&commit.author, &commit.committer]);
-        let users = accounts.map(|account| Account::to_user(account.as_ref()));
-        Ok(distinct(users.filter(|user| user.id > 0).collect()))
+        Ok(commits)
     }
 }
 

@@ -175,6 +175,7 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         revision: 12,
         governance_request: Some(request_id("pr-11")),
         pull_requests_merged_after: None,
+        pull_request_ledger: None,
         rollout: None,
     }
 }

@@ -22,6 +22,7 @@ pub fn cluster_record() -> ClusterRecord {
         name: name.to_owned(),
         kind,
         url: format!("https://{name}.example.org"),
+        bots: [].into(),
         ca_pem: Some("PEM".to_owned()),
         groups: [(Principal::group("dba"), [Principal::user("bob")].into())].into(),
     };
@@ -149,6 +150,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
             author: user(1, "ada"),
             pushers: Some(vec![user(1, "ada")]),
             committers: vec![user(-2, "actions")],
+            is_by_content: false,
             retargeted_at: Some(time(6)),
             reviews: reviews.into(),
         }],

@@ -237,6 +237,7 @@ impl Record for ConfigNamespace {
             revision,
             governance_request,
             pull_requests_merged_after,
+            pull_request_ledger,
             rollout,
         } = self;
         ConfigNamespaceBody {
@@ -251,6 +252,7 @@ impl Record for ConfigNamespace {
             revision: *revision,
             governance_request: governance_request.as_ref().map(ToString::to_string),
             pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
+            pull_request_ledger: pull_request_ledger.as_deref().map(DocumentBody::from_value),
             rollout: rollout.as_deref().map(DocumentBody::from_value),
         }
     }
@@ -268,6 +270,11 @@ impl Record for ConfigNamespace {
             revision: body.revision,
             governance_request: parse_optional_id(body.governance_request.as_deref(), "namespace.governanceRequest")?,
             pull_requests_merged_after: body.pull_requests_merged_after.map(decode_time),
+            pull_request_ledger: decode_optional_json(
+                body.pull_request_ledger.as_ref(),
+                "namespace.pullRequestLedger",
+            )?
+            .map(std::sync::Arc::new),
             rollout: decode_optional_json(body.rollout.as_ref(), "namespace.rollout")?.map(std::sync::Arc::new),
         })
     }

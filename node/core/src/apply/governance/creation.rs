@@ -68,6 +68,7 @@ pub(crate) fn create_namespace<V: StateView>(
         governance_request: None,
         rollout: None,
         pull_requests_merged_after: None,
+        pull_request_ledger: None,
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;

@@ -1,6 +1,8 @@
 //! Writes the state changes of a governance change that was approved or needs no approval, with one function for each
 //! kind of change.
 
+use std::sync::Arc;
+
 use crate::access::Role;
 use crate::apply::context::{ApplyError, ApplyResult, Context, load_retained_version};
 use crate::apply::journal::Journal;
@@ -9,8 +11,8 @@ use crate::cluster::{ClusterGovernance, ClusterRecord, StampKey};
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::identity::Identity;
-use crate::ids::{ConfigKey, RequestId};
-use crate::namespace::{ConfigNamespace, NamespaceSettings};
+use crate::ids::{ConfigKey, RequestId, Timestamp};
+use crate::namespace::{ConfigNamespace, Ledger, NamespaceSettings};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::publish_request::{ClusterChange, PublishRequest, SettingsChange};
@@ -23,7 +25,7 @@ use super::deletion::write_deletion;
 use super::rules::{self, check_workflow_in_hierarchy};
 use super::stamp_key::is_registered;
 use super::update::check_update;
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::{COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION};
 
 /// Writes the approved settings of `namespace`, after checking them against the current state. The author of
 /// `request` is recorded as theirs.
@@ -53,9 +55,7 @@ pub(crate) fn apply_settings<V: StateView>(
         // The object may have been recreated for another path since the request was opened.
         check_may_declare(context, claim, &namespace.path)?;
     }
-    let [before, after] = [&namespace.settings.governance, governance].map(|it| it.review_rules.pull_requests.as_ref());
-    let is_new_source = after.is_some_and(|after| before.is_none_or(|before| !before.has_same_files(after)));
-    let enabled_at = is_new_source.then_some(context.time);
+    let (enabled_at, pull_request_ledger) = follow_source(context, namespace, &settings)?;
     // Replace the stamp too: the previous one covered only the previous settings. After a recovery the object keeps
     // both, so that its next stamp can follow this one.
     let (claim, governance_stamp) = if request.is_admin_recovery() {
@@ -68,6 +68,7 @@ pub(crate) fn apply_settings<V: StateView>(
         journal,
         ConfigNamespace {
             pull_requests_merged_after: namespace.pull_requests_merged_after.max(enabled_at),
+            pull_request_ledger,
             claim,
             settings: NamespaceSettings::clone(&settings),
             governance_stamp,
@@ -264,4 +265,29 @@ pub(crate) fn with_root_admins(root: &ConfigNamespace, desired: &ClusterGovernan
         .roles
         .insert(Role::Admin, desired.root_admins.clone());
     settings
+}
+
+/// Returns the time up to which `settings` use up merged pull requests, and the ledger that goes with them. Correcting
+/// only the files keeps both.
+fn follow_source<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &ConfigNamespace,
+    settings: &NamespaceSettings,
+) -> Result<(Option<Timestamp>, Option<Arc<Ledger>>), Rejection> {
+    let [before, after] = [&namespace.settings, settings].map(|it| it.governance.review_rules.pull_requests.as_ref());
+    let Some(after) = after.filter(|after| before.is_none_or(|before| !before.has_same_files(after))) else {
+        return Ok((None, namespace.pull_request_ledger.clone()));
+    };
+    let enabled_at = Some(context.time);
+    if context.cluster()?.version < CONTRIBUTION_VERSION {
+        return Ok((enabled_at, None));
+    }
+    if before.is_some_and(|before| before.has_same_branch(after)) {
+        return Ok((None, namespace.pull_request_ledger.clone()));
+    }
+    let ledger = Ledger {
+        enabled_at,
+        ..Ledger::default()
+    };
+    Ok((enabled_at, Some(Arc::new(ledger))))
 }

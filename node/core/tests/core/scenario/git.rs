@@ -54,6 +54,10 @@ impl Step<'_> {
         pull.committers.extend(self.list("committers").into_iter().map(account));
         let pushers = self.list("pushers").into_iter().map(account);
         pull.pushers.get_or_insert_default().extend(pushers);
+        pull.is_by_content = self.has("by-content");
+        if let Some(opener) = self.option("opener") {
+            pull.author = account(opener);
+        }
         pull.pushers.take_if(|_| self.has("fork"));
         if self.has("in-future") {
             pull.merged_at = Timestamp::from_millis(now.as_millis() + 3_600_000);

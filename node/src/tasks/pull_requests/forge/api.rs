@@ -178,6 +178,10 @@ impl<T: Serialize + DeserializeOwned> Pages<'_, T> {
         self.next.is_some()
     }
 
+    pub(in crate::tasks::pull_requests) const fn pages_read(&self) -> usize {
+        self.count
+    }
+
     /// Whether there is a next page within the limit.
     pub(super) const fn can_continue(&self) -> bool {
         self.has_next() && self.count < MAX_PAGES

@@ -11,7 +11,7 @@ use confman_formats::config_set::{ManifestFile, render};
 use serde::{Deserialize, Serialize};
 
 use super::api::{Api, MAX_PAGES};
-use super::model::ObjectId;
+use super::model::{ChangedFile, ObjectId};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
 /// The limit for all files of a manifest together.
@@ -40,10 +40,20 @@ struct Blob {
     content: String,
 }
 
-pub(super) async fn read_manifest(api: &Api<'_>, source: &PullRequestSource, commit: &ObjectId) -> Result<Manifest> {
+/// A file that is missing is read from the path that it has before `renames`.
+pub(super) async fn read_manifest(
+    api: &Api<'_>,
+    source: &PullRequestSource,
+    commit: &ObjectId,
+    renames: &[ChangedFile],
+) -> Result<Manifest> {
     let mut entries = Vec::new();
     for path in &source.files {
-        entries.push(find_file(api, commit, path).await?);
+        let previous = renames.iter().find_map(|file| file.renamed_to(path));
+        entries.push(match (find_file(api, commit, path).await?, previous) {
+            (None, Some(previous)) => find_file(api, commit, previous).await?,
+            (entry, _) => entry,
+        });
     }
     let sizes = entries.iter().flatten().map(|entry| entry.size);
     if sizes.fold(0, u64::saturating_add) > MAX_MIB << 20 {

@@ -179,34 +179,23 @@ async fn read_timeline(api: &Api<'_>, number: u32) -> Result<Vec<Event>> {
     })
 }
 
-/// Reads the activity feed back to the head branch's creation, and to the base branch's last push before `approved_at`.
+/// Reads the activity feed, which has the pushes to all branches.
 ///
 /// The timeline cannot replace it: that has no pushes from before the pull request was opened or while it was closed,
 /// and a force push deletes the earlier ones.
-async fn read_pushes(
-    api: &Api<'_>,
-    Span {
-        pull,
-        last,
-        approved_at,
-    }: Span<'_>,
-) -> Result<Pushes> {
-    let head = pull
-        .head
-        .label
-        .as_ref()
-        .filter(|_| pull.head.name.starts_with("refs/pull/"));
-    let head = head.unwrap_or(&pull.head.name);
+async fn read_pushes(api: &Api<'_>, span: Span<'_>) -> Result<Pushes> {
     let mut pages = api.pages::<Action>("activities/feeds", &[], usize::MAX);
     let (mut actions, mut pushes) = (BTreeMap::new(), Pushes::new(RECORDING));
-    while !(pushes.spans_head(pull, last) && pushes.spans_base(approved_at)) && pages.can_continue() {
+    while !(pushes.spans_head(span, pages.pages_read()) && pushes.spans_base(span.approved_at)) && pages.can_continue()
+    {
         let page = pages.next().await?.unwrap_or_default();
         // The feed is sorted only by second, so the next page may have more of this page's last second.
         let partial = page.last().map(|action| action.created).filter(|_| pages.has_next());
         actions.extend(page.into_iter().map(|action| (action.id, action)));
         let complete = || actions.values().filter(|action| Some(action.created) > partial);
-        (pushes.base, pushes.head) = (to_pushes(complete(), &pull.base.name), to_pushes(complete(), head));
+        (pushes.base, pushes.head) = (to_pushes(complete(), span.base), to_pushes(complete(), span.head));
     }
+    pushes.has_older = pages.can_continue() && !pushes.has_start(span);
     Ok(pushes)
 }
 
@@ -228,6 +217,7 @@ fn to_pushes<'a>(oldest_first: impl Iterator<Item = &'a Action>, branch: &str) -
             after: content.map(|content| content.head.id),
             at: action.created,
             pusher: Account::to_user(action.act_user.as_ref()),
+            is_merge: false,
             sequence: action.id,
         };
         let is_its_creation = |last: &&mut Push| {

@@ -120,6 +120,7 @@ impl Activity {
             after: parse(&self.after),
             at: self.timestamp,
             pusher: Account::to_user(self.actor.as_ref()),
+            is_merge: self.kind == "pr_merge",
             sequence: 0,
         }
     }
@@ -150,22 +151,16 @@ async fn read_history(api: &Api<'_>, pull: &PullRequest) -> Result<History> {
     })
 }
 
-/// Reads the activity of the head branch back to its creation, and that of the base branch back to `approved_at`.
-async fn read_pushes(
-    api: &Api<'_>,
-    Span {
-        pull,
-        last,
-        approved_at,
-    }: Span<'_>,
-) -> Result<Pushes> {
+/// Each branch has its own list.
+async fn read_pushes(api: &Api<'_>, span: Span<'_>) -> Result<Pushes> {
     let mut pushes = Pushes::new(RECORDING);
-    let mut pages = list_activity(api, &pull.head.name);
-    while !pushes.spans_head(pull, last) && pages.can_continue() {
+    let mut pages = list_activity(api, span.head);
+    while !pushes.spans_head(span, pages.pages_read()) && pages.can_continue() {
         prepend_page(&mut pushes.head, &mut pages).await?;
     }
-    let mut pages = list_activity(api, &pull.base.name);
-    while !pushes.spans_base(approved_at) && pages.can_continue() {
+    pushes.has_older = pages.can_continue() && !pushes.has_start(span);
+    let mut pages = list_activity(api, span.base);
+    while !pushes.spans_base(span.approved_at) && pages.can_continue() {
         prepend_page(&mut pushes.base, &mut pages).await?;
     }
     Ok(pushes)

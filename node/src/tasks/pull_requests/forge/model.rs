@@ -122,11 +122,17 @@ pub(super) struct Branch {
     /// Empty on Gitea if the branch is gone.
     pub(super) sha: String,
     /// On Gitea, the name that the branch had before it was deleted.
-    pub(super) label: Option<String>,
+    label: Option<String>,
     repo: Option<Id>,
 }
 
 impl Branch {
+    /// The name under which it was pushed to.
+    pub(super) fn pushed_name(&self) -> &str {
+        let label = self.label.as_ref().filter(|_| self.name.starts_with("refs/pull/"));
+        label.unwrap_or(&self.name)
+    }
+
     pub(super) fn is_in(&self, repository_id: u64) -> bool {
         self.repo.as_ref().is_some_and(|repo| repo.id == repository_id)
     }
@@ -164,6 +170,13 @@ pub(super) struct ChangedFile {
 }
 
 impl ChangedFile {
+    /// The path that the file which is now at `path` had before.
+    pub(super) fn renamed_to(&self, path: &str) -> Option<&str> {
+        self.previous_filename
+            .as_deref()
+            .filter(|old| self.filename == path && !old.is_empty())
+    }
+
     pub(super) fn has_path(&self, path: &str) -> bool {
         self.filename == path || self.previous_filename.as_deref() == Some(path)
     }

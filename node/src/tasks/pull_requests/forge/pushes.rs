@@ -19,9 +19,34 @@ pub(super) struct Recording {
 /// How far back the record of pushes is needed.
 #[derive(Clone, Copy)]
 pub(super) struct Span<'a> {
-    pub(super) pull: &'a PullRequest,
-    pub(super) last: &'a ObjectId,
+    pub(super) head: &'a str,
+    pub(super) base: &'a str,
+    /// The head branch existed by then.
+    pub(super) opened_at: Timestamp,
     pub(super) approved_at: Option<Timestamp>,
+    /// How many pages to read at least, unless the head branch's creation comes first.
+    pub(super) pages: usize,
+}
+
+impl<'a> Span<'a> {
+    pub(super) fn of(pull: &'a PullRequest, approved_at: Option<Timestamp>) -> Self {
+        Self {
+            head: pull.head.pushed_name(),
+            base: &pull.base.name,
+            opened_at: pull.created_at,
+            approved_at,
+            pages: 1,
+        }
+    }
+}
+
+/// One move of a branch.
+pub(super) struct Move<'a> {
+    /// `None` for its creation.
+    pub(super) from: Option<&'a ObjectId>,
+    pub(super) to: &'a ObjectId,
+    /// `None` if the record has a gap here.
+    pub(super) push: Option<&'a Push>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -37,6 +62,8 @@ pub(super) struct Push {
     pub(super) after: Option<ObjectId>,
     pub(super) at: Timestamp,
     pub(super) pusher: ForgeUser,
+    /// True if the forge says that it merged a pull request. Not every forge does.
+    pub(super) is_merge: bool,
     /// Orders the pushes to different branches. Always 0 on GitHub.
     pub(super) sequence: u64,
 }
@@ -50,6 +77,8 @@ pub(super) struct Pushes {
     recording: Recording,
     pub(super) base: Vec<Push>,
     pub(super) head: Vec<Push>,
+    /// Whether reading more pages could add to `head`.
+    pub(super) has_older: bool,
 }
 
 impl Pushes {
@@ -58,13 +87,73 @@ impl Pushes {
             recording,
             base: Vec::new(),
             head: Vec::new(),
+            has_older: false,
         }
     }
 
-    /// Whether older pushes to the head branch can add nothing.
-    pub(super) fn spans_head(&self, pull: &PullRequest, last: &ObjectId) -> bool {
-        let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= pull.created_at;
-        self.head.iter().any(is_start) || self.pushers(pull, last).is_some()
+    /// Whether the pushes to the head branch go back to its creation.
+    pub(super) fn has_start(&self, span: Span<'_>) -> bool {
+        self.head
+            .iter()
+            .any(|push| push.kind == PushKind::Creation && push.at <= span.opened_at)
+    }
+
+    /// Whether the pushes to the head branch go back far enough, after reading so many `pages`.
+    pub(super) fn spans_head(&self, span: Span<'_>, pages: usize) -> bool {
+        let has_earlier = |at| self.head.iter().any(|push| push.at < at);
+        self.has_start(span) || (pages >= span.pages && span.approved_at.is_none_or(has_earlier))
+    }
+
+    /// Returns how the head branch got to `last` by `ended_at`, newest first, as far back as is recorded.
+    pub(super) fn moves_back<'a>(
+        &'a self,
+        last: &'a ObjectId,
+        opened_at: Timestamp,
+        ended_at: Timestamp,
+    ) -> Vec<Move<'a>> {
+        let is_last = |push: &Push, by| push.after.as_ref() == Some(last) && push.at <= by;
+        let end = self.head.iter().rposition(|push| is_last(push, ended_at));
+        let end = end.or_else(|| self.head.iter().position(|push| is_last(push, self.with_lag(ended_at))));
+        let end = end.or_else(|| self.head.iter().rposition(|push| push.at <= ended_at));
+        let (earlier, later) = self.head.split_at(end.map_or(0, |end| end + 1));
+        let is_start = |push: &Push| push.kind == PushKind::Creation && push.at <= self.with_lag(opened_at);
+        let start = earlier.iter().rposition(is_start).unwrap_or(0);
+        // Deleting and restoring a branch moves nothing.
+        let is_move = |push: &&Push| push.kind == PushKind::Update || is_start(push);
+        let mut remaining: Vec<_> = earlier.iter().skip(start).filter(is_move).collect();
+        let mut late: Vec<_> = later
+            .iter()
+            .filter(|it| it.kind == PushKind::Update && it.at <= ended_at)
+            .collect();
+        let (mut moves, mut current) = (Vec::new(), last);
+        while let Some(&newest) = remaining.last() {
+            // Pushes that are close in time can be recorded out of order.
+            let continues = |push: &&Push| push.after.as_ref() == Some(current) && self.with_lag(push.at) >= newest.at;
+            let push = match (remaining.iter().rposition(continues), late.iter().position(continues)) {
+                (Some(index), _) if index > 0 || remaining.len() == 1 => remaining.remove(index),
+                (_, Some(index)) => late.remove(index),
+                _ => remaining.remove(remaining.len() - 1),
+            };
+            let from = push.before.as_ref().filter(|_| push.kind == PushKind::Update);
+            let Some(to) = push.after.as_ref().filter(|_| from.is_some() || is_start(push)) else {
+                break;
+            };
+            if to != current {
+                moves.push(Move {
+                    from: Some(to),
+                    to: current,
+                    push: None,
+                });
+            }
+            moves.push(Move {
+                from,
+                to,
+                push: Some(push),
+            });
+            let Some(from) = from else { break };
+            current = from;
+        }
+        moves
     }
 
     /// Whether the pushes to the base branch go back to before the first approval, if there is one.
@@ -74,7 +163,7 @@ impl Pushes {
 
     /// Returns who pushed from the head branch's creation to its merge at `last`; `None` unless all of that is recorded.
     ///
-    /// A branch's name can be reused, and a branch can be deleted and restored while its pull request exists.
+    /// This is the rule before cluster version 4. A branch's name can be reused, and a branch can be deleted and restored while its pull request exists.
     pub(super) fn pushers(&self, pull: &PullRequest, last: &ObjectId) -> Option<Vec<ForgeUser>> {
         let merged_at = pull.merged_at?;
         let is_last = |push: &Push, by| push.after.as_ref() == Some(last) && push.at <= by;
@@ -172,6 +261,7 @@ mod tests {
                     id: number(3),
                     ..Account::to_user(None)
                 },
+                is_merge: false,
                 sequence: number(3).unsigned_abs(),
             }
         };
@@ -199,6 +289,43 @@ mod tests {
             let users = pushes.pushers(&PullRequest::example(1, Some(100), 100), &id("f").expect("an ID"));
             let ids = users.map(|users| users.iter().map(|user| user.id).collect());
             assert_eq!(ids, expected, "{case}");
+        }
+    }
+
+    #[test]
+    fn moves_lead_back_from_the_last_commit_and_show_gaps() {
+        for (case, head, expected) in [
+            ("plain", "5:>a:1 50:a>f:2", "a>f:2 >a:1"),
+            ("name reused", "1:>c:2 5:>f:1 101:>b:3", ">f:1"),
+            ("restored", "5:>f:2 55:f>:3 56:>f:1", ">f:2"),
+            ("restored elsewhere", "5:>a:2 55:a>:3 56:>f:1", "a>f:? >a:2"),
+            ("reordered", "5:>a:1 50:b>f:3 50:a>b:2", "b>f:3 a>b:2 >a:1"),
+            ("hidden push", "5:>a:1 50:b>f:1", "b>f:1 a>b:? >a:1"),
+            ("hidden last push", "5:>a:1", "a>f:? >a:1"),
+            ("pushed after the merge", "5:>f:1 100:f>b:2", ">f:1"),
+            ("recorded late", "12:>a:1 102:a>f:2 103:f>b:3", "a>f:2 >a:1"),
+            ("renamed", "5:>:1 50:b>f:2", "b>f:2"),
+        ] {
+            let mut pushes = Pushes::new(GITEA);
+            pushes.head = parse(head);
+            let (last, [opened_at, merged_at]) =
+                (id("f").expect("an ID"), [10_000, 100_000].map(Timestamp::from_millis));
+            let show = |it: &Move<'_>| {
+                let pusher = it
+                    .push
+                    .map_or_else(|| "?".to_owned(), |push| push.pusher.id.to_string());
+                format!(
+                    "{:.1}>{:.1}:{pusher}",
+                    it.from.map_or("", ObjectId::as_str),
+                    it.to.as_str()
+                )
+            };
+            let moves: Vec<_> = pushes
+                .moves_back(&last, opened_at, merged_at)
+                .iter()
+                .map(show)
+                .collect();
+            assert_eq!(moves.join(" "), expected, "{case}");
         }
     }
 

@@ -97,6 +97,7 @@ fn root_namespace<V: StateView>(context: &Context<'_, V>, command: &InitialiseCl
         updated_by: Principal::operator(),
         revision: context.position.index,
         pull_requests_merged_after: None,
+        pull_request_ledger: None,
         rollout: None,
         governance_request: None,
     }

@@ -8,11 +8,15 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::decide::supersede_approved;
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
+use crate::cluster_version::CONTRIBUTION_VERSION;
+use crate::ids::Timestamp;
+use crate::namespace::{ConfigNamespace, RejectedValue};
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, PublishRequest, RequestState, StepKind};
 use crate::reviewers::rests_on_pull_requests;
 use crate::state::{Change, StateView};
+use crate::value::ConfigValue;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
@@ -39,11 +43,35 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     // Otherwise, submitting the manifest again would have its pull requests overrule the rejection.
     let namespace = lineage.first().filter(|_| request.spec().is_some());
     if let Some(namespace) = namespace.and_then(|namespace| namespace.expire_pull_requests(context.time)) {
-        journal.put(Change::PutNamespace(Box::new(namespace)));
+        let version = context.cluster()?.version;
+        let own = lineage.first().filter(|_| version >= CONTRIBUTION_VERSION);
+        let by_value = own.and_then(|own| with_rejected_values(own, &request, context.time));
+        journal.put(Change::PutNamespace(Box::new(by_value.unwrap_or(namespace))));
         supersede_copies(context, &mut journal, &request, &lineage)?;
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// Uses up pull requests only for the values of `request`. `None` if the ledger has no room for them.
+fn with_rejected_values(
+    namespace: &ConfigNamespace,
+    request: &PublishRequest,
+    at: Timestamp,
+) -> Option<ConfigNamespace> {
+    // Pull requests never approve secrets.
+    let changes = request
+        .effective_changes()
+        .filter(|it| it.value.and_then(ConfigValue::protection).is_none());
+    let values = changes.map(|it| RejectedValue {
+        key: it.key.clone(),
+        value: it.value.map(ConfigValue::digest),
+        at,
+    });
+    let ledger = namespace
+        .ledger()
+        .with_rejected(values, namespace.pull_requests_merged_after)?;
+    Some(namespace.with_ledger(ledger))
 }
 
 /// Closes the other requests that wait to publish a part of `rejected` on the strength of pull requests. Any editor can

@@ -1,0 +1,304 @@
+//! Finds who wrote a change, by following the pushes to a branch back and comparing the manifest across each.
+//!
+//! A push counts if it changed a part of the change, since the branch last had what that part replaces. Updating a
+//! branch therefore makes nobody a writer, and a long-lived branch is read only as far back as the change goes.
+
+use std::collections::BTreeSet;
+
+use confman_core::ids::{ConfigKey, Timestamp};
+use confman_core::pull_request::{ForgeUser, Manifest};
+
+use super::api::MAX_PAGES;
+use super::dialect::Answer;
+use super::model::{Account, ChangedFile, Commit, ObjectId, PullRequest};
+use super::pushes::{Move, Push, Pushes, Recording, Span};
+use super::{PULL_REQUESTS_PER_PAGE, RECORDING_MS, Repository, files};
+use crate::tasks::pull_requests::error::{CheckError, Result};
+
+/// Through how many pull requests a change is followed, as from `production` to `staging` to a topic branch.
+const MAX_DEPTH: u8 = 4;
+/// How many pages of closed pull requests are searched for the one that a push merged.
+const MAX_MERGE_PAGES: usize = 20;
+/// How many pages of the record of pushes to read, at each attempt.
+pub(super) const ATTEMPTS: [usize; 3] = [1, 5, MAX_PAGES];
+
+/// Keys, and `None` for the terms.
+type Parts = BTreeSet<Option<ConfigKey>>;
+
+#[derive(Default)]
+pub(super) struct Attribution {
+    /// Those whom the record of pushes shows as writers.
+    pub(super) pushers: Vec<ForgeUser>,
+    /// Those who may have written it too, such as the authors that commits name.
+    pub(super) named: Vec<ForgeUser>,
+    pub(super) is_complete: bool,
+}
+
+/// A change to attribute: `parts` of the manifest at `last`.
+#[derive(Clone, Copy)]
+pub(super) struct Subject<'a> {
+    pub(super) parts: &'a Parts,
+    pub(super) last: &'a ObjectId,
+    /// Has the values that the change replaces. Without it, only the latest change of each part counts.
+    pub(super) base: Option<&'a ObjectId>,
+    pub(super) renames: &'a [ChangedFile],
+    /// How many pull requests were followed to get here.
+    pub(super) depth: u8,
+}
+
+#[derive(Default)]
+struct Trace {
+    found: Attribution,
+    /// Each part, and the commit at which it last had the value that the change replaces.
+    origins: Vec<(Option<ConfigKey>, ObjectId)>,
+    /// The ends of the pushes that are attributed to other pull requests.
+    merges: Vec<[ObjectId; 2]>,
+    /// The ends of the pushes that changed no part, such as a rebase.
+    carried: Vec<[ObjectId; 2]>,
+}
+
+impl Repository<'_> {
+    /// Finds who wrote `subject`, a change of the merged `pull`. Also returns the pushes that this has read.
+    pub(super) async fn attribute(
+        &self,
+        pull: &PullRequest,
+        subject: Subject<'_>,
+        approved_at: Option<Timestamp>,
+    ) -> Result<(Attribution, Pushes)> {
+        let commits = self.commits(pull, subject.last).await?;
+        let (mut trace, pushes) = if pull.head.is_in(self.source.repository_id) {
+            let (span, merged_at) = (Span::of(pull, approved_at), pull.merged_at.unwrap_or_default());
+            Box::pin(self.trace_branch(span, merged_at, subject)).await?
+        } else {
+            (Trace::default(), Pushes::new(Recording::default()))
+        };
+        let mut named = Box::pin(self.named_by_commits(&commits, &trace, subject)).await?;
+        if !trace.found.is_complete {
+            named.push(Account::to_user(pull.user.as_ref()));
+        }
+        trace.found.named.extend(named.into_iter().filter(|user| user.id > 0));
+        Ok((trace.found, pushes))
+    }
+
+    /// Reads no more of the record than it takes to account for every part.
+    async fn trace_branch(&self, span: Span<'_>, ended_at: Timestamp, subject: Subject<'_>) -> Result<(Trace, Pushes)> {
+        let mut result = (Trace::default(), Pushes::new(Recording::default()));
+        for pages in ATTEMPTS {
+            let pushes = self.dialect.pushes(&self.api, Span { pages, ..span }).await?;
+            let moves = pushes.moves_back(subject.last, span.opened_at, ended_at);
+            let trace = self.trace(span.head, &moves, subject).await?;
+            result = (trace, pushes);
+            if result.0.found.is_complete || !result.1.has_older {
+                break;
+            }
+        }
+        Ok(result)
+    }
+
+    async fn trace(&self, branch: &str, moves: &[Move<'_>], subject: Subject<'_>) -> Result<Trace> {
+        let (mut trace, mut open, mut is_known) = (Trace::default(), subject.parts.clone(), true);
+        for step in moves {
+            // A branch's creation counts as a push from the merge base.
+            let Some(from) = step.from.or(subject.base) else { break };
+            let changed = self.changed_parts(&open, [from, step.to], subject.renames).await?;
+            let ends = [from.clone(), step.to.clone()];
+            if changed.is_empty() {
+                trace.carried.push(ends);
+                continue;
+            }
+            if let Some(push) = step.push {
+                let pushed = Subject {
+                    parts: &changed,
+                    last: step.to,
+                    base: Some(from),
+                    ..subject
+                };
+                let (writers, is_merge) = self.credit(branch, push, pushed).await?;
+                is_known &= writers.is_complete;
+                trace.found.pushers.extend(writers.pushers);
+                trace.found.named.extend(writers.named);
+                trace.merges.extend(is_merge.then_some(ends));
+            } else {
+                is_known = false;
+            }
+            let unsettled = match subject.base {
+                Some(base) => self.differing_parts(&changed, [base, from], subject.renames).await?,
+                None => Parts::new(),
+            };
+            for part in &changed - &unsettled {
+                open.remove(&part);
+                trace.origins.push((part, from.clone()));
+            }
+            // Without a base, the terms matter only if they changed later than a value.
+            if open.iter().all(|part| part.is_none() && subject.base.is_none()) {
+                trace.found.is_complete = is_known;
+                break;
+            }
+        }
+        Ok(trace)
+    }
+
+    /// Returns who answers for the change that `push` made, and whether it is exactly that of a pull request.
+    fn credit<'a>(&'a self, branch: &'a str, push: &'a Push, pushed: Subject<'a>) -> Answer<'a, (Attribution, bool)> {
+        Box::pin(async move {
+            let mut own = Attribution {
+                pushers: vec![push.pusher.clone()],
+                named: Vec::new(),
+                is_complete: true,
+            };
+            let Some(pull) = self.merged_by(branch, push).await? else {
+                // Whoever pressed merge must not hide the writers of a pull request that is not listed yet.
+                return Ok((if push.is_merge { Attribution::default() } else { own }, false));
+            };
+            if pushed.depth >= MAX_DEPTH {
+                return Ok((Attribution::default(), false));
+            }
+            let (base, last) = self.range(&pull).await?;
+            let parts = self.changed_parts(pushed.parts, [&base, &last], pushed.renames).await?;
+            if parts.is_empty() {
+                return Ok((own, false));
+            }
+            let inner = Subject {
+                parts: &parts,
+                last: &last,
+                base: Some(&base),
+                depth: pushed.depth + 1,
+                ..pushed
+            };
+            let (writers, _) = Box::pin(self.attribute(&pull, inner, None)).await?;
+            let from = pushed.base.unwrap_or(pushed.last);
+            let mut others = self.changed_parts(pushed.parts, [&base, from], pushed.renames).await?;
+            others.extend(
+                self.changed_parts(pushed.parts, [&last, pushed.last], pushed.renames)
+                    .await?,
+            );
+            if others.is_empty() {
+                return Ok((writers, true));
+            }
+            own.named = [writers.pushers, writers.named].concat();
+            Ok((own, false))
+        })
+    }
+
+    /// Finds the pull request into `branch` whose merge `push` is.
+    async fn merged_by(&self, branch: &str, push: &Push) -> Result<Option<PullRequest>> {
+        if push.before.is_none() {
+            return Ok(None);
+        }
+        let query = self.dialect.closed_query(branch);
+        let mut pages = self.api.pages::<PullRequest>("pulls", &query, PULL_REQUESTS_PER_PAGE);
+        while pages.has_next() && pages.pages_read() < MAX_MERGE_PAGES {
+            for pull in pages.next().await?.unwrap_or_default() {
+                let is_into_branch = pull.base.name == branch && pull.base.is_in(self.source.repository_id);
+                if is_into_branch && pull.merged_at.is_some() && pull.merge_commit().ok() == push.after {
+                    return Ok(Some(pull));
+                }
+                if pull.updated_at.as_millis() + RECORDING_MS < push.at.as_millis() {
+                    return Ok(None);
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// The authors and committers of the `commits` that changed a part, leaving out what `trace` has accounted for.
+    async fn named_by_commits(
+        &self,
+        commits: &[Commit],
+        trace: &Trace,
+        subject: Subject<'_>,
+    ) -> Result<Vec<ForgeUser>> {
+        let (merged, carried) = (
+            pushed_commits(commits, &trace.merges),
+            pushed_commits(commits, &trace.carried),
+        );
+        let mut earlier = Vec::new();
+        for (part, origin) in &trace.origins {
+            earlier.push((part, ancestors(commits, origin)));
+        }
+        let mut named = Vec::new();
+        for commit in commits {
+            let mut parts = subject.parts.clone();
+            parts.retain(|part| {
+                let is_earlier = earlier
+                    .iter()
+                    .any(|(other, ids)| *other == part && ids.contains(&commit.sha));
+                !is_earlier && !merged.contains(&commit.sha)
+            });
+            // A merge commit that takes one side's value does not write it.
+            for parent in &commit.parents {
+                parts = self
+                    .changed_parts(&parts, [&parent.sha, &commit.sha], subject.renames)
+                    .await?;
+            }
+            if !parts.is_empty() {
+                named.push(Account::to_user(commit.author.as_ref()));
+                if !carried.contains(&commit.sha) {
+                    named.push(Account::to_user(commit.committer.as_ref()));
+                }
+            }
+        }
+        Ok(named)
+    }
+
+    /// Both editing a file under its earlier name and renaming it change what ends up in the manifest.
+    async fn changed_parts(&self, parts: &Parts, ends: [&ObjectId; 2], renames: &[ChangedFile]) -> Result<Parts> {
+        let mut changed = self.differing_parts(parts, ends, renames).await?;
+        if !renames.is_empty() {
+            changed.extend(self.differing_parts(parts, ends, &[]).await?);
+        }
+        Ok(changed)
+    }
+
+    /// A manifest that cannot be read differs in every part.
+    async fn differing_parts(
+        &self,
+        parts: &Parts,
+        [from, to]: [&ObjectId; 2],
+        renames: &[ChangedFile],
+    ) -> Result<Parts> {
+        if from == to || parts.is_empty() {
+            return Ok(Parts::new());
+        }
+        let (before, after) = (
+            self.try_manifest(from, renames).await?,
+            self.try_manifest(to, renames).await?,
+        );
+        let mut parts = parts.clone();
+        if let (Some(before), Some(after)) = (before, after) {
+            parts.retain(|part| match part {
+                Some(key) => before.values.get(key) != after.values.get(key),
+                None => before.terms != after.terms,
+            });
+        }
+        Ok(parts)
+    }
+
+    async fn try_manifest(&self, commit: &ObjectId, renames: &[ChangedFile]) -> Result<Option<Manifest>> {
+        match Box::pin(files::read_manifest(&self.api, self.source, commit, renames)).await {
+            Err(CheckError::NotFound | CheckError::NotCovered(_)) => Ok(None),
+            manifest => manifest.map(Some),
+        }
+    }
+}
+
+/// Those of `commits` that pushes with these `ends` added.
+fn pushed_commits(commits: &[Commit], ends: &[[ObjectId; 2]]) -> BTreeSet<ObjectId> {
+    let added = ends
+        .iter()
+        .map(|[from, to]| &ancestors(commits, to) - &ancestors(commits, from));
+    added.flatten().collect()
+}
+
+/// `tip` and its ancestors, as far as `commits` lead.
+fn ancestors(commits: &[Commit], tip: &ObjectId) -> BTreeSet<ObjectId> {
+    let (mut found, mut next) = (BTreeSet::new(), vec![tip]);
+    while let Some(id) = next.pop() {
+        if found.insert(id.clone())
+            && let Some(commit) = commits.iter().find(|it| it.sha == *id)
+        {
+            next.extend(commit.parents.iter().map(|parent| &parent.sha));
+        }
+    }
+    found
+}
