@@ -12,7 +12,10 @@ pub(super) struct Approvals {
     /// The request's contributors, without those of its pull requests.
     pub(super) contributors: Names,
     pub(super) required: u64,
+    requester: String,
     is_by_machine: bool,
+    /// The people who wrote a change that no pull request covers, if the nodes have established them.
+    writers: Names,
     native: Vec<Names>,
     /// The pull requests of the last log entry that verified any, and the index of that entry.
     pull_requests: Vec<PullRequest>,
@@ -24,6 +27,7 @@ impl Approvals {
         Self {
             contributors,
             required,
+            requester: requester.to_owned(),
             is_by_machine: !is_person(requester) || is_workload_identity(requester),
             ..Self::default()
         }
@@ -31,7 +35,9 @@ impl Approvals {
 
     pub(super) fn add_native(&mut self, approver: &String, login: Option<&String>, violations: &mut Vec<String>) {
         let names: Names = [approver].into_iter().chain(login).cloned().collect();
-        if self.is_contributor(&names) {
+        let mut pulls = self.pull_requests.iter();
+        let has_other_part = pulls.any(|pull| self.counts_for(pull, &names));
+        if self.is_contributor(&names) && !has_other_part {
             violations.push(format!("{approver} approves what they made"));
         }
         if is_person(approver) {
@@ -53,11 +59,29 @@ impl Approvals {
             (self.pull_requests, self.verified_at) = (Vec::new(), index);
         }
         self.pull_requests.push(pull.clone());
+        self.writers.clear();
+    }
+
+    /// Takes the contributors of a comment by the nodes. Any that the request lacks are the writers of its change.
+    pub(super) fn note_writers(&mut self, contributors: &Names) {
+        if !contributors.is_subset(&self.contributors) {
+            self.writers = contributors - &self.contributors;
+            self.pull_requests.clear();
+        }
+    }
+
+    /// Whether an approval in Confman counts for `pull`. A writer who requests the change answers for all of it.
+    fn counts_for(&self, pull: &PullRequest, names: &Names) -> bool {
+        let mut pulls = self.pull_requests.iter();
+        let is_adopted = !self.is_by_machine && pulls.any(|pull| pull.contributors.contains(&self.requester));
+        names.is_disjoint(&self.contributors) && (is_adopted || names.is_disjoint(&pull.contributors))
     }
 
     fn is_contributor(&self, names: &Names) -> bool {
         let mut pulls = self.pull_requests.iter();
-        !names.is_disjoint(&self.contributors) || pulls.any(|pull| !names.is_disjoint(&pull.contributors))
+        !names.is_disjoint(&self.contributors)
+            || !names.is_disjoint(&self.writers)
+            || pulls.any(|pull| !self.counts_for(pull, names))
     }
 
     /// Checks that the approvals are enough to publish. Returns the pull requests that this depends on, which are none
@@ -65,8 +89,8 @@ impl Approvals {
     pub(super) fn check_enough(&self, violations: &mut Vec<String>) -> Vec<PullRequestId> {
         // Approvers who turned out to be contributors do not count.
         let native = self.native.iter().filter(|names| !self.is_contributor(names));
-        let native: Vec<Names> = native.cloned().collect();
-        let (counted, required) = (native.len() as u64, self.required);
+        let has_human_writers = self.is_by_machine && !self.writers.is_empty();
+        let (counted, required) = (native.count() as u64, self.required - u64::from(has_human_writers));
         if counted >= required {
             return Vec::new();
         }
@@ -74,7 +98,8 @@ impl Approvals {
             violations.push(format!("took effect with {counted} approvals of {required}"));
         }
         for pull in &self.pull_requests {
-            let mut approvers = native.clone();
+            let native = self.native.iter().filter(|names| self.counts_for(pull, names));
+            let mut approvers: Vec<Names> = native.cloned().collect();
             let on_forge = pull.approvals.iter().cloned().map(Names::from);
             for names in on_forge.filter(|names| names.is_disjoint(&self.contributors)) {
                 add_approver(&mut approvers, names);

@@ -270,6 +270,9 @@ impl Rules {
         let request = self.requests.get_mut(&workflow.request_id);
         if let Some(request) = request.filter(|_| workflow.state == "PendingReview") {
             request.note_state(workflow);
+            if event.principal == NODES {
+                request.approvals.note_writers(&workflow.contributors);
+            }
         }
         if !self.filtered {
             self.undos.on_commented(event, workflow, &self.versions, violations);

@@ -73,6 +73,10 @@ impl PullRequestsView {
         let (state, message, items) = match check {
             PullRequestCheck::Verified(evidence) => (PullRequestState::Verified, None, evidence.pull_requests),
             PullRequestCheck::NotCovered(reason) => (PullRequestState::NotCovered, Some(reason), Vec::new()),
+            PullRequestCheck::Attributed(known) if known.is_forge_unavailable => {
+                (PullRequestState::ForgeUnavailable, Some(known.message), Vec::new())
+            }
+            PullRequestCheck::Attributed(known) => (PullRequestState::NotCovered, Some(known.message), Vec::new()),
             PullRequestCheck::ForgeUnavailable(reason) => {
                 (PullRequestState::ForgeUnavailable, Some(reason), Vec::new())
             }

@@ -154,6 +154,7 @@ impl Command {
             Self::VerifyPullRequests(command) if command.pull_requests.iter().any(|it| it.is_by_content) => {
                 CONTRIBUTION_VERSION
             }
+            Self::ReportPullRequestCheck(command) if command.writers.is_some() => CONTRIBUTION_VERSION,
             Self::SetIdentity(command) => command.identity.min_cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,

@@ -24,7 +24,7 @@ mod undo;
 
 pub use crate::compat::publish_request::*;
 pub use changes::{KeyChange, KeyChangeRef, KeyState, RequestedChange, change_set_digest};
-pub use evidence::{CoveringPullRequest, Evidence, ForgeApproval, PullRequestCheck, PullRequestRecord};
+pub use evidence::{CoveringPullRequest, Evidence, Fallback, ForgeApproval, PullRequestCheck, PullRequestRecord};
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsScope};
 pub use inheritance::Inheritance;
 pub use requirements::{RequiredRule, Requirements};
@@ -292,6 +292,10 @@ impl PublishRequest {
     /// The verified pull requests behind this request, whether or not they still count.
     pub fn evidence(&self) -> Option<&Evidence> {
         self.pull_request_check.as_ref()?.evidence()
+    }
+
+    pub(crate) fn fallback(&self) -> Option<&Fallback> {
+        self.pull_request_check.as_ref()?.fallback()
     }
 
     /// The claim of the `ConfigNamespace` object that made this open request, if releasing it withdraws the request.

@@ -9,12 +9,15 @@
 mod coverage;
 mod facts;
 mod reviews;
+mod uncovered;
 
 pub use coverage::{Baseline, Coverage};
 pub use facts::{
     ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision, ValueChange,
+    Writers,
 };
-pub(crate) use reviews::ReviewContext;
+pub(crate) use reviews::{ReviewContext, describe_way_out};
+pub use uncovered::{LastChange, Uncovered};
 
 /// The most pull requests that one request may rest on.
 pub const MAX_PULL_REQUESTS: usize = 32;

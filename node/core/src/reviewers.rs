@@ -19,6 +19,7 @@ use crate::review_rules::ApproverRule;
 
 mod counting;
 mod own_approval;
+mod writers;
 
 use counting::{Approval, Candidates};
 pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
@@ -127,10 +128,8 @@ pub fn current_evidence<'a>(
 /// because the author of one may well approve the next.
 pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
     let native = count_native_approvals(request, lineage, identity);
-    let evidence = current_evidence(request, lineage, identity).filter(|_| !native.are_enough());
-    let pulls = evidence.into_iter().flat_map(|evidence| &evidence.pull_requests);
-    let counts = pulls.map(|pull| count_with_pull_request(request, pull, lineage, identity, &native));
-    let weakest = counts.reduce(|one, other| {
+    let counts = count_each_pull_request(request, lineage, identity, &native);
+    let weakest = counts.into_iter().reduce(|one, other| {
         let lacks_more =
             usize::from(other.required) + one.approvers.len() >= usize::from(one.required) + other.approvers.len();
         let (mut weaker, stronger) = if lacks_more { (other, one) } else { (one, other) };
@@ -139,9 +138,49 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
                 weaker.unmet_rules.push(unmet);
             }
         }
+        weaker.persons.extend(stronger.persons);
+        weaker.missing_native = weaker.missing_native.max(stronger.missing_native);
         weaker
     });
     weakest.unwrap_or(native)
+}
+
+/// Empty if the `native` approvals are enough.
+fn count_each_pull_request(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+    native: &Approvals,
+) -> Vec<Approvals> {
+    let evidence = current_evidence(request, lineage, identity).filter(|_| !native.are_enough());
+    let pulls = evidence.into_iter().flat_map(|evidence| &evidence.pull_requests);
+    pulls
+        .map(|pull| count_with_pull_request(request, pull, lineage, identity, native))
+        .collect()
+}
+
+/// The approvals that all pull requests of `request` lack together.
+fn missing_in_pull_requests(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> usize {
+    let native = count_native_approvals(request, lineage, identity);
+    let counts = count_each_pull_request(request, lineage, identity, &native);
+    counts.iter().flat_map(Approvals::shortfalls).sum()
+}
+
+/// Returns whether people are known to have written the change that a machine requests without pull requests. They take
+/// the place of its extra approval, unless `minNativeApprovals` asks for that.
+pub(crate) fn has_human_writers(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+) -> bool {
+    request.fallback().is_some_and(|fallback| {
+        let current = lineage.first().and_then(|own| own.pull_request_source(identity));
+        current.is_some_and(|(source, forge)| source.digest(forge) == fallback.source)
+            && !fallback.writers.is_empty()
+            && writers::have_aliases(&fallback.writers, identity)
+            && is_submitted_by_machine(request, identity)
+            && required_in_confman(request, lineage, identity) > request.requirements.min_native_approvals.max(1)
+    })
 }
 
 /// Returns whether `request` has verified pull requests, and too few approvals without them.
@@ -158,20 +197,29 @@ fn count_with_pull_request(
     native: &Approvals,
 ) -> Approvals {
     let forge_approvals = pull.record.current_approvals(identity);
+    let may_review = |actor: &Actor| can_review(request, lineage, actor);
+    let is_adopted = writers::is_adopted(request, identity);
+    let pull_writers = pull.record.mapped_contributors(identity).filter(|_| !is_adopted);
+    let contributors: Vec<_> = request.contributors.iter().chain(pull_writers).collect();
+    // From cluster version 4, an approval in Confman counts for each pull request that its giver did not write.
+    let (native_approvers, persons) = if pull.writers.is_empty() {
+        (native.approvers.clone(), native.persons.clone())
+    } else {
+        let own = Candidates {
+            contributors: contributors.clone(),
+            ..native_candidates(request, identity)
+        };
+        own.count(&may_review)
+    };
     let counted_steps = request
         .approvals()
-        .filter(|step| resolve_step_authors(identity, step).is_subset(&native.persons));
+        .filter(|step| resolve_step_authors(identity, step).is_subset(&persons));
     let forge_approvals = forge_approvals.iter().map(Approval::from_forge);
     let candidates = Candidates {
         approvals: forge_approvals.chain(counted_steps.map(Approval::from_step)).collect(),
-        contributors: request
-            .contributors
-            .iter()
-            .chain(pull.record.mapped_contributors(identity))
-            .collect(),
+        contributors,
         identity,
     };
-    let may_review = |actor: &Actor| can_review(request, lineage, actor);
     // A rule of a descendant may match a key only under another spelling. Every pull request must then meet it.
     // So must a rule that matches inside a value.
     let applies = |required: &&RequiredRule| {
@@ -181,10 +229,12 @@ fn count_with_pull_request(
             || !request.effective_changes().any(|change| matches(change.key))
             || inside.any(|pattern| required.rule.keys.contains(pattern))
     };
-    let drops_extra = pull.record.has_human_author && is_submitted_by_machine(request, identity);
+    let drops_extra = pull.record.has_human_author
+        && writers::have_aliases(&pull.writers, identity)
+        && is_submitted_by_machine(request, identity);
     Approvals {
         approvers: candidates.count(&may_review).0,
-        persons: native.persons.clone(),
+        persons,
         required: native.required.saturating_sub(u8::from(drops_extra)).max(1),
         // Only admins in Confman can approve what is a governance change.
         has_all_sides: native.has_all_sides,
@@ -193,7 +243,7 @@ fn count_with_pull_request(
             &candidates,
             &may_review,
         ),
-        missing_native: usize::from(request.requirements.min_native_approvals).saturating_sub(native.approvers.len()),
+        missing_native: usize::from(request.requirements.min_native_approvals).saturating_sub(native_approvers.len()),
     }
 }
 
@@ -306,7 +356,8 @@ fn count_native_approvals(
     Approvals {
         approvers,
         persons,
-        required: required_in_confman(request, lineage, identity),
+        required: required_in_confman(request, lineage, identity)
+            - u8::from(has_human_writers(request, lineage, identity)),
         has_all_sides: match request.subject {
             Subject::Key(_) => !request.needs_admin() || has_admins(),
             Subject::Governance(_) if request.is_admin_recovery() => true,
@@ -408,16 +459,12 @@ pub(crate) fn can_review(request: &PublishRequest, lineage: &[Arc<ConfigNamespac
     }
 }
 
-/// Everyone who may not approve `request` in Confman, which includes the authors of its pull requests.
+/// Everyone whose approval does not count for `request` as a whole, which includes those who wrote it in Git.
 fn contributors<'a>(request: &'a PublishRequest, identity: &'a Identity) -> impl Iterator<Item = &'a Principal> {
-    let pulls = request
-        .evidence()
-        .into_iter()
-        .flat_map(|evidence| &evidence.pull_requests);
     request
         .contributors
         .iter()
-        .chain(pulls.flat_map(move |pull| pull.record.mapped_contributors(identity)))
+        .chain(writers::of_any_part(request, identity))
 }
 
 /// The contributors, resolved under the current aliases.
@@ -427,18 +474,24 @@ pub(crate) fn resolved_contributors(request: &PublishRequest, identity: &Identit
         .collect()
 }
 
-/// The name under which `login` contributed to `request`, if it did. Both the login and its person are compared, so
+/// The name under which `login` contributed to every part of `request`, if it did. Both the login and its person are compared, so
 /// that removing an alias does not allow self-approval.
 pub(crate) fn find_contributor_name(
     request: &PublishRequest,
     identity: &Identity,
     login: &Principal,
 ) -> Option<Principal> {
-    let persons = resolved_contributors(request, identity);
+    let barred = || {
+        request
+            .contributors
+            .iter()
+            .chain(writers::of_every_part(request, identity))
+    };
+    let persons: BTreeSet<_> = barred().map(|login| identity.resolve_person(login)).collect();
     let names = [identity.resolve_person(login), login.clone()];
     names
         .into_iter()
-        .find(|name| persons.contains(name) || contributors(request, identity).any(|other| other == name))
+        .find(|name| persons.contains(name) || barred().any(|other| other == name))
 }
 
 /// Checks that `login` is provably a different person from all contributors and approvers. The error is the principal

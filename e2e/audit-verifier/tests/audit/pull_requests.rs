@@ -181,3 +181,52 @@ fn approval_before_verification_does_not_count_for_an_author() {
     let found = format!("{:?}", verify_lines(&forged, None).objections);
     assert!(found.contains("0 approvals of 1 for pull request 1"), "{found}");
 }
+
+#[test]
+fn writers_approve_only_what_others_wrote() {
+    let crossed = [
+        Merge("ada", &[], [1, 0]),
+        Merge("bob", &[], [0, 1]),
+        Sync(MACHINE),
+        Verify(0),
+        Approve("ada", 0),
+        Approve("bob", 0),
+    ];
+    let pushed = [
+        GitAction::Push([1, 0]),
+        Sync(MACHINE),
+        Verify(0),
+        Approve("ada", 0),
+        Approve("bob", 0),
+    ];
+    let adopted = [
+        Merge("ada", &[], [1, 0]),
+        Merge("bob", &[], [0, 1]),
+        Sync("ada"),
+        Verify(0),
+        Approve("bob", 0),
+    ];
+    for actions in [&crossed[..], &pushed, &adopted] {
+        let mut git = GitWorld::new(Policy {
+            min_approvers: 1,
+            min_native_approvals: 0,
+        });
+        git.raise_version();
+        for action in actions {
+            git.perform(*action);
+        }
+        assert_eq!(git.live()[0], (2, 1), "{actions:?}");
+        let lines = export(&git.world, |_| true);
+        assert_valid(&verify_lines(&lines, None));
+        let last = lines.iter().rfind(|line| line.contains(APPROVED)).expect("an approval");
+        let last: Value = serde_json::from_str(last).expect("an event");
+        let forged = forge(&lines, |event| {
+            if event["id"] == last["id"] {
+                event["actor"]["principal"] = "user:ada".into();
+            }
+            true
+        });
+        let found = format!("{:?}", verify_lines(&forged, None).objections);
+        assert!(found.contains("0 approvals of 1"), "{actions:?}: {found}");
+    }
+}

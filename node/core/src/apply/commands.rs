@@ -47,7 +47,7 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::SweepRows(command) => sweep::sweep_rows::apply(context, command),
         Command::FinishSweep(command) => sweep::finish_sweep::apply(context, command),
         Command::AddComment(command) => request::add_comment::apply(context, command),
-        Command::ReportPullRequestCheck(command) => request::verify_pull_requests::report(context, command),
+        Command::ReportPullRequestCheck(command) => request::report_pull_request_check::apply(context, command),
         Command::RollBackEntry(command) => entry::roll_back_entry::apply(context, command),
         Command::PutNamespace(command) => namespace::put_namespace::apply(context, command),
         Command::DeleteNamespace(command) => namespace::delete_namespace::apply(context, command),

@@ -7,7 +7,7 @@ use crate::ids::Period;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::{PullRequestCheck, RequestSpec};
-use crate::pull_request::{Manifest, MergedPullRequest};
+use crate::pull_request::{Manifest, MergedPullRequest, Writers};
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
 use crate::verdict::Verdict;
 
@@ -138,8 +138,11 @@ pub struct VerifyPullRequests {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ReportPullRequestCheck {
     pub request_id: RequestId,
-    /// Any result but `Verified`.
+    /// `NotCovered` or `ForgeUnavailable`.
     pub check: PullRequestCheck,
+    /// `None` if the leader could not find out, and before cluster version 4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub writers: Option<Writers>,
 }
 
 /// Undoes a request that was approved with `autoUndo`.

@@ -19,6 +19,24 @@ pub enum PullRequestCheck {
     NotCovered(String),
     /// Why the forge gave no complete answer. The leader keeps trying.
     ForgeUnavailable(String),
+    /// One of the two before, and something is known about who wrote the change.
+    Attributed(Fallback),
+}
+
+/// Who wrote a change that needs ordinary review.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Fallback {
+    /// Why the request needs ordinary review, and who can give it.
+    pub message: String,
+    pub is_forge_unavailable: bool,
+    pub(crate) forge: String,
+    /// Everyone whom any check has found: their forge logins, and the people that those map to.
+    pub(crate) contributors: BTreeSet<Principal>,
+    /// The logins of all writers, if every one maps to a person. Otherwise empty.
+    pub(crate) writers: BTreeSet<Principal>,
+    /// The digest of the settings under which `writers` were found.
+    pub(crate) source: Digest,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +58,9 @@ pub struct CoveringPullRequest {
     /// Why a review does not count, or why the author is not established; one sentence each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+    /// The logins of those who pushed its change. Empty before cluster version 4.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub writers: BTreeSet<Principal>,
 }
 
 /// A merged pull request with its authors and approvers, as the audit log records it.
@@ -81,17 +102,46 @@ impl PullRequestCheck {
     pub const fn evidence(&self) -> Option<&Evidence> {
         match self {
             Self::Verified(evidence) => Some(evidence),
-            Self::NotCovered(_) | Self::ForgeUnavailable(_) => None,
+            Self::NotCovered(_) | Self::ForgeUnavailable(_) | Self::Attributed(_) => None,
+        }
+    }
+
+    pub(crate) const fn fallback(&self) -> Option<&Fallback> {
+        match self {
+            Self::Attributed(fallback) => Some(fallback),
+            Self::Verified(_) | Self::NotCovered(_) | Self::ForgeUnavailable(_) => None,
         }
     }
 }
 
-impl PullRequestRecord {
-    /// The contributors that are known outside the forge under the current aliases. An unmapped account is left out: it
-    /// can approve nothing, and as a name from another realm it would make every approver indistinguishable from it.
+impl Evidence {
+    /// Whether it was verified under the rules of cluster version 4.
+    pub(crate) fn is_by_content(&self) -> bool {
+        self.pull_requests.iter().any(|pull| !pull.writers.is_empty())
+    }
+}
+
+impl Fallback {
     pub(crate) fn mapped_contributors<'a>(&'a self, identity: &'a Identity) -> impl Iterator<Item = &'a Principal> {
-        let is_mapped = move |name: &&Principal| name.realm != self.forge || identity.aliases.contains_key(*name);
-        self.contributors.iter().filter(is_mapped)
+        mapped(&self.contributors, &self.forge, identity)
+    }
+}
+
+/// The `names` that are known outside `forge` under the current aliases. An unmapped account is left out: it can approve
+/// nothing in Confman, and as a name from another realm it would make every approver indistinguishable from it.
+fn mapped<'a>(
+    names: &'a BTreeSet<Principal>,
+    forge: &'a str,
+    identity: &'a Identity,
+) -> impl Iterator<Item = &'a Principal> {
+    names
+        .iter()
+        .filter(move |name| name.realm != forge || identity.aliases.contains_key(*name))
+}
+
+impl PullRequestRecord {
+    pub(crate) fn mapped_contributors<'a>(&'a self, identity: &'a Identity) -> impl Iterator<Item = &'a Principal> {
+        mapped(&self.contributors, &self.forge, identity)
     }
 
     /// The approvals whose accounts still have an alias, with the groups that the forge still lists them in.

@@ -5,12 +5,15 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::facts::{Manifest, ManifestChange, ManifestTerms};
+use super::uncovered::{LastChange, Uncovered};
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, Ledger, RejectedValue};
 use crate::publish_request::{Operation, PublishRequest, RequestedChange, Terms};
+use crate::review_rules::PullRequestSource;
 use crate::state::StateView;
+use crate::text::truncate;
 use crate::value::ConfigValue;
 
 /// How long before a request's submission a pull request may have been merged: 30 days.
@@ -39,6 +42,8 @@ struct KeyBaseline {
     /// When the key was last written other than through a pull request. An earlier pull request does not count, or it
     /// could repeat a change that was undone.
     written_at: Option<Timestamp>,
+    /// Whether an undo wrote the live value.
+    is_undone: bool,
 }
 
 impl Baseline {
@@ -57,13 +62,14 @@ impl Baseline {
         let (mut changes, mut from_pull_request) = (BTreeMap::new(), BTreeMap::new());
         for change in request.effective_changes() {
             let base = before_temporary_changes(view, request, &change)?;
-            let is_from_git = match base.as_ref().and_then(|base| base.request_id.as_ref()) {
-                Some(id) => is_from_pull_request(view, id, &mut from_pull_request)?,
-                None => false,
+            let (is_from_git, is_undone) = match base.as_ref().and_then(|base| base.request_id.as_ref()) {
+                Some(id) => origin_of(view, id, &mut from_pull_request)?,
+                None => (false, false),
             };
             let baseline = KeyBaseline {
                 live: base.as_ref().and_then(|base| base.digest),
                 written_at: base.filter(|_| !is_from_git).map(|base| base.published_at),
+                is_undone,
             };
             changes.insert(change.key.clone(), baseline);
         }
@@ -112,7 +118,12 @@ impl Baseline {
     ///
     /// The candidates must include every pull request that changed the manifest since the oldest of them.
     pub fn cover(&self, manifest: &Manifest, candidates: &[Candidate<'_>]) -> Result<Coverage, String> {
-        self.check_manifest(manifest)?;
+        self.find_coverage(manifest, candidates).map_err(|why| why.to_string())
+    }
+
+    /// Like [`Self::cover`], with an error for [`Self::explain`].
+    pub fn find_coverage(&self, manifest: &Manifest, candidates: &[Candidate<'_>]) -> Result<Coverage, Uncovered> {
+        self.check_manifest(manifest).map_err(Uncovered::Manifest)?;
         let mut newest_first: Vec<(usize, Candidate<'_>)> = candidates.iter().copied().enumerate().collect();
         newest_first.retain(|(_, (merged_at, _))| *merged_at > self.merged_after);
         newest_first.sort_by_key(|(_, (merged_at, _))| Reverse(*merged_at));
@@ -129,21 +140,81 @@ impl Baseline {
             // The reviewers of some values saw other terms, so those of the terms answer for every key.
             let mut changes = newest_first.iter().map(|(index, (_, change))| (*index, *change));
             let last = changes.find(|(_, change)| change.terms_before != change.terms_after);
-            let (index, _) = last
-                .filter(|(_, change)| has_terms(change))
-                .ok_or("no merged pull request has the current prune, undoWindow, autoUndo and publishAt")?;
+            let (index, _) = last.filter(|(_, change)| has_terms(change)).ok_or(Uncovered::Terms)?;
             coverage.insert(index, self.changes.keys().cloned().collect());
         }
         cover_replaced_values(manifest, &newest_first, &mut coverage)?;
         for (_, (merged_at, change)) in newest_first.iter().filter(|(index, _)| coverage.contains_key(index)) {
             if let Some(rejected) = self.ledger.rejected.iter().find(|it| uses_up(it, *merged_at, change)) {
-                return Err(format!(
-                    "the change of {} was rejected after its pull request was merged",
-                    rejected.key
-                ));
+                return Err(Uncovered::Rejected(rejected.key.clone()));
             }
         }
         Ok(coverage)
+    }
+
+    /// The keys that the request changes, and that have the requested value in `manifest`.
+    pub fn keys_from(&self, manifest: &Manifest) -> BTreeSet<ConfigKey> {
+        let keys = self.changes.keys();
+        keys.filter(|key| self.values.get(*key) == manifest.values.get(*key))
+            .cloned()
+            .collect()
+    }
+
+    /// Adds the files, the cause and the remedy to `why`. `last` is about the key of `why`, and may be of any age.
+    pub fn explain(&self, why: &Uncovered, source: &PullRequestSource, last: Option<LastChange<'_>>) -> String {
+        let pull = last.map_or_else(
+            || "its pull request".to_owned(),
+            |(number, _, _)| format!("pull request {number}"),
+        );
+        let is_undone = why
+            .key()
+            .and_then(|key| self.changes.get(key))
+            .is_some_and(|it| it.is_undone);
+        let sets_value = |(_, _, change): &LastChange<'_>| {
+            let own = why
+                .key()
+                .and_then(|key| Some((change.values.get(key)?, self.values.get(key))));
+            own.is_some_and(|(own, requested)| own.after.as_ref() == requested)
+        };
+        let age = |at: Timestamp| self.submitted_at.as_millis().saturating_sub(at.as_millis());
+        let cause = match (why, last.filter(sets_value).map(|(_, merged_at, _)| merged_at)) {
+            (Uncovered::Manifest(_), _) => {
+                "the request is from another commit or an edit, or a file that changes it is not in \
+                workflow.pullRequests.files; sync the branch, correct the files"
+                    .to_owned()
+            }
+            (Uncovered::Terms, _) => "they were pushed directly; change them in a pull request".to_owned(),
+            (Uncovered::Rejected(_), _) => format!("a rejection uses up {pull}; revert it and open a new one"),
+            (Uncovered::DirectPush(_), _) => format!("a direct push followed {pull}; revert the push"),
+            (Uncovered::NoPullRequest(_), None) => {
+                "it was pushed directly; revert the push and open a pull request".to_owned()
+            }
+            (Uncovered::OtherBase(_), _) if is_undone => format!(
+                "Git still had a value that was undone when {pull} changed it; \
+                revert to the live value in Git and open a new pull request"
+            ),
+            _ if is_undone => format!("the change of {pull} was undone, and Git still has it; revert it in Git"),
+            (Uncovered::Overwritten(_), _) => {
+                format!("{pull} would overwrite a later change; put the live value into Git")
+            }
+            (Uncovered::OtherBase(_), _) => format!(
+                "a direct push or a change outside Git came before {pull}; put the live \
+                value into Git and open a new pull request"
+            ),
+            (Uncovered::NoPullRequest(_), Some(at)) if age(at) >= MAX_AGE_MS => {
+                format!("{pull} was merged over 30 days ago; revert it and open a new one")
+            }
+            (Uncovered::NoPullRequest(_), Some(at)) if Some(at) <= self.ledger.enabled_at => format!(
+                "{pull} was merged before \
+                workflow.pullRequests was set to this branch; revert it and open a new one"
+            ),
+            (Uncovered::NoPullRequest(_), Some(_)) => format!(
+                "{pull} was used up by an earlier request, and counts only once; \
+                revert it and open a new one"
+            ),
+        };
+        let (files, branch) = (truncate(&source.files.join(", "), 256), &source.branch);
+        format!("{why} ({files} on {branch}): {cause}, or review the request in Confman")
     }
 
     /// The keys that `change` removes with `prune` set, and that the request does not delete. Its reviewers did not
@@ -206,17 +277,19 @@ fn ineligible_reason(change: &RequestedChange<'_>) -> Option<String> {
     (change.operation == Operation::Rollback).then(|| format!("pull requests never approve a rollback, as of {key}"))
 }
 
-/// Returns whether the versions that name request `id` came from its pull requests, rather than from its undo.
-fn is_from_pull_request<V: StateView>(
+/// Returns whether the versions that name request `id` came from its pull requests, and whether from its undo.
+fn origin_of<V: StateView>(
     view: &V,
     id: &RequestId,
-    cache: &mut BTreeMap<RequestId, bool>,
-) -> Result<bool, V::Error> {
+    cache: &mut BTreeMap<RequestId, (bool, bool)>,
+) -> Result<(bool, bool), V::Error> {
     if let Some(known) = cache.get(id) {
         return Ok(*known);
     }
     let request = view.request(id)?;
-    let result = request.is_some_and(|request| request.evidence().is_some() && request.undone.is_none());
+    let result = request.map_or((false, false), |it| {
+        (it.evidence().is_some() && it.undone.is_none(), it.undone.is_some())
+    });
     cache.insert(id.clone(), result);
     Ok(result)
 }
@@ -227,7 +300,7 @@ fn cover_replaced_values(
     manifest: &Manifest,
     newest_first: &[(usize, Candidate<'_>)],
     coverage: &mut Coverage,
-) -> Result<(), String> {
+) -> Result<(), Uncovered> {
     let covering = newest_first.iter().filter(|(index, _)| coverage.contains_key(index));
     let mut unchecked: Vec<_> = covering.map(|(_, (_, change))| *change).collect();
     while let Some(change) = unchecked.pop() {
@@ -245,7 +318,7 @@ fn cover_replaced_values(
             let (index, (_, last)) = changing()
                 .take_while(|(_, (merged_at, _))| Some(*merged_at) == newest)
                 .find(|(_, (_, other))| other.values.get(key).is_some_and(|it| it.after == value))
-                .ok_or_else(|| direct_push_reason(key))?;
+                .ok_or_else(|| Uncovered::DirectPush(key.clone()))?;
             if !coverage.contains_key(index) {
                 unchecked.push(*last);
             }
@@ -255,17 +328,13 @@ fn cover_replaced_values(
     Ok(())
 }
 
-fn direct_push_reason(key: &ConfigKey) -> String {
-    format!("{key} was changed on the branch without a pull request")
-}
-
 /// Follows `key` back from the `requested` value to the live one, and returns the pull requests on the way.
 fn trace_key(
     key: &ConfigKey,
     baseline: KeyBaseline,
     requested: Option<Digest>,
     newest_first: &[(usize, Candidate<'_>)],
-) -> Result<Vec<usize>, String> {
+) -> Result<Vec<usize>, Uncovered> {
     let changes = newest_first.iter();
     let changes =
         changes.filter_map(|(index, (merged_at, change))| Some((*index, *merged_at, change.values.get(key)?)));
@@ -275,7 +344,7 @@ fn trace_key(
         // A merge queue merges several pull requests within one second, so their order follows from their content.
         let mut tied = remaining.iter().take_while(|(_, merged_at, _)| *merged_at == newest);
         let position = tied.position(|(_, _, change)| change.after == value);
-        let position = position.ok_or_else(|| direct_push_reason(key))?;
+        let position = position.ok_or_else(|| Uncovered::DirectPush(key.clone()))?;
         let (index, _, change) = remaining.remove(position);
         chain.push(index);
         value = change.before;
@@ -284,10 +353,10 @@ fn trace_key(
         }
     }
     Err(if !too_old.is_empty() {
-        format!("{key} was written in Confman after its pull request was merged")
+        Uncovered::Overwritten(key.clone())
     } else if chain.is_empty() {
-        format!("no newly merged pull request changes {key}")
+        Uncovered::NoPullRequest(key.clone())
     } else {
-        format!("the live value of {key} is not the one that its pull request replaced")
+        Uncovered::OtherBase(key.clone())
     })
 }

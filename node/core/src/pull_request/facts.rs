@@ -89,6 +89,19 @@ pub struct MergedPullRequest {
     pub reviews: Vec<ForgeReview>,
 }
 
+/// Who put the values of a request on the branch, with or without pull requests.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Writers {
+    /// The [`crate::review_rules::PullRequestSource::digest`] of the settings that the leader used.
+    pub source: Digest,
+    pub pushers: Vec<ForgeUser>,
+    /// Those who may have written it too, such as the authors that commits name.
+    pub named: Vec<ForgeUser>,
+    /// True if `pushers` account for everything that the request changes.
+    pub is_complete: bool,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ForgeUser {

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::facts::{ForgeReview, ForgeUser, MergedPullRequest, ReviewDecision};
+use super::facts::{ForgeReview, ForgeUser, MergedPullRequest, ReviewDecision, Writers};
 use crate::identity::{Forge, Identity};
 use crate::ids::ConfigKey;
 use crate::namespace::ConfigNamespace;
@@ -56,10 +56,7 @@ impl ReviewContext<'_> {
         }
         let opener = Some(&pull.author).filter(|_| !pull.is_by_content);
         let authors = || opener.into_iter().chain(pushers);
-        let logins = authors().chain(&pull.committers).map(|user| self.forge.login(user.id));
-        let contributors: BTreeSet<_> = logins
-            .flat_map(|login| [self.identity.resolve_person(&login), login])
-            .collect();
+        let contributors = self.names_of(authors().chain(&pull.committers));
         let unknown_author = authors().find_map(|user| {
             let reason = self.map_person(user, pull.is_by_content).err()?;
             Some(format!(
@@ -76,7 +73,12 @@ impl ReviewContext<'_> {
                 Err(reason) => notes.push(format!("not counted: {} {reason}", display_name(&review.user))),
             }
         }
-        notes.truncate(MAX_NOTES);
+        notes.truncate(MAX_NOTES - usize::from(pull.is_by_content));
+        if pull.is_by_content && approvals.is_empty() && (!has_human_author || pushers.len() > 1) {
+            notes.extend(describe_way_out(self.identity, &self.forge.name, &contributors));
+        }
+        let writers = pushers.iter().filter(|_| pull.is_by_content);
+        let writers = writers.map(|user| self.forge.login(user.id)).collect();
         let record = PullRequestRecord {
             forge: self.forge.name.clone(),
             repository: self.source.repository.clone(),
@@ -90,7 +92,34 @@ impl ReviewContext<'_> {
             has_human_author,
             approvals,
         };
-        Ok(CoveringPullRequest { record, keys, notes })
+        Ok(CoveringPullRequest {
+            record,
+            keys,
+            notes,
+            writers,
+        })
+    }
+
+    /// Returns the contributors among `found`, and the logins of its pushers if they are all of the writers, and people.
+    pub(crate) fn evaluate_writers(&self, found: &Writers) -> (BTreeSet<Principal>, BTreeSet<Principal>) {
+        let accounts = || found.pushers.iter().chain(&found.named);
+        let is_established = found.is_complete
+            && accounts().count() <= MAX_ACCOUNTS
+            && found.pushers.iter().all(|user| self.map_person(user, true).is_ok());
+        let logins = found
+            .pushers
+            .iter()
+            .filter(|_| is_established)
+            .map(|user| self.forge.login(user.id));
+        (self.names_of(accounts().take(MAX_ACCOUNTS)), logins.collect())
+    }
+
+    /// The logins of `users`, and the people that those map to.
+    fn names_of<'u>(&self, users: impl Iterator<Item = &'u ForgeUser>) -> BTreeSet<Principal> {
+        let logins = users.map(|user| self.forge.login(user.id));
+        logins
+            .flat_map(|login| [self.identity.resolve_person(&login), login])
+            .collect()
     }
 
     /// Converts an account's latest review. The error completes a sentence that starts with the account's name.
@@ -174,6 +203,21 @@ impl ReviewContext<'_> {
             ..Actor::new(person.clone())
         })
     }
+}
+
+/// Says how a team gets on if its people are among the `contributors`. `None` if none of them is.
+pub(crate) fn describe_way_out(identity: &Identity, forge: &str, contributors: &BTreeSet<Principal>) -> Option<String> {
+    let people = contributors
+        .iter()
+        .filter(|name| name.realm != forge && identity.may_be_human(name));
+    let people: Vec<_> = people.map(ToString::to_string).collect();
+    let names = truncate(&people.join(", "), 256);
+    (!people.is_empty()).then(|| {
+        format!(
+            "it was written by {names}; if too few others can approve, a writer requests it in their own name, as with \
+             kubectl confman resubmit, and then any other publisher can"
+        )
+    })
 }
 
 fn display_name(user: &ForgeUser) -> String {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    Approvals, can_review, check_distinguishable, count_approvals, find_contributor_name, parent_lineage,
-    resolve_step_authors,
+    Approvals, can_review, check_distinguishable, count_approvals, find_contributor_name, missing_in_pull_requests,
+    parent_lineage, resolve_step_authors,
 };
 use crate::access::Action;
 use crate::identity::Identity;
@@ -71,8 +71,10 @@ pub fn assess_approval(
         && (is_admin_of(lineage) || parent_lineage(lineage).is_some_and(is_admin_of));
     // As after a role was restored or a rule removed: only another approval makes the request advance.
     let completes = has_role && request.state == RequestState::PendingReview && before.are_enough();
+    let missing_in_all = |request| missing_in_pull_requests(request, lineage, identity);
+    let helps_one = request.evidence().is_some() && missing_in_all(&approved) < missing_in_all(request);
     OwnApproval {
-        would_count: shortfall(&after) < shortfall(&before) || is_new_admin || completes,
+        would_count: shortfall(&after) < shortfall(&before) || helps_one || is_new_admin || completes,
         missing_after: after.missing(),
         ..unchanged
     }

@@ -9,6 +9,7 @@ use confman_core::proposal::{Command, OpenRequest, VerifyPullRequests};
 use confman_core::publish_request::RequestSpec;
 use confman_core::pull_request::{
     Baseline, ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision,
+    Writers,
 };
 use confman_core::review_rules::PullRequestSource;
 use confman_core::state::StateView as _;
@@ -70,6 +71,16 @@ pub fn source() -> PullRequestSource {
         files: vec!["payments.yaml".to_owned()],
         config_set: None,
         min_native_approvals: 0,
+    }
+}
+
+/// A complete finding of who wrote a change, under the settings of [`source`] and [`forge_identity`].
+pub fn writers(names: &[&str]) -> Writers {
+    Writers {
+        source: source().digest(&forge_identity().forges[0]),
+        pushers: names.iter().copied().map(account).collect(),
+        named: Vec::new(),
+        is_complete: true,
     }
 }
 
@@ -172,6 +183,21 @@ impl Branch {
             pull_requests,
             verdict: None,
         }
+    }
+
+    /// Why the pull requests do not cover the request `id`, as the leader says it.
+    pub fn explain(&self, world: &World, id: &str) -> String {
+        let request = world.request(id).expect("the request exists");
+        let namespace = world.namespace(request.namespace.as_str()).expect("its namespace");
+        let baseline = Baseline::load(&world.state, &request, &namespace).expect("memory is always readable");
+        let baseline = baseline.expect("a request for values");
+        let candidates: Vec<_> = self.pull_requests.iter().map(|it| (it.merged_at, &it.change)).collect();
+        let why = baseline
+            .find_coverage(&self.files.to_manifest(), &candidates)
+            .expect_err("it is not covered");
+        let mut pulls = self.pull_requests.iter();
+        let last = pulls.rfind(|pull| why.key().is_some_and(|key| pull.change.values.contains_key(key)));
+        baseline.explain(&why, &source(), last.map(|it| (it.number, it.merged_at, &it.change)))
     }
 
     pub fn verify_command(&self, world: &World, id: &str) -> Command {

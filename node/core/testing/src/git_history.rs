@@ -2,7 +2,7 @@
 //! the world that performs them.
 
 use confman_core::access::Role;
-use confman_core::cluster_version::REVIEW_RULES_VERSION;
+use confman_core::cluster_version::{CONTRIBUTION_VERSION, REVIEW_RULES_VERSION};
 use confman_core::ids::{Period, Timestamp};
 use confman_core::namespace::Governance;
 use confman_core::outcome::{Outcome, Rejection};
@@ -15,7 +15,7 @@ use proptest::sample::select;
 use crate::builders::{
     caller, governance, http_review_command, put_namespace_command, request_id, settings, subject, workflow,
 };
-use crate::forge::{Branch, Files, forge_identity, source};
+use crate::forge::{Branch, Files, forge_identity, source, writers};
 use crate::world::World;
 
 const NAMESPACE: &str = "/payments";
@@ -64,6 +64,8 @@ pub struct GitWorld {
     policy: Policy,
     branch: Branch,
     request_ids: Vec<String>,
+    is_by_content: bool,
+    last_writer: Option<&'static str>,
 }
 
 impl GitWorld {
@@ -74,6 +76,8 @@ impl GitWorld {
             policy,
             branch: Branch::default(),
             request_ids: Vec::new(),
+            is_by_content: false,
+            last_writer: None,
         };
         let (actor, identity, to) = (caller("root"), forge_identity(), REVIEW_RULES_VERSION);
         git.govern(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
@@ -96,6 +100,14 @@ impl GitWorld {
         git
     }
 
+    /// Moves on to the cluster version at which contribution is by content. Ada then makes the direct pushes.
+    pub fn raise_version(&mut self) {
+        self.govern(Command::RaiseClusterVersion(RaiseClusterVersion {
+            to: CONTRIBUTION_VERSION,
+        }));
+        self.is_by_content = true;
+    }
+
     /// The version and the value of each key.
     pub fn live(&self) -> [(u64, u8); 2] {
         KEYS.map(|key| {
@@ -113,9 +125,14 @@ impl GitWorld {
         match action {
             GitAction::Merge(author, approvers, edit) => {
                 let files = self.files_with(edited(tip, edit));
-                self.branch.merge(files, author, approvers, self.world.now);
+                self.branch
+                    .merge(files, author, approvers, self.world.now)
+                    .is_by_content = self.is_by_content;
+                self.last_writer = Some(author);
             }
-            GitAction::Push(edit) => self.branch.files = self.files_with(edited(tip, edit)),
+            GitAction::Push(edit) => {
+                (self.branch.files, self.last_writer) = (self.files_with(edited(tip, edit)), Some("ada"))
+            }
             GitAction::Sync(who) => self.submit(who, tip),
             GitAction::Ask(edit) => self.submit("ada", edited(self.live().map(|(_, value)| value), edit)),
             GitAction::Verify(which) => self.verify(which),
@@ -175,6 +192,10 @@ impl GitWorld {
             let report = Command::ReportPullRequestCheck(ReportPullRequestCheck {
                 request_id: request_id(&id),
                 check: PullRequestCheck::NotCovered(detail),
+                writers: self
+                    .last_writer
+                    .filter(|_| self.is_by_content)
+                    .map(|name| writers(&[name])),
             });
             self.world.apply(report).expect("a report");
         }

@@ -119,7 +119,7 @@ impl World {
         // A request that stays held records which freeze it waits for.
         let stays_held = matches!(proposal.command, Command::PublishHeld(_))
             && matches!(applied.changes.as_slice(), [Change::PutRequest(request)] if request.is_held);
-        let is_report = stays_held || matches!(proposal.command, Command::ReportPullRequestCheck(_));
+        let is_report = stays_held || (!events && matches!(proposal.command, Command::ReportPullRequestCheck(_)));
         let is_audited = changes_governed_state(&applied) && !is_report;
         // Only the start and end of a sweep are always audited, and retention never is.
         let is_sweep = matches!(proposal.command, Command::SweepRows(_))

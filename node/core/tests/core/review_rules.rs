@@ -75,6 +75,7 @@ fn new_settings_and_commands_need_cluster_version_3() {
     let report = ReportPullRequestCheck {
         request_id: request_id("r1"),
         check: PullRequestCheck::NotCovered(String::new()),
+        writers: None,
     };
     for (command, version) in [
         (put(json!({"approvers": []})), 1),

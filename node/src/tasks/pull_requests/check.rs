@@ -10,7 +10,7 @@ use confman_core::ids::RequestId;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, ReportPullRequestCheck, VerifyPullRequests};
 use confman_core::publish_request::{PullRequestCheck, RequestState};
-use confman_core::pull_request::Baseline;
+use confman_core::pull_request::{Baseline, Writers};
 use confman_core::review_rules::PullRequestSource;
 use confman_core::reviewers::rests_on_pull_requests;
 use confman_core::state::StateView as _;
@@ -26,6 +26,8 @@ use crate::validate::{ValidationError, Validator};
 
 /// What a check has read stays cached, so the next one gets further.
 const CHECK_TIMEOUT: Duration = Duration::from_mins(1);
+/// The search for writers delays a report, and continues with the next check.
+const WRITERS_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(crate) struct Checker {
     pub(crate) validator: Validator,
@@ -69,20 +71,43 @@ impl Checker {
             Ok(command) => match self.propose_if_changed(id, command).await? {
                 None => return Ok(Some("verified")),
                 Some(Rejection::VerdictOutdated | Rejection::RequestNotPending { .. }) => return Ok(None),
+                Some(Rejection::NotCoveredByPullRequests { detail }) => {
+                    CheckError::NotCovered(format!("{detail}; review the request in Confman"))
+                }
                 Some(rejection) => CheckError::NotCovered(rejection.to_string()),
             },
             Err(error) => error,
         };
         let check = error.into_check(&inputs.source.forge);
         let is_unavailable = matches!(check, PullRequestCheck::ForgeUnavailable(_));
+        let finding = tokio::time::timeout(WRITERS_TIMEOUT, Box::pin(self.find_writers(&inputs)));
+        let writers = if is_unavailable {
+            None
+        } else {
+            finding.await.ok().flatten()
+        };
         let request_id = id.clone();
-        let command = Command::ReportPullRequestCheck(ReportPullRequestCheck { request_id, check });
+        let command = Command::ReportPullRequestCheck(ReportPullRequestCheck {
+            request_id,
+            check,
+            writers,
+        });
         let label = if is_unavailable {
             "forge-unavailable"
         } else {
             "not-covered"
         };
         Ok(self.propose_if_changed(id, command).await?.is_none().then_some(label))
+    }
+
+    async fn find_writers(&self, inputs: &Inputs) -> Option<Writers> {
+        let (forge, baseline) = (inputs.forge.as_ref()?, inputs.baseline.as_ref().ok()?);
+        let repository = self
+            .forges
+            .open(forge, &inputs.source, inputs.cluster_version)
+            .await
+            .ok()?;
+        repository.writers(baseline, inputs.source.digest(forge)).await.ok()?
     }
 
     async fn ask_forge(&self, id: &RequestId, inputs: &Inputs) -> Result<Command> {

@@ -22,8 +22,11 @@ use confman_core::cluster_version::CONTRIBUTION_VERSION;
 use confman_core::digest::Digest;
 use confman_core::identity::{Forge, ForgeKind};
 use confman_core::ids::Timestamp;
-use confman_core::pull_request::{ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision};
+use confman_core::pull_request::{
+    Baseline, ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision, Writers,
+};
 use confman_core::review_rules::PullRequestSource;
+use confman_core::text::truncate;
 use parking_lot::Mutex;
 use reqwest::Url;
 use serde::Serialize;
@@ -147,7 +150,7 @@ pub(super) struct Repository<'a> {
     api: Api<'a>,
     dialect: &'static dyn Dialect,
     is_by_content: bool,
-    source: &'a PullRequestSource,
+    pub(super) source: &'a PullRequestSource,
 }
 
 impl Repository<'_> {
@@ -167,6 +170,36 @@ impl Repository<'_> {
         })?;
         let manifest = files::read_manifest(&self.api, self.source, &tip, &[]).await?;
         Ok((tip.into(), manifest))
+    }
+
+    /// The files of the manifest that the commit `tip` does not have.
+    pub(super) async fn missing_files(&self, tip: &str) -> Result<Vec<&str>> {
+        let (tip, mut missing) = (ObjectId::parse(tip)?, Vec::new());
+        for path in &self.source.files {
+            if !files::has_file(&self.api, &tip, path).await? {
+                missing.push(path.as_str());
+            }
+        }
+        Ok(missing)
+    }
+
+    /// Finds who put the values that a request changes on the branch. `source` is the digest of the settings.
+    pub(super) async fn writers(&self, baseline: &Baseline, source: Digest) -> Result<Option<Writers>> {
+        if !self.is_by_content {
+            return Ok(None);
+        }
+        let (tip, manifest) = self.read_tip().await?;
+        let keys = baseline.keys_from(&manifest);
+        if keys.is_empty() {
+            return Ok(None);
+        }
+        let found = Box::pin(self.attribute_tip(&ObjectId::parse(&tip)?, keys)).await?;
+        Ok(Some(Writers {
+            source,
+            pushers: distinct(found.pushers),
+            named: distinct(found.named),
+            is_complete: found.is_complete && baseline.check_manifest(&manifest).is_ok(),
+        }))
     }
 
     /// Returns what was remembered under `key` with the same settings, if the cache still has it.
@@ -224,12 +257,10 @@ impl Repository<'_> {
     ) -> Result<(Attribution, Pushes)> {
         let commits = self.commits(pull, last).await?;
         let (span, mut pushes) = (Span::of(pull, approved_at), Pushes::new(Recording::default()));
-        if pull.head.is_in(self.source.repository_id) {
-            for pages in ATTEMPTS {
-                pushes = self.dialect.pushes(&self.api, Span { pages, ..span }).await?;
-                if !pushes.has_older || pushes.pushers(pull, last).is_some() {
-                    break;
-                }
+        for pages in ATTEMPTS {
+            pushes = self.dialect.pushes(&self.api, Span { pages, ..span }).await?;
+            if !pushes.has_older || pushes.pushers(pull, last).is_some() {
+                break;
             }
         }
         let accounts = commits.iter().flat_map(|commit| [&commit.author, &commit.committer]);
@@ -248,6 +279,14 @@ impl Repository<'_> {
         let mut history = self.dialect.history(&self.api, pull).await?;
         let (last, approved_at) = (&change.commit, history.first_approval());
         let is_from_fork = !pull.head.is_in(self.source.repository_id);
+        if is_from_fork {
+            return Err(CheckError::NotCovered(format!(
+                "the forge does not say who pushed to pull request {}, which changes {} from a fork; open it from a branch of \
+                 the repository, not a fork, or review the request in Confman",
+                pull.number,
+                truncate(&self.source.files.join(", "), 256)
+            )));
+        }
         let (writers, activity) = if self.is_by_content {
             history.pushers.clear();
             let mut parts: BTreeSet<_> = change.diff.values.keys().cloned().map(Some).collect();
@@ -288,7 +327,7 @@ impl Repository<'_> {
             .iter()
             .any(|push| push.after.as_ref() == Some(&merge_commit));
         let is_recent = now().as_millis() - merged_at.as_millis() < RECORDING_MS;
-        if !is_established && !is_from_fork && approved_at.is_some() && !is_recorded && is_recent {
+        if !is_established && approved_at.is_some() && !is_recorded && is_recent {
             let predicate = format!(
                 "does not list the merge of pull request {} in its activity yet",
                 pull.number

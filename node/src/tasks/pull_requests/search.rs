@@ -1,10 +1,13 @@
 //! Finds the merged pull requests behind a request, reading no further back than needed.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
-use confman_core::pull_request::{Baseline, Coverage, MAX_PULL_REQUESTS, Manifest, ManifestChange, MergedPullRequest};
+use confman_core::pull_request::{
+    Baseline, Coverage, MAX_PULL_REQUESTS, Manifest, ManifestChange, MergedPullRequest, Uncovered,
+};
 use serde::{Deserialize, Serialize};
 
 use super::error::{CheckError, Result};
@@ -40,7 +43,19 @@ pub(super) async fn find_pull_requests(
     baseline: &Baseline,
 ) -> Result<(Manifest, Vec<MergedPullRequest>)> {
     let (tip, manifest) = repository.read_tip().await?;
-    baseline.check_manifest(&manifest).map_err(CheckError::NotCovered)?;
+    if let Err(difference) = baseline.check_manifest(&manifest) {
+        let (missing, source) = (repository.missing_files(&tip).await?, repository.source);
+        return Err(CheckError::NotCovered(if missing.is_empty() {
+            baseline.explain(&Uncovered::Manifest(difference), source, None)
+        } else {
+            format!(
+                "{difference}, and {} is not on {}; if it was renamed or is misspelled, correct workflow.pullRequests.files, \
+                 which keeps the approvals, or review the request in Confman",
+                missing.join(", "),
+                source.branch
+            )
+        }));
+    }
     let key = format!("search at {tip} for {}", Digest::of(format!("{baseline:?}").as_bytes()));
     let result = match repository.recall::<FailedSearch>(&key) {
         Some(failed) if failed.is_reusable(now()) => failed.result,
@@ -70,7 +85,7 @@ async fn search(
     let mut candidates = Vec::new();
     let coverage = walk_back(repository, baseline, manifest, &mut candidates).await?;
     if coverage.len() > MAX_PULL_REQUESTS {
-        let reason = format!("the change comes from more than {MAX_PULL_REQUESTS} pull requests");
+        let reason = format!("the change comes from more than {MAX_PULL_REQUESTS} pull requests; review it in Confman");
         return Err(CheckError::NotCovered(reason));
     }
     let mut selected = Vec::new();
@@ -92,7 +107,7 @@ async fn walk_back(
     let cover = |candidates: &[(Timestamp, PullRequest, Change)]| {
         let changes: Vec<(Timestamp, &ManifestChange)> =
             candidates.iter().map(|(at, _, change)| (*at, &change.diff)).collect();
-        baseline.cover(manifest, &changes)
+        baseline.find_coverage(manifest, &changes)
     };
     let mut coverage = cover(candidates);
     let (mut pages, mut order) = (
@@ -102,7 +117,8 @@ async fn walk_back(
     while !order.is_complete() {
         if order.seen.len() >= MAX_LISTED {
             return Err(CheckError::NotCovered(format!(
-                "the {MAX_LISTED} most recently updated closed pull requests do not cover the request, and no more are read"
+                "the {MAX_LISTED} most recently updated closed pull requests do not cover the request, and no more are read; \
+                 review it in Confman"
             )));
         }
         order.add_page(pages.next().await?.unwrap_or_default(), pages.has_next());
@@ -123,12 +139,42 @@ async fn walk_back(
             if candidates.len() > known {
                 coverage = cover(candidates);
             }
-            if coverage.is_ok() {
-                return coverage.map_err(CheckError::NotCovered);
+            if let Ok(coverage) = coverage {
+                return Ok(coverage);
             }
         }
     }
-    coverage.map_err(CheckError::NotCovered)
+    match coverage {
+        Ok(coverage) => Ok(coverage),
+        Err(why) => Err(CheckError::NotCovered(
+            Box::pin(explain(repository, baseline, &why, candidates)).await?,
+        )),
+    }
+}
+
+/// Explains `why` with the newest pull request that changed its key, which may be one that no longer counts.
+async fn explain(
+    repository: &Repository<'_>,
+    baseline: &Baseline,
+    why: &Uncovered,
+    candidates: &[(Timestamp, PullRequest, Change)],
+) -> Result<String> {
+    let has_key = |change: &Change| why.key().is_some_and(|key| change.diff.values.contains_key(key));
+    let known = candidates.iter().find(|(_, _, change)| has_key(change));
+    let last = known.map(|(at, pull, change)| (pull.number, *at, &change.diff));
+    if last.is_none() && why.key().is_some() {
+        let mut pulls = repository.closed_pull_requests().next().await?.unwrap_or_default();
+        pulls.sort_by_key(|pull| Reverse(pull.merged_at));
+        for pull in pulls {
+            if let Some(at) = pull.merged_at
+                && let Ok(Some(change)) = repository.change(&pull).await
+                && has_key(&change)
+            {
+                return Ok(baseline.explain(why, repository.source, Some((pull.number, at, &change.diff))));
+            }
+        }
+    }
+    Ok(baseline.explain(why, repository.source, last))
 }
 
 /// Turns a list that is sorted by update time into one by merge time. A merge is an update, so a pull request that is

@@ -83,6 +83,7 @@ pub fn request() -> PublishRequest {
         pull_requests: vec![CoveringPullRequest {
             record: record(),
             keys: [key("MAX_RETRIES")].into(),
+            writers: [].into(),
             notes: vec!["not counted: renovate is a bot".to_owned()],
         }],
     };
@@ -159,7 +160,11 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
     };
     let report = |check| {
         let request_id = request_id("request-5");
-        Command::ReportPullRequestCheck(ReportPullRequestCheck { request_id, check })
+        Command::ReportPullRequestCheck(ReportPullRequestCheck {
+            request_id,
+            check,
+            writers: None,
+        })
     };
     vec![
         ("verify-pull-requests", Command::VerifyPullRequests(verify)),

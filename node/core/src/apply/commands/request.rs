@@ -8,6 +8,7 @@ pub(super) mod open_request;
 pub(super) mod publish_approved;
 pub(super) mod publish_held;
 pub(super) mod reject_request;
+pub(super) mod report_pull_request_check;
 pub(super) mod submit_request;
 pub(super) mod undo_request;
 pub(super) mod undo_rollout;

@@ -5,10 +5,10 @@ use confman_core::effect::{Edit, Effect};
 use confman_core::ids::Timestamp;
 use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
 use confman_core::publish_request::{Evidence, PublishRequest, PullRequestCheck};
-use confman_core::pull_request::{ManifestTerms, ReviewDecision};
+use confman_core::pull_request::{ManifestTerms, ReviewDecision, Writers};
 use confman_core::reviewers::count_approvals;
 use confman_testing::builders::{caller, request_id};
-use confman_testing::forge::{Branch, Files, account, forge_identity};
+use confman_testing::forge::{Branch, Files, account, forge_identity, writers};
 use confman_testing::world::{World, lineage};
 
 use super::http::verdict_on_views;
@@ -108,7 +108,12 @@ impl Step<'_> {
             }
             "reports" => Command::ReportPullRequestCheck(ReportPullRequestCheck {
                 request_id: request_id(self.target),
+                writers: self.has("writers").then(|| Writers {
+                    is_complete: !self.has("partly"),
+                    ..writers(&self.list("writers"))
+                }),
                 check: match self.option("saying") {
+                    Some("why") => PullRequestCheck::NotCovered(branch.explain(world, self.target)),
                     Some("evidence") => PullRequestCheck::Verified(Evidence {
                         source: Digest::ZERO,
                         pull_requests: Vec::new(),
@@ -146,6 +151,7 @@ pub(super) fn describe_status(world: &World, request: &PublishRequest) -> String
             }
         }
         Some(PullRequestCheck::NotCovered(why) | PullRequestCheck::ForgeUnavailable(why)) => parts.push(why.clone()),
+        Some(PullRequestCheck::Attributed(known)) => parts.push(known.message.clone()),
         None => {}
     }
     parts.join("; ")

@@ -14,6 +14,7 @@ use super::model::{Account, ChangedFile, Commit, ObjectId, PullRequest};
 use super::pushes::{Move, Push, Pushes, Recording, Span};
 use super::{PULL_REQUESTS_PER_PAGE, RECORDING_MS, Repository, files};
 use crate::tasks::pull_requests::error::{CheckError, Result};
+use crate::time::now;
 
 /// Through how many pull requests a change is followed, as from `production` to `staging` to a topic branch.
 const MAX_DEPTH: u8 = 4;
@@ -78,6 +79,29 @@ impl Repository<'_> {
         }
         trace.found.named.extend(named.into_iter().filter(|user| user.id > 0));
         Ok((trace.found, pushes))
+    }
+
+    /// Finds who last changed each of `keys` on the branch, which is at `tip`.
+    pub(super) async fn attribute_tip(&self, tip: &ObjectId, keys: BTreeSet<ConfigKey>) -> Result<Attribution> {
+        let parts: Parts = keys.into_iter().map(Some).chain([None]).collect();
+        let (branch, now) = (self.source.branch.as_str(), now());
+        let span = Span {
+            head: branch,
+            base: branch,
+            opened_at: now,
+            approved_at: None,
+            pages: 1,
+        };
+        let subject = Subject {
+            parts: &parts,
+            last: tip,
+            base: None,
+            renames: &[],
+            depth: 0,
+        };
+        // The forge's clock may be ahead.
+        let ended_at = Timestamp::from_millis(now.as_millis() + RECORDING_MS);
+        Ok(self.trace_branch(span, ended_at, subject).await?.0.found)
     }
 
     /// Reads no more of the record than it takes to account for every part.

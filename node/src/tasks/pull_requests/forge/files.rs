@@ -83,6 +83,10 @@ pub(super) async fn read_manifest(
     api.memoize(&key, rendering).await?.map_err(CheckError::NotCovered)
 }
 
+pub(super) async fn has_file(api: &Api<'_>, commit: &ObjectId, path: &str) -> Result<bool> {
+    Ok(find_file(api, commit, path).await?.is_some())
+}
+
 async fn find_file(api: &Api<'_>, commit: &ObjectId, path: &str) -> Result<Option<Entry>> {
     let (mut names, mut found) = (path.split('/').peekable(), None::<Entry>);
     while let Some(name) = names.next() {

@@ -1,23 +1,20 @@
-//! Records the pull requests behind a request, or why there are none. If their approvals are enough, the request
+//! Records the pull requests behind a request. If their approvals are enough, the request
 //! advances as it does on its last approval.
 
 use crate::apply::StateUpdate;
-use crate::apply::context::{
-    ApplyError, ApplyResult, Context, Lineage, check_digest_matches, check_length, invalid_field,
-};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_digest_matches};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
 use crate::apply::workflow::decide::{stale_reason, supersede_approved};
 use crate::audit::AuditAction;
-use crate::ids::RequestId;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::proposal::{ReportPullRequestCheck, VerifyPullRequests};
+use crate::proposal::VerifyPullRequests;
 use crate::publish_request::{Evidence, PublishRequest, PullRequestCheck, RequestState};
 use crate::pull_request::{Baseline, MAX_PULL_REQUESTS, ReviewContext};
-use crate::reviewers::{current_evidence, resolved_contributors, rests_on_pull_requests};
-use crate::state::{Change, StateView};
+use crate::reviewers::rests_on_pull_requests;
+use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
 /// How far the forge's clock may be ahead. A later merge time would outrank rejections and undos until it has passed.
@@ -100,44 +97,8 @@ fn load_baseline<V: StateView>(
     Ok(baseline.map_err(not_covered)?)
 }
 
-/// Stores why a request has no evidence, so that every node can show it. Evidence that still counts is kept.
-pub(crate) fn report<V: StateView>(
-    context: &Context<'_, V>,
-    command: &ReportPullRequestCheck,
-) -> ApplyResult<StateUpdate, V> {
-    let mut request = load_pending(context, &command.request_id)?;
-    match &command.check {
-        PullRequestCheck::Verified(_) => Err(invalid_field("check", "evidence cannot be reported"))?,
-        PullRequestCheck::NotCovered(message) | PullRequestCheck::ForgeUnavailable(message) => {
-            check_length("check", Some(message), PullRequestCheck::MAX_MESSAGE_BYTES)?;
-        }
-    }
-    let lineage = context.existing_lineage(&request.namespace)?;
-    let identity = &context.cluster()?.identity;
-    let has_evidence = current_evidence(&request, &lineage, identity).is_some();
-    if has_evidence || request.pull_request_check.as_deref() == Some(&command.check) {
-        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
-    }
-    if request.evidence().is_some() {
-        // The evidence no longer counts, but the authors that it names still wrote the change.
-        request.contributors.extend(resolved_contributors(&request, identity));
-    }
-    request.pull_request_check = Some(Box::new(command.check.clone()));
-    let mut journal = Journal::new(context);
-    journal.put(Change::PutRequest(Box::new(request.clone())));
-    Ok(journal.finish(Outcome::Request(Box::new(request))))
-}
-
 fn not_covered(detail: impl Into<String>) -> Rejection {
     Rejection::NotCoveredByPullRequests { detail: detail.into() }
-}
-
-fn load_pending<V: StateView>(context: &Context<'_, V>, id: &RequestId) -> ApplyResult<PublishRequest, V> {
-    let request = context.load_request(id)?;
-    if request.state != RequestState::PendingReview {
-        Err(Rejection::RequestNotPending { state: request.state })?;
-    }
-    Ok(request)
 }
 
 fn build_evidence<V: StateView>(

@@ -1,0 +1,121 @@
+//! Stores why a request has no evidence, so that every node can show it, and who is known to have written it. Evidence
+//! that still counts is kept.
+
+use std::collections::BTreeSet;
+
+use crate::apply::StateUpdate;
+use crate::apply::context::{ApplyResult, Context, Lineage, check_length, invalid_field};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::audit::AuditAction;
+use crate::identity::Identity;
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::proposal::ReportPullRequestCheck;
+use crate::publish_request::{Fallback, PublishRequest, PullRequestCheck, RequestState};
+use crate::pull_request::{ReviewContext, Writers, describe_way_out};
+use crate::reviewers::{current_evidence, has_human_writers, resolved_contributors};
+use crate::state::{Change, StateView};
+
+pub(crate) fn apply<V: StateView>(
+    context: &Context<'_, V>,
+    command: &ReportPullRequestCheck,
+) -> ApplyResult<StateUpdate, V> {
+    let stored = context.load_request(&command.request_id)?;
+    if stored.state != RequestState::PendingReview {
+        Err(Rejection::RequestNotPending { state: stored.state })?;
+    }
+    let (reason, is_forge_unavailable) = match &command.check {
+        PullRequestCheck::NotCovered(reason) => (reason, false),
+        PullRequestCheck::ForgeUnavailable(reason) => (reason, true),
+        PullRequestCheck::Verified(_) | PullRequestCheck::Attributed(_) => {
+            Err(invalid_field("check", "evidence cannot be reported"))?
+        }
+    };
+    check_length("check", Some(reason), PullRequestCheck::MAX_MESSAGE_BYTES)?;
+    let lineage = context.existing_lineage(&stored.namespace)?;
+    let identity = &context.cluster()?.identity;
+    let check = match attribute(&stored, &lineage, identity, command.writers.as_ref()) {
+        Some(known) => {
+            let way_out = describe_way_out(identity, &known.forge, &known.contributors);
+            let way_out = way_out.filter(|_| !known.contributors.contains(&stored.requested_by));
+            let message = way_out.map_or_else(|| reason.clone(), |way_out| format!("{reason}; {way_out}"));
+            PullRequestCheck::Attributed(Fallback {
+                message,
+                is_forge_unavailable,
+                ..known
+            })
+        }
+        None => command.check.clone(),
+    };
+    if current_evidence(&stored, &lineage, identity).is_some() || stored.pull_request_check.as_deref() == Some(&check) {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
+    }
+    let mut request = stored.clone();
+    if stored.evidence().is_some_and(|evidence| !evidence.is_by_content()) {
+        // The evidence no longer counts, but the authors that it names still wrote the change.
+        request.contributors.extend(resolved_contributors(&stored, identity));
+    }
+    request.pull_request_check = Some(Box::new(check));
+    let mut journal = Journal::new(context);
+    let [before, after] = [&stored, &request].map(|it| {
+        let fallback = it.fallback().filter(|_| has_human_writers(it, &lineage, identity));
+        fallback.map(|fallback| &fallback.contributors)
+    });
+    if let Some(writers) = after.filter(|_| before != after) {
+        let mut audited = request.clone();
+        audited.contributors.extend(writers.iter().cloned());
+        let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
+        let note = "people wrote this change in Git, so it needs no extra approval";
+        journal.record_event(event.for_request(&audited).comment(Some(note)));
+    }
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// Adds what the leader has `found` to what earlier checks knew. The caller sets the message.
+fn attribute(
+    request: &PublishRequest,
+    lineage: &Lineage,
+    identity: &Identity,
+    found: Option<&Writers>,
+) -> Option<Fallback> {
+    let empty = |forge: &str, source| Fallback {
+        message: String::new(),
+        is_forge_unavailable: false,
+        forge: forge.to_owned(),
+        contributors: BTreeSet::new(),
+        writers: BTreeSet::new(),
+        source,
+    };
+    let mut known = request.fallback().cloned();
+    if let Some(evidence) = request.evidence().filter(|evidence| evidence.is_by_content()) {
+        for pull in &evidence.pull_requests {
+            let known = known.get_or_insert_with(|| empty(&pull.record.forge, evidence.source));
+            known.contributors.extend(pull.record.contributors.iter().cloned());
+        }
+    }
+    let current = lineage.first().and_then(|own| own.pull_request_source(identity));
+    if let Some((found, (source, forge))) = found.zip(current)
+        && found.source == source.digest(forge)
+    {
+        let reviews = ReviewContext {
+            request,
+            lineage,
+            identity,
+            source,
+            forge,
+        };
+        let (contributors, writers) = reviews.evaluate_writers(found);
+        let known = known.get_or_insert_with(|| empty(&forge.name, found.source));
+        if known.forge != forge.name {
+            known.contributors = known
+                .mapped_contributors(identity)
+                .map(|it| identity.resolve_person(it))
+                .collect();
+            known.forge.clone_from(&forge.name);
+        }
+        known.contributors.extend(contributors);
+        (known.writers, known.source) = (writers, found.source);
+    }
+    known.filter(|known| !known.contributors.is_empty())
+}
