@@ -88,6 +88,12 @@ pub struct Forge {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 64), inner(length(chars, min = 1, max = 64)))]
     pub bots: Vec<String>,
+    /// Map of up to 64 teams to groups, such as `acme/platform: group:platform`. A team's members count as people
+    /// without an alias, and have the group's roles when they review a pull request. This trusts whoever maintains the
+    /// team. Needs cluster version 4.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 64))]
+    pub teams: BTreeMap<String, String>,
     /// Secret with read-only credentials: the entry `token`, or for a GitHub App `appId`, `installationId` and
     /// `privateKey`. Nodes pick up new contents without a restart. Naming another Secret needs no approval, and
     /// restarts the nodes one at a time, as does changing `url`. The credentials are sent only to the `url` beside

@@ -31,8 +31,10 @@ pub struct PullRequestSource {
     #[garde(length(chars, min = 3, max = 256))]
     pub repository: String,
     /// The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-    /// could take after a rename or deletion.
-    #[garde(range(min = 1))]
+    /// could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
+    /// verify a pull request.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    #[garde(range(min = 0))]
     pub repository_id: i64,
     /// The branch that pull requests are merged into, such as `main`.
     #[garde(length(chars, min = 1, max = 256))]
@@ -50,6 +52,11 @@ pub struct PullRequestSource {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 0, max = 16))]
     pub min_native_approvals: Option<i32>,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+const fn is_zero(number: &i64) -> bool {
+    *number == 0
 }
 
 /// A merged pull request that made a part of a request's change, as the nodes verified it.

@@ -100,13 +100,17 @@ impl Approvals {
         for pull in &self.pull_requests {
             let native = self.native.iter().filter(|names| self.counts_for(pull, names));
             let mut approvers: Vec<Names> = native.cloned().collect();
-            let on_forge = pull.approvals.iter().cloned().map(Names::from);
+            let (on_forge, mut alone) = (pull.approvals.iter().cloned().map(Names::from), Vec::new());
             for names in on_forge.filter(|names| names.is_disjoint(&self.contributors)) {
-                add_approver(&mut approvers, names);
+                // An account that is its own principal has no alias, and could be any of the approvers in Confman.
+                if names.len() > 1 {
+                    add_approver(&mut approvers, names.clone());
+                }
+                add_approver(&mut alone, names);
             }
             // The author is the second person, whom the machine's extra approval stands in for.
             let required = required - u64::from(self.is_by_machine && pull.has_human_author);
-            let (counted, number) = (approvers.len() as u64, pull.number());
+            let (counted, number) = (approvers.len().max(alone.len()) as u64, pull.number());
             if counted < required {
                 violations.push(format!(
                     "took effect with {counted} approvals of {required} for pull request {number}"

@@ -319,9 +319,9 @@ pub(crate) struct AuditPullRequestSchema {
     /// Time of the merge.
     #[schema(format = DateTime)]
     merged_at: String,
-    /// The author, the pushers and the commits' authors: their forge logins, and the people that those map to.
+    /// Those who wrote its change: their forge logins, and the people that those map to.
     contributors: Vec<String>,
-    /// True if the author and every pusher map to people. A machine's request then needs no extra approval.
+    /// True if everyone who pushed its change is a person. A machine's request then needs no extra approval.
     has_human_author: bool,
     /// The approvals that counted at verification. May be empty.
     approvals: Vec<AuditForgeApprovalSchema>,
@@ -336,6 +336,6 @@ pub(crate) struct AuditForgeApprovalSchema {
     principal: String,
     /// The account on the forge, as `user:FORGE/NUMERIC_ID`.
     login: String,
-    /// The person's groups, from the forge's settings.
+    /// The person's groups, from the forge's settings and teams.
     groups: Option<Vec<String>>,
 }

@@ -17,8 +17,8 @@ use serde::{Deserialize, Serialize};
 use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::cluster_version::{
-    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, REVIEW_RULES_VERSION,
-    STAGED_READS_VERSION, SWEEPS_VERSION,
+    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION, EFFECTIVE_VIEWS_VERSION,
+    REVIEW_RULES_VERSION, STAGED_READS_VERSION, SWEEPS_VERSION,
 };
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
@@ -396,6 +396,7 @@ impl Governance {
         let rules = (!self.review_rules.is_empty()).then_some(REVIEW_RULES_VERSION);
         let others = rules
             .into_iter()
+            .chain(self.review_rules.lacks_repository_id().then_some(CONTRIBUTION_VERSION))
             .chain(self.workflow.map(Workflow::min_cluster_version))
             .chain(self.history_retention.map(HistoryRetention::min_cluster_version));
         others.fold(1 + u16::from(self.freeze.is_some()), u16::max)
@@ -544,6 +545,20 @@ impl ConfigNamespace {
             pull_requests_merged_after: self.pull_requests_merged_after.max(Some(time)),
             ..self.clone()
         })
+    }
+
+    /// The ID that the repository in `workflow.pullRequests` must have; `None` until it is set or has been seen.
+    pub fn pinned_repository_id(&self) -> Option<u64> {
+        let given = self
+            .settings
+            .governance
+            .review_rules
+            .pull_requests
+            .as_ref()?
+            .repository_id;
+        (given > 0)
+            .then_some(given)
+            .or(self.pull_request_ledger.as_ref().and_then(|it| it.repository_id))
     }
 
     pub(crate) fn ledger(&self) -> Ledger {

@@ -151,7 +151,9 @@ impl Command {
             | Self::NoteRotation(MarkRotationDue { key, .. }) => key.min_cluster_version(),
             Self::DeclareNamespace(DeclareNamespace { settings, .. })
             | Self::PutNamespace(PutNamespace { settings, .. }) => settings.min_cluster_version(),
-            Self::VerifyPullRequests(command) if command.pull_requests.iter().any(|it| it.is_by_content) => {
+            Self::VerifyPullRequests(command)
+                if command.directory.is_some() || command.pull_requests.iter().any(|it| it.is_by_content) =>
+            {
                 CONTRIBUTION_VERSION
             }
             Self::ReportPullRequestCheck(command) if command.writers.is_some() => CONTRIBUTION_VERSION,

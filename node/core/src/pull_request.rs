@@ -7,11 +7,13 @@
 //! applies these rules to them.
 
 mod coverage;
+mod directory;
 mod facts;
 mod reviews;
 mod uncovered;
 
 pub use coverage::{Baseline, Coverage};
+pub use directory::{Directory, Team};
 pub use facts::{
     ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision, ValueChange,
     Writers,

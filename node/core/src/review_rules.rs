@@ -56,7 +56,9 @@ pub struct PullRequestSource {
     pub forge: String,
     /// `OWNER/NAME`.
     pub repository: String,
-    /// Pins the repository, whose name someone else could take after a rename or deletion.
+    /// Pins the repository, whose name someone else could take after a rename or deletion. With 0, the ID that
+    /// the first verification finds is pinned.
+    #[serde(default)]
     pub repository_id: u64,
     pub branch: String,
     /// A `ConfigSet` manifest, followed by its patches. Later files take precedence.
@@ -97,6 +99,12 @@ impl ReviewRules {
 
     pub fn is_empty(&self) -> bool {
         self.approvers.is_empty() && self.pull_requests.is_none()
+    }
+
+    pub(crate) fn lacks_repository_id(&self) -> bool {
+        self.pull_requests
+            .as_ref()
+            .is_some_and(|source| source.repository_id == 0)
     }
 
     pub fn validate(&self) -> Result<(), InvalidRule> {
@@ -208,7 +216,7 @@ impl PullRequestSource {
     pub fn digest(&self, forge: &Forge) -> Digest {
         let files = Digest::of_canonical(&(self.without_native_approvals(), forge.kind, &forge.url));
         if forge.classifies_accounts() {
-            return Digest::of_canonical(&(files, &forge.bots));
+            return Digest::of_canonical(&(files, &forge.bots, &forge.teams));
         }
         files
     }
@@ -245,7 +253,7 @@ impl PullRequestSource {
                 "OWNER/NAME",
             ),
             (
-                (1..=MAX_JSON_INTEGER).contains(&self.repository_id),
+                self.repository_id <= MAX_JSON_INTEGER,
                 "repositoryId",
                 "the repository's numeric ID",
             ),

@@ -196,7 +196,7 @@ fn count_with_pull_request(
     identity: &Identity,
     native: &Approvals,
 ) -> Approvals {
-    let forge_approvals = pull.record.current_approvals(identity);
+    let forge_approvals = pull.current_approvals(identity);
     let may_review = |actor: &Actor| can_review(request, lineage, actor);
     let is_adopted = writers::is_adopted(request, identity);
     let pull_writers = pull.record.mapped_contributors(identity).filter(|_| !is_adopted);
@@ -214,9 +214,20 @@ fn count_with_pull_request(
     let counted_steps = request
         .approvals()
         .filter(|step| resolve_step_authors(identity, step).is_subset(&persons));
-    let forge_approvals = forge_approvals.iter().map(Approval::from_forge);
-    let candidates = Candidates {
-        approvals: forge_approvals.chain(counted_steps.map(Approval::from_step)).collect(),
+    let (aliased, mut members): (Vec<_>, Vec<_>) = forge_approvals
+        .iter()
+        .partition(|it| identity.aliases.contains_key(&it.login));
+    members.retain(|_| find_person_without_account(request, identity, &pull.record.forge).is_none());
+    let aliased = || aliased.iter().copied().map(Approval::from_forge);
+    let mixed = Candidates {
+        approvals: aliased().chain(counted_steps.map(Approval::from_step)).collect(),
+        members: Vec::new(),
+        contributors: contributors.clone(),
+        identity,
+    };
+    let on_forge = Candidates {
+        approvals: aliased().collect(),
+        members: members.into_iter().map(Approval::from_forge).collect(),
         contributors,
         identity,
     };
@@ -229,22 +240,63 @@ fn count_with_pull_request(
             || !request.effective_changes().any(|change| matches(change.key))
             || inside.any(|pattern| required.rule.keys.contains(pattern))
     };
-    let drops_extra = pull.record.has_human_author
-        && writers::have_aliases(&pull.writers, identity)
-        && is_submitted_by_machine(request, identity);
-    Approvals {
-        approvers: candidates.count(&may_review).0,
-        persons,
-        required: native.required.saturating_sub(u8::from(drops_extra)).max(1),
-        // Only admins in Confman can approve what is a governance change.
-        has_all_sides: native.has_all_sides,
-        unmet_rules: unmet_rules(
-            request.requirements.rules.iter().filter(applies),
-            &candidates,
-            &may_review,
-        ),
-        missing_native: usize::from(request.requirements.min_native_approvals).saturating_sub(native_approvers.len()),
+    let is_unaliased = |login: &&Principal| !identity.aliases.contains_key(*login);
+    let unaliased_writers = || pull.writers.iter().filter(is_unaliased);
+    // A member without an alias could give one of the approvals in Confman to their own change.
+    let min_native = usize::from(request.requirements.min_native_approvals);
+    let min_native =
+        min_native + usize::from(min_native > 0 && unaliased_writers().any(|it| pull.members.contains_key(it)));
+    let count = |candidates: &Candidates<'_>, are_writers_distinct: bool| {
+        let drops_extra =
+            are_writers_distinct && pull.record.has_human_author && is_submitted_by_machine(request, identity);
+        Approvals {
+            approvers: candidates.count(&may_review).0,
+            persons: persons.clone(),
+            required: native.required.saturating_sub(u8::from(drops_extra)).max(1),
+            // Only admins in Confman can approve what is a governance change.
+            has_all_sides: native.has_all_sides,
+            unmet_rules: unmet_rules(
+                request.requirements.rules.iter().filter(applies),
+                candidates,
+                &may_review,
+            ),
+            missing_native: min_native.saturating_sub(native_approvers.len()),
+        }
+    };
+    let mixed = count(&mixed, writers::have_aliases(&pull.writers, identity));
+    // Without aliases, accounts differ provably only from each other, so the forge's approvals must suffice alone.
+    let on_forge = count(&on_forge, unaliased_writers().all(|it| pull.members.contains_key(it)));
+    let suffices = on_forge.approvers.len() >= usize::from(on_forge.required) && on_forge.unmet_rules.is_empty();
+    if suffices && on_forge.missing() < mixed.missing() {
+        on_forge
+    } else {
+        mixed
     }
+}
+
+/// A contributor of `request` who could be any account on `forge` that has no alias.
+pub(crate) fn find_person_without_account<'a>(
+    request: &'a PublishRequest,
+    identity: &Identity,
+    forge: &str,
+) -> Option<&'a Principal> {
+    request.contributors.iter().find(|name| {
+        let (person, mut aliases) = (identity.resolve_person(name), identity.aliases.iter());
+        identity.may_be_human(name) && !aliases.any(|(login, target)| login.realm == forge && *target == person)
+    })
+}
+
+/// Returns whether `request` needs pull requests that members of teams approved. It is then published only on a recent
+/// reading of those teams.
+pub fn rests_on_teams(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> bool {
+    let has_member = |pull: &CoveringPullRequest| {
+        pull.record
+            .approvals
+            .iter()
+            .any(|it| pull.members.contains_key(&it.login))
+    };
+    current_evidence(request, lineage, identity).is_some_and(|evidence| evidence.pull_requests.iter().any(has_member))
+        && rests_on_pull_requests(request, lineage, identity)
 }
 
 fn unmet_rules<'a>(
@@ -285,6 +337,7 @@ pub(crate) fn could_lift_freeze(
     let steps = request.steps.first().into_iter().chain(request.approvals());
     let candidates = Candidates {
         approvals: steps.map(Approval::from_step).collect(),
+        members: Vec::new(),
         contributors: Vec::new(),
         identity,
     };
@@ -298,6 +351,7 @@ pub(crate) fn could_lift_freeze(
 fn native_candidates<'a>(request: &'a PublishRequest, identity: &'a Identity) -> Candidates<'a> {
     Candidates {
         approvals: request.approvals().map(Approval::from_step).collect(),
+        members: Vec::new(),
         contributors: contributors(request, identity).collect(),
         identity,
     }

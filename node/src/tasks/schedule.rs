@@ -18,6 +18,7 @@ use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, PublishHeld};
 use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::reviewers::rests_on_teams;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView, StateReader};
 use futures::StreamExt as _;
@@ -123,6 +124,9 @@ impl Schedule {
             }
             if let Some(request) = view.request(id)?
                 && request.is_held
+                && !view
+                    .cluster()?
+                    .is_some_and(|it| rests_on_teams(&request, &lineage, &it.identity))
                 && !changes_frozen_values(view, &request, &lineage, time)?
             {
                 let order = waiting.publish_at.or(waiting.submitted_at);

@@ -1,5 +1,6 @@
 //! Tests approval through pull requests against a stand-in for GitHub. No real GitHub takes part.
 
+mod contribution;
 mod description;
 pub(crate) mod github;
 mod harness;

@@ -81,6 +81,7 @@ fn convert_forge(field: &str, given: &ForgeSpec) -> Result<Forge, FieldError> {
         ca_pem,
         groups,
         bots,
+        teams,
         // Credentials are mounted into the pods rather than replicated.
         secret_ref: _,
     } = given;
@@ -91,6 +92,10 @@ fn convert_forge(field: &str, given: &ForgeSpec) -> Result<Forge, FieldError> {
         let known = members_by_group.entry(parse_subject(&field, group)?).or_default();
         known.extend(parse_subjects(&field, members)?);
     }
+    let mut groups_by_team = BTreeMap::new();
+    for (team, group) in teams {
+        groups_by_team.insert(team.clone(), parse_subject(&format!("{field}.teams[{team}]"), group)?);
+    }
     Ok(Forge {
         name: name.clone(),
         kind: match kind {
@@ -100,6 +105,7 @@ fn convert_forge(field: &str, given: &ForgeSpec) -> Result<Forge, FieldError> {
         url: url.clone(),
         ca_pem: ca_pem.clone(),
         groups: members_by_group,
+        teams: groups_by_team,
         bots: bots.iter().cloned().collect(),
     })
 }

@@ -95,6 +95,12 @@ fn forged_evidence_is_detected() {
             json!(["user:dan"]),
             "user:dan approves what they made",
         ),
+        (
+            3,
+            "approvals",
+            json!([by("user:git/2", "user:git/2")]),
+            "1 approvals of 2",
+        ),
         (4, "approvals", json!([]), "0 approvals of 1 for pull request 4"),
         (
             4,

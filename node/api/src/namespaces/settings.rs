@@ -157,8 +157,8 @@ pub(crate) struct PullRequestSourceSchema {
     forge: String,
     /// The repository, as `OWNER/NAME`.
     repository: String,
-    /// The repository's numeric ID, which pins it.
-    #[schema(minimum = 1)]
+    /// The repository's numeric ID, which pins it. If absent or 0, the ID that the first verification finds is pinned.
+    #[schema(required = false)]
     repository_id: u64,
     /// The branch that pull requests are merged into.
     branch: String,

@@ -10,5 +10,6 @@ pub(super) mod publish;
 pub(super) mod reopening;
 pub(super) mod review;
 pub(super) mod spec;
+pub(super) mod teams;
 pub(super) mod terms;
 pub(super) mod undo;

@@ -25,6 +25,9 @@ pub struct Forge {
     /// The names of accounts that are never people, even with an alias.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub bots: BTreeSet<String>,
+    /// Maps `ORG/TEAM` to a group. The team's members are people without an alias, and belong to that group.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub teams: BTreeMap<String, Principal>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +56,7 @@ impl Forge {
 
     /// Whether any setting needs [`crate::cluster_version::CONTRIBUTION_VERSION`].
     pub(crate) fn classifies_accounts(&self) -> bool {
-        !self.bots.is_empty()
+        !self.bots.is_empty() || !self.teams.is_empty()
     }
 
     pub(crate) fn groups_of(&self, person: &Principal) -> BTreeSet<Principal> {

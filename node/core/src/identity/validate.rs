@@ -93,6 +93,24 @@ fn validate_forge(path: &str, forge: &Forge) -> Result<(), IdentityError> {
         field("bots"),
         limit,
     )?;
+    let is_name = |name: &str| {
+        (1..=100).contains(&name.len())
+            && !name.starts_with('.')
+            && name
+                .bytes()
+                .all(|it| it.is_ascii_alphanumeric() || b"._-".contains(&it))
+    };
+    let is_valid = forge.teams.len() <= Identity::MAX_PATTERNS
+        && forge.teams.keys().all(|team| {
+            team.split_once('/')
+                .is_some_and(|(owner, name)| is_name(owner) && is_name(name))
+        })
+        && forge.teams.values().all(|group| group.kind == PrincipalKind::Group);
+    let limit = format!(
+        "a map from at most {} teams to groups, such as acme/platform: group:platform",
+        Identity::MAX_PATTERNS
+    );
+    require(is_valid, field("teams"), limit)?;
     let members = || forge.groups.values().flatten();
     let is_valid = forge.groups.len() <= Identity::MAX_PATTERNS
         && members().count() <= Identity::MAX_ALIASES

@@ -1,5 +1,7 @@
 //! What a namespace remembers about the branch in its `workflow.pullRequests`, from cluster version 4.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
@@ -13,6 +15,9 @@ pub struct Ledger {
     /// When the setting was turned on, or pointed at this branch.
     pub(crate) enabled_at: Option<Timestamp>,
     pub(crate) rejected: Vec<RejectedValue>,
+    /// The IDs that the repository and each team had when they were first used. Names can change hands.
+    pub(crate) repository_id: Option<u64>,
+    pub(crate) team_ids: BTreeMap<String, u64>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

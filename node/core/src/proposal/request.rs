@@ -7,7 +7,7 @@ use crate::ids::Period;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::{PullRequestCheck, RequestSpec};
-use crate::pull_request::{Manifest, MergedPullRequest, Writers};
+use crate::pull_request::{Directory, Manifest, MergedPullRequest, Writers};
 use crate::stamp::{RequesterStatement, ReviewStatement, Signed};
 use crate::verdict::Verdict;
 
@@ -128,6 +128,9 @@ pub struct VerifyPullRequests {
     pub manifest: Manifest,
     /// The pull requests that [`crate::pull_request::Baseline::cover`] selected; none for an approved request.
     pub pull_requests: Vec<MergedPullRequest>,
+    /// `None` before cluster version 4.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directory: Option<Directory>,
     /// The leader's schema validation result; `None` if no schema applies.
     #[serde(default)]
     pub verdict: Option<Verdict>,

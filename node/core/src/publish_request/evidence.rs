@@ -1,6 +1,6 @@
 //! What a request records about the pull requests behind it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +46,9 @@ pub struct Evidence {
     pub source: Digest,
     /// Oldest first, and never empty. Each needs enough approvals by itself.
     pub pull_requests: Vec<CoveringPullRequest>,
+    /// When the membership of teams was last recorded. `None` if the forge maps no teams.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub teams_read_at: Option<Timestamp>,
 }
 
 /// A verified pull request, and the part of the request that it accounts for.
@@ -61,6 +64,9 @@ pub struct CoveringPullRequest {
     /// The logins of those who pushed its change. Empty before cluster version 4.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub writers: BTreeSet<Principal>,
+    /// The logins of its writers and approvers who are in mapped teams, and the groups that they have from those.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub members: BTreeMap<Principal, BTreeSet<Principal>>,
 }
 
 /// A merged pull request with its authors and approvers, as the audit log records it.
@@ -77,9 +83,9 @@ pub struct PullRequestRecord {
     pub commit: String,
     pub merge_commit: String,
     pub merged_at: Timestamp,
-    /// The author, the pushers and the commits' authors: their forge logins, and the people that those map to.
+    /// Those who wrote its change: their forge logins, and the people that those map to.
     pub contributors: BTreeSet<Principal>,
-    /// True if the author and every pusher map to people. A machine's request then needs no extra approval.
+    /// True if everyone who pushed its change is a person. A machine's request then needs no extra approval.
     pub has_human_author: bool,
     /// The approvals that counted at verification.
     pub approvals: Vec<ForgeApproval>,
@@ -88,7 +94,7 @@ pub struct PullRequestRecord {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct ForgeApproval {
-    /// The person that `login` mapped to.
+    /// The person that `login` mapped to. For the member of a team who has no alias, `login` itself.
     pub principal: Principal,
     /// `user:FORGE/NUMERIC_ID`.
     pub login: Principal,
@@ -143,18 +149,39 @@ impl PullRequestRecord {
     pub(crate) fn mapped_contributors<'a>(&'a self, identity: &'a Identity) -> impl Iterator<Item = &'a Principal> {
         mapped(&self.contributors, &self.forge, identity)
     }
+}
 
-    /// The approvals whose accounts still have an alias, with the groups that the forge still lists them in.
+impl CoveringPullRequest {
+    /// The approvals whose accounts still map to people, with the groups that they still have.
     pub(crate) fn current_approvals(&self, identity: &Identity) -> Vec<ForgeApproval> {
-        let forge = identity.forges.iter().find(|forge| forge.name == self.forge);
-        let mapped = self
-            .approvals
-            .iter()
-            .filter(|it| identity.aliases.contains_key(&it.login));
-        let current = mapped.map(|approval| ForgeApproval {
-            groups: &approval.groups & &forge.map(|it| it.groups_of(&approval.principal)).unwrap_or_default(),
-            ..approval.clone()
+        let forge = identity.forges.iter().find(|forge| forge.name == self.record.forge);
+        let people = self.record.approvals.iter().filter(|it| {
+            identity.aliases.contains_key(&it.login)
+                || (it.principal == it.login && self.members.contains_key(&it.login))
+        });
+        let current = people.map(|approval| {
+            let mut groups = &approval.groups & &forge.map(|it| it.groups_of(&approval.principal)).unwrap_or_default();
+            groups.extend(self.members.get(&approval.login).into_iter().flatten().cloned());
+            ForgeApproval {
+                groups,
+                ..approval.clone()
+            }
         });
         current.collect()
+    }
+
+    /// Takes from each approver the groups of the teams that they have left. `groups_of` gives a login's current ones.
+    pub(crate) fn drop_leavers(&mut self, groups_of: impl Fn(&Principal) -> BTreeSet<Principal>) {
+        let members = &mut self.members;
+        self.record.approvals.retain_mut(|approval| {
+            let before = members.remove(&approval.login).unwrap_or_default();
+            let kept = &before & &groups_of(&approval.login);
+            approval.groups = &approval.groups - &(&before - &kept);
+            if kept.is_empty() {
+                return approval.principal != approval.login;
+            }
+            members.insert(approval.login.clone(), kept);
+            true
+        });
     }
 }

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::directory::Directory;
 use super::facts::{ForgeReview, ForgeUser, MergedPullRequest, ReviewDecision, Writers};
-use crate::identity::{Forge, Identity};
+use crate::identity::{Forge, Identity, NonPersonReason};
 use crate::ids::ConfigKey;
 use crate::namespace::ConfigNamespace;
 use crate::principal::{Actor, Principal};
 use crate::publish_request::{CoveringPullRequest, ForgeApproval, PublishRequest, PullRequestRecord};
 use crate::review_rules::PullRequestSource;
-use crate::reviewers::can_review;
+use crate::reviewers::{can_review, find_person_without_account};
 use crate::text::{is_invisible, truncate};
 
 const MAX_NOTES: usize = 16;
@@ -24,6 +25,7 @@ pub(crate) struct ReviewContext<'a> {
     pub(crate) identity: &'a Identity,
     pub(crate) source: &'a PullRequestSource,
     pub(crate) forge: &'a Forge,
+    pub(crate) directory: Option<&'a Directory>,
 }
 
 impl ReviewContext<'_> {
@@ -73,16 +75,27 @@ impl ReviewContext<'_> {
                 Err(reason) => notes.push(format!("not counted: {} {reason}", display_name(&review.user))),
             }
         }
+        let is_short = approvals.len() + usize::from(has_human_author) < usize::from(self.request.required_approvals);
+        let unaliased = approvals.iter().filter(|it| is_short && it.principal == it.login);
+        notes.extend(unaliased.map(|it| {
+            format!(
+                "{} has no alias, so that approval does not add to those in Confman",
+                it.login
+            )
+        }));
         notes.truncate(MAX_NOTES - usize::from(pull.is_by_content));
         if pull.is_by_content && approvals.is_empty() && (!has_human_author || pushers.len() > 1) {
             notes.extend(describe_way_out(self.identity, &self.forge.name, &contributors));
         }
         let writers = pushers.iter().filter(|_| pull.is_by_content);
-        let writers = writers.map(|user| self.forge.login(user.id)).collect();
+        let writers: BTreeSet<_> = writers.map(|user| self.forge.login(user.id)).collect();
+        let logins = writers.iter().chain(approvals.iter().map(|it| &it.login));
+        let mut members: BTreeMap<_, _> = logins.map(|it| (it.clone(), self.team_groups(it))).collect();
+        members.retain(|_, groups| !groups.is_empty());
         let record = PullRequestRecord {
             forge: self.forge.name.clone(),
             repository: self.source.repository.clone(),
-            repository_id: self.source.repository_id,
+            repository_id: self.directory.map_or(self.source.repository_id, |it| it.repository_id),
             number,
             url: self.forge.pull_request_url(&self.source.repository, number),
             commit: pull.commit.clone(),
@@ -97,6 +110,7 @@ impl ReviewContext<'_> {
             keys,
             notes,
             writers,
+            members,
         })
     }
 
@@ -157,6 +171,13 @@ impl ReviewContext<'_> {
         if others.any(|other| self.identity.resolve_person(other) == *person) {
             Err(format!("is {person}, a contributor of the request"))?;
         }
+        if *person == login
+            && let Some(other) = find_person_without_account(self.request, self.identity, &self.forge.name)
+        {
+            Err(format!(
+                "has no alias, and could be {other}, a contributor of the request; map either of them"
+            ))?;
+        }
         // One person may have several accounts, and their objection from any of them stands.
         let is_later_objection = |other: &ForgeReview| {
             other.decision == ReviewDecision::ChangesRequested
@@ -179,15 +200,33 @@ impl ReviewContext<'_> {
         })
     }
 
-    /// Maps an account to a person through the aliases. The error completes a sentence that starts with its name.
+    fn team_groups(&self, login: &Principal) -> BTreeSet<Principal> {
+        self.directory
+            .map(|it| it.groups_of(self.forge, login))
+            .unwrap_or_default()
+    }
+
+    /// Maps an account to a person by alias or team. The error completes a sentence that starts with its name.
     fn map_person(&self, user: &ForgeUser, may_declare_bots: bool) -> Result<Actor, String> {
         if user.is_bot || self.forge.declares_bot(&user.name) {
             Err("is a bot")?;
         }
         let login = self.forge.login(user.id);
-        let person = self.identity.aliases.get(&login);
+        let (person, mut groups) = (self.identity.aliases.get(&login), self.team_groups(&login));
+        if person.is_none() && !groups.is_empty() {
+            // A team vouches for a bare ID, which the patterns would find ambiguous.
+            if let Err(NonPersonReason::Excluded(_)) = self.identity.check_person(&login, &groups) {
+                Err("matches identity.humans.exclude")?;
+            }
+            return Ok(Actor {
+                groups,
+                ..Actor::new(login)
+            });
+        }
         let person = person.ok_or_else(|| {
-            if may_declare_bots {
+            if !self.forge.teams.is_empty() {
+                "is in none of the forge's teams and has no alias; add a person to a team, but list a bot in the forge's bots instead".to_owned()
+            } else if may_declare_bots {
                 format!("has no alias; if it is a person, map {login} in the cluster's identity.aliases, but list a bot in the \
                          forge's bots instead")
             } else {
@@ -195,7 +234,7 @@ impl ReviewContext<'_> {
                 format!("has no alias; map {login} in the cluster's identity.aliases")
             }
         })?;
-        let groups = self.forge.groups_of(person);
+        groups.extend(self.forge.groups_of(person));
         let checked = self.identity.check_person(&login, &groups);
         checked.map_err(|_| format!("is {person}, who does not count as a person"))?;
         Ok(Actor {

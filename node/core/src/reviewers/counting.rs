@@ -46,6 +46,8 @@ impl<'a> Approval<'a> {
 /// The approvals to count, and the people who may not give them.
 pub(super) struct Candidates<'a> {
     pub(super) approvals: Vec<Approval<'a>>,
+    /// Approvals by the members of teams who have no alias. Never together with approvals in Confman.
+    pub(super) members: Vec<Approval<'a>>,
     pub(super) contributors: Vec<&'a Principal>,
     pub(super) identity: &'a Identity,
 }
@@ -82,6 +84,11 @@ impl Candidates<'_> {
             }
             seen.extend(persons);
         }
+        let members = self.members.iter().map(|member| Actor {
+            groups: member.groups.clone(),
+            ..Actor::new(member.login.clone())
+        });
+        approvers.extend(members.filter(has_right).map(|actor| actor.principal));
         (approvers, seen)
     }
 

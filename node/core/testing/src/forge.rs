@@ -54,6 +54,7 @@ pub fn forge_identity() -> Identity {
             url: "https://git.example.org".to_owned(),
             ca_pem: None,
             bots: [].into(),
+            teams: [].into(),
             groups: groups
                 .map(|(group, name)| (subject(group), [subject(name)].into()))
                 .into(),
@@ -181,6 +182,7 @@ impl Branch {
             source: source.map_or(Digest::ZERO, |(source, forge)| source.digest(forge)),
             manifest,
             pull_requests,
+            directory: None,
             verdict: None,
         }
     }

@@ -54,5 +54,6 @@ fn copy_new_fields(from: &Identity, to: &mut Identity) {
     for forge in &mut to.forges {
         let known = from.forges.iter().find(|it| it.name == forge.name);
         forge.bots = known.map(|it| it.bots.clone()).unwrap_or_default();
+        forge.teams = known.map(|it| it.teams.clone()).unwrap_or_default();
     }
 }

@@ -1,5 +1,6 @@
 //! Checks one request against the forge, and proposes the result if it changes anything.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,6 +46,9 @@ struct Inputs {
     /// An approved request only has to stay equal to the branch until it is published.
     is_approved: bool,
     cluster_version: u16,
+    pinned_id: Option<u64>,
+    /// The IDs of the accounts whose approvals are recorded.
+    approvers: BTreeSet<i64>,
 }
 
 impl Checker {
@@ -104,7 +108,7 @@ impl Checker {
         let (forge, baseline) = (inputs.forge.as_ref()?, inputs.baseline.as_ref().ok()?);
         let repository = self
             .forges
-            .open(forge, &inputs.source, inputs.cluster_version)
+            .open(forge, &inputs.source, inputs.pinned_id, inputs.cluster_version)
             .await
             .ok()?;
         repository.writers(baseline, inputs.source.digest(forge)).await.ok()?
@@ -119,18 +123,29 @@ impl Checker {
                 source.forge
             ))
         })?;
-        let repository = self.forges.open(forge, source, inputs.cluster_version).await?;
+        let repository = self
+            .forges
+            .open(forge, source, inputs.pinned_id, inputs.cluster_version)
+            .await?;
         let (manifest, pull_requests) = if inputs.is_approved {
             (repository.manifest_at_tip().await?, Vec::new())
         } else {
             find_pull_requests(&repository, baseline).await?
         };
+        let mut accounts = inputs.approvers.clone();
+        for pull in &pull_requests {
+            accounts.extend(pull.reviews.iter().map(|review| review.user.id));
+            accounts.extend(pull.pushers.iter().flatten().map(|user| user.id));
+        }
+        // Last, so that the membership is as new as it can be.
+        let directory = repository.directory(forge, &accounts).await?;
         Ok(Command::VerifyPullRequests(VerifyPullRequests {
             request_id: id.clone(),
             digest: inputs.digest,
             source: source.digest(forge),
             manifest,
             pull_requests,
+            directory,
             verdict: None,
         }))
     }
@@ -172,10 +187,14 @@ fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<O
         return Ok(None);
     };
     let forge = namespace.pull_request_source(&cluster.identity);
+    let pulls = request.evidence().into_iter().flat_map(|it| &it.pull_requests);
+    let approvals = pulls.flat_map(|pull| &pull.record.approvals);
     Ok(Some(Inputs {
         digest: request.digest,
         is_approved,
         cluster_version: cluster.version,
+        pinned_id: namespace.pinned_repository_id(),
+        approvers: approvals.filter_map(|it| it.login.name.parse().ok()).collect(),
         source,
         forge: forge.map(|(_, forge)| forge.clone()),
         baseline: Baseline::load(view, &request, &namespace)?.map_err(CheckError::NotCovered),

@@ -23,7 +23,8 @@ use confman_core::digest::Digest;
 use confman_core::identity::{Forge, ForgeKind};
 use confman_core::ids::Timestamp;
 use confman_core::pull_request::{
-    Baseline, ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision, Writers,
+    Baseline, Directory, ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision, Team,
+    Writers,
 };
 use confman_core::review_rules::PullRequestSource;
 use confman_core::text::truncate;
@@ -35,7 +36,7 @@ use serde::de::DeserializeOwned;
 use self::api::{Api, Pages};
 use self::attribution::{ATTEMPTS, Attribution, Subject};
 use self::cache::Cache;
-use self::client::Client;
+use self::client::{Client, DENIED};
 use self::dialect::Dialect;
 pub(super) use self::model::PullRequest;
 use self::model::{Account, ChangedFile, Commit, Id, ObjectId};
@@ -92,25 +93,32 @@ impl Forges {
         &'a self,
         forge: &Forge,
         source: &'a PullRequestSource,
+        pinned_id: Option<u64>,
         cluster_version: u16,
     ) -> Result<Repository<'a>> {
         let client = self.client(forge)?;
         let credentials = credentials::read(self.secrets_dir.as_deref(), forge, client.conventions.has_apps).await?;
-        let api = Api::new(client, credentials, source, &self.cache);
-        let (name, pinned) = (&source.repository, source.repository_id);
+        let mut api = Api::new(client, credentials, source, &self.cache);
+        let name = &source.repository;
         let found: Id = optional(api.get("", &[]).await)?.ok_or_else(|| {
             CheckError::unavailable(format!(
                 "does not find repository {name}; correct workflow.pullRequests.repository, or give the forge's \
                  credentials read access to it"
             ))
         })?;
-        if found.id != pinned {
+        if let Some(pinned) = pinned_id.filter(|id| *id != found.id) {
+            let pin = if source.repository_id == pinned {
+                "workflow.pullRequests.repositoryId is"
+            } else {
+                "on first use it had"
+            };
             return Err(CheckError::NotCovered(format!(
-                "repository {name} has ID {}, but workflow.pullRequests.repositoryId is {pinned}; correct the ID \
-                 only if this is the repository that you mean, and otherwise the name",
+                "repository {name} has ID {}, but {pin} {pinned}; set repositoryId to the new ID only if this is the \
+                 repository that you mean, and otherwise correct the name",
                 found.id
             )));
         }
+        api.repository_id = found.id;
         Ok(Repository {
             api,
             dialect: dialect_of(forge.kind),
@@ -172,6 +180,28 @@ impl Repository<'_> {
         Ok((tip.into(), manifest))
     }
 
+    /// Reads which of `accounts` are in the teams of `forge`. `None` before cluster version 4.
+    pub(super) async fn directory(&self, forge: &Forge, accounts: &BTreeSet<i64>) -> Result<Option<Directory>> {
+        let mut teams = BTreeMap::new();
+        for team in forge.teams.keys() {
+            let (owner, name) = team.split_once('/').unwrap_or_default();
+            let (id, members) = self.dialect.team(&self.api, owner, name).await.map_err(|error| {
+                if error != CheckError::NotFound && error != CheckError::unavailable(DENIED) {
+                    return error;
+                }
+                let access = self.api.conventions().team_access;
+                CheckError::unavailable(format!(
+                    "does not show team {team}; correct teams in identity.forges, or use credentials with {access}"
+                ))
+            })?;
+            let members = members.iter().map(|account| Account::to_user(Some(account)).id);
+            let members = members.filter(|id| accounts.contains(id)).collect();
+            teams.insert(team.clone(), Team { id, members });
+        }
+        let repository_id = self.api.repository_id;
+        Ok(self.is_by_content.then_some(Directory { repository_id, teams }))
+    }
+
     /// The files of the manifest that the commit `tip` does not have.
     pub(super) async fn missing_files(&self, tip: &str) -> Result<Vec<&str>> {
         let (tip, mut missing) = (ObjectId::parse(tip)?, Vec::new());
@@ -219,7 +249,7 @@ impl Repository<'_> {
 
     /// Returns what the merged `pull` changed in the manifest on the branch; `None` if nothing.
     pub(super) async fn change(&self, pull: &PullRequest) -> Result<Option<Change>> {
-        let is_into_branch = pull.base.name == self.source.branch && pull.base.is_in(self.source.repository_id);
+        let is_into_branch = pull.base.name == self.source.branch && pull.base.is_in(self.api.repository_id);
         if !is_into_branch {
             return Ok(None);
         }
@@ -278,7 +308,7 @@ impl Repository<'_> {
     pub(super) async fn describe(&self, pull: &PullRequest, change: Change) -> Result<MergedPullRequest> {
         let mut history = self.dialect.history(&self.api, pull).await?;
         let (last, approved_at) = (&change.commit, history.first_approval());
-        let is_from_fork = !pull.head.is_in(self.source.repository_id);
+        let is_from_fork = !pull.head.is_in(self.api.repository_id);
         if is_from_fork {
             return Err(CheckError::NotCovered(format!(
                 "the forge does not say who pushed to pull request {}, which changes {} from a fork; open it from a branch of \

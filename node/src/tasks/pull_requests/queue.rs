@@ -16,6 +16,8 @@ use crate::auth::access::lineage;
 /// A forge's lists can lag a merge by seconds, so the first rechecks come quickly.
 const FIRST_DELAY: Duration = Duration::from_secs(1);
 const MAX_DELAY: Duration = Duration::from_mins(1);
+/// A request that rests on teams is published by a check, and depends on how recent the last one is.
+const MAX_DELAY_WITH_TEAMS: Duration = Duration::from_secs(10);
 /// Each limit is below the next, so that a slow repository or forge leaves room for the others.
 const MAX_CHECKS_PER_REPOSITORY: usize = 4;
 const MAX_CHECKS_PER_FORGE: usize = 12;
@@ -123,10 +125,13 @@ impl Queue {
     }
 
     pub(super) fn finish(&mut self, id: &RequestId, now: Instant) {
-        self.running.remove(id);
+        let repository = self.running.remove(id);
+        let mut forges = self.cluster.iter().flat_map(|cluster| &cluster.identity.forges);
+        let has_teams = repository.is_some_and(|(name, _)| forges.any(|it| it.name == name && !it.teams.is_empty()));
+        let max_delay = if has_teams { MAX_DELAY_WITH_TEAMS } else { MAX_DELAY };
         if let Some(pending) = self.pending.get_mut(id).filter(|pending| pending.due_at.is_none()) {
             pending.due_at = Some(now + pending.next_delay);
-            pending.next_delay = (pending.next_delay * 2).min(MAX_DELAY);
+            pending.next_delay = (pending.next_delay * 2).min(max_delay);
         }
     }
 }
@@ -143,7 +148,10 @@ impl Pending {
 
 fn repository_key(namespace: &ConfigNamespace) -> Option<RepositoryKey> {
     let source = namespace.settings.governance.review_rules.pull_requests.as_ref()?;
-    Some((source.forge.clone(), source.repository_id))
+    Some((
+        source.forge.clone(),
+        namespace.pinned_repository_id().unwrap_or_default(),
+    ))
 }
 
 #[cfg(test)]

@@ -23,6 +23,7 @@ pub fn cluster_record() -> ClusterRecord {
         kind,
         url: format!("https://{name}.example.org"),
         bots: [].into(),
+        teams: [].into(),
         ca_pem: Some("PEM".to_owned()),
         groups: [(Principal::group("dba"), [Principal::user("bob")].into())].into(),
     };
@@ -79,11 +80,13 @@ fn record() -> PullRequestRecord {
 
 pub fn request() -> PublishRequest {
     let evidence = Evidence {
+        teams_read_at: None,
         source: digest(3),
         pull_requests: vec![CoveringPullRequest {
             record: record(),
             keys: [key("MAX_RETRIES")].into(),
             writers: [].into(),
+            members: [].into(),
             notes: vec!["not counted: renovate is a bot".to_owned()],
         }],
     };
@@ -156,6 +159,7 @@ pub(crate) fn commands() -> Vec<(&'static str, Command)> {
             reviews: reviews.into(),
         }],
         manifest,
+        directory: None,
         verdict: Some(verdict()),
     };
     let report = |check| {

@@ -19,7 +19,7 @@ use tokio_rustls::TlsAcceptor;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::description::{self, Operation};
-use super::repository::{Query, Repository, time};
+use super::repository::{Query, Repository, account, time};
 
 pub(crate) const TOKEN: &str = "github_pat_example";
 pub(super) const APP_ID: &str = "12";
@@ -52,6 +52,8 @@ pub(crate) struct State {
     /// Repository `acme/config-N` has the ID N.
     pub(crate) repositories: Vec<Repository>,
     pub(super) fault: Option<Fault>,
+    /// The ID and the members of the team `acme/leads`.
+    pub(super) team: (u64, Vec<&'static str>),
     /// The tokens that are valid.
     pub(super) tokens: Vec<String>,
     pub(super) exchanges: Vec<Exchange>,
@@ -188,6 +190,14 @@ impl State {
             ["api", "v3", "app", "installations", id, "access_tokens"] => {
                 let template = "/app/installations/{installation_id}/access_tokens";
                 (template.to_owned(), self.issue_token(id, bearer))
+            }
+            ["api", "v3", "orgs", "acme", "teams", "leads"] => (
+                "/orgs/{org}/teams/{team_slug}".to_owned(),
+                (200, Some(json!({"id": self.team.0}))),
+            ),
+            ["api", "v3", "orgs", "acme", "teams", "leads", "members"] => {
+                let members = self.team.1.iter().copied().map(account).collect();
+                ("/orgs/{org}/teams/{team_slug}/members".to_owned(), (200, Some(members)))
             }
             ["api", "v3", "repos", "acme", name, ref rest @ ..] => {
                 let id: usize = name.trim_start_matches("config-").parse().map_err(|_| unknown())?;

@@ -25,14 +25,20 @@ pub(super) struct Harness {
 
 impl Harness {
     pub(super) async fn start(nodes: u8) -> Self {
+        Self::start_with(nodes, |_| {}).await
+    }
+
+    /// `edit` changes the identity settings.
+    pub(super) async fn start_with(nodes: u8, edit: fn(&mut Value)) -> Self {
         let (github, tokens) = (Github::start().await, TokenIssuer::new());
         let secrets = tempfile::tempdir().expect("a temporary directory");
         std::fs::create_dir(secrets.path().join("github")).expect("the directory can be made");
         let settings = Settings::nodes(nodes).fast_elections();
         let settings = settings.with_env("CONFMAN_FORGE_SECRETS_DIR", secrets.path().to_string_lossy());
         let logins = (1..=ACCOUNTS.len()).map(|id| format!("user:github/{id}"));
-        let identity = json!({"issuers": [tokens.issuer()], "aliases": logins.zip(PEOPLE).collect::<Value>(),
+        let mut identity = json!({"issuers": [tokens.issuer()], "aliases": logins.zip(PEOPLE).collect::<Value>(),
             "forges": [{"name": "github", "type": "github", "url": github.url, "caPem": github.ca_pem}]});
+        edit(&mut identity);
         let ready = Cluster::start(settings).ready(|body| {
             body.identity = serde_json::from_value(identity).expect("valid settings");
             body.root_admins = ["user:corp/ada", "user:corp/bob"]
@@ -94,7 +100,7 @@ impl Harness {
     pub(super) async fn pin(&self, id: usize, pinned: usize) {
         let source = json!({"forge": "github", "repository": format!("acme/config-{id}"), "repositoryId": pinned,
             "branch": "main", "files": ["config/shop.yaml", "config/absent.yaml"]});
-        let roles = json!({"editor": ["key:reader"], "publisher": PEOPLE});
+        let roles = json!({"editor": ["key:reader"], "publisher": ([&PEOPLE[..], &["group:leads"]].concat())});
         let body = json!({"governance": {"roles": roles, "workflow": {"pullRequests": source}}});
         let pending = self.user("ada").put(&format!("/namespaces/shop-{id}"), body).await;
         pending.assert_status(202);
@@ -105,6 +111,10 @@ impl Harness {
 
     /// Runs `act` on repository `id`, and then requests the values on its branch, as a deployment tool would.
     pub(super) async fn sync(&self, id: usize, act: impl FnOnce(&mut Repository)) -> Value {
+        self.sync_as(&self.machine(), id, act).await
+    }
+
+    pub(super) async fn sync_as(&self, client: &ApiClient, id: usize, act: impl FnOnce(&mut Repository)) -> Value {
         let values = {
             let repository = &mut self.forge().repositories[id - 1];
             act(repository);
@@ -115,7 +125,7 @@ impl Harness {
             .map(|(key, it)| json!({"key": key, "value": it}))
             .collect();
         let body = json!({"namespace": format!("/shop-{id}"), "changes": changes});
-        let submitted = self.machine().post("/publish-requests", body).await;
+        let submitted = client.post("/publish-requests", body).await;
         submitted.assert_status(201);
         submitted.json()
     }

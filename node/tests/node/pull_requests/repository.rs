@@ -23,6 +23,8 @@ struct Commit {
 pub(super) struct Pull {
     author: &'static str,
     pub(super) is_from_fork: bool,
+    /// The pull request whose branch is the base branch; `None` for `main`.
+    into: Option<usize>,
     /// The tip of the base branch at the last push.
     base_commit: usize,
     head: usize,
@@ -108,6 +110,38 @@ impl Repository {
         values.extend(changes.iter().copied());
         let commit = self.commit(vec![head], values, author, author);
         self.move_head(number, pusher, commit);
+    }
+
+    /// Pushes a commit that names its pusher.
+    pub(super) fn push_own(&mut self, number: usize, user: &'static str, changes: &[(&'static str, i64)]) {
+        self.push(number, user, changes);
+        let commit = self.commits.last_mut().expect("the new commit");
+        (commit.author, commit.committer) = (user, user);
+    }
+
+    /// Opens a pull request into the branch of `outer`, which `merger` then squashes.
+    pub(super) fn merge_into(
+        &mut self,
+        outer: usize,
+        author: &'static str,
+        merger: &'static str,
+        changes: &[(&'static str, i64)],
+    ) {
+        let tip = self.pull(outer).head;
+        self.pulls.push(Pull {
+            author,
+            head: tip,
+            into: Some(outer),
+            ..Pull::default()
+        });
+        let inner = self.pulls.len();
+        self.push(inner, author, changes);
+        let (at, head) = (self.tick(inner), self.pull(inner).head);
+        let squashed = self.commit(vec![tip], self.commits[head].values.clone(), author, merger);
+        let pull = self.pull(inner);
+        (pull.created_at, pull.base_commit, pull.merged) = (at, tip, Some((at, squashed)));
+        self.add_activity(outer, merger, "pr_merge", &sha('c', squashed));
+        self.pull(outer).head = squashed;
     }
 
     /// Replaces the commits with one on top of `main`. The reviews move along, as they can on GitHub.
@@ -353,7 +387,11 @@ impl Repository {
         let state = |pull: &Pull| if pull.merged.is_some() { "closed" } else { "open" };
         let mut pulls: Vec<_> = self.pulls.iter().zip(1..).collect();
         pulls.retain(|(it, _)| [state(it), "all"].contains(&parameter("state", "open")));
-        pulls.retain(|_| parameter("base", "main") == "main");
+        let base = |pull: &Pull| {
+            pull.into
+                .map_or_else(|| "main".to_owned(), |outer| format!("change-{outer}"))
+        };
+        pulls.retain(|(it, _)| parameter("base", "main") == base(it));
         let is_by_update = parameter("sort", "created") == "updated";
         if is_by_update {
             pulls.sort_by_key(|(pull, _)| pull.updated_at);
@@ -368,7 +406,7 @@ impl Repository {
                 "merged_at": pull.merged.map(|(at, _)| time(at)),
                 "merge_commit_sha": pull.merged.map(|(_, commit)| sha('c', commit)),
                 "head": {"ref": format!("change-{number}"), "sha": sha('c', pull.head), "repo": {"id": head_repository}},
-                "base": {"ref": "main", "sha": sha('c', pull.base_commit), "repo": {"id": self.id}}})
+                "base": {"ref": base(pull), "sha": sha('c', pull.base_commit), "repo": {"id": self.id}}})
         };
         pulls.into_iter().map(describe).collect()
     }
@@ -393,7 +431,7 @@ pub(super) fn time(seconds: i64) -> String {
     jiff::Timestamp::from_second(seconds).expect("a time").to_string()
 }
 
-fn account(login: &str) -> Value {
+pub(super) fn account(login: &str) -> Value {
     let id = ACCOUNTS.iter().position(|it| *it == login).expect("an account") + 1;
     json!({"id": id, "login": login, "type": if login.ends_with("[bot]") { "Bot" } else { "User" }})
 }

@@ -7,7 +7,7 @@ use crate::access::Role;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::audit::AuditChange;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
-use crate::cluster_version::{COMPOSABLE_SETTINGS_VERSION, CURRENT_RULES_VERSION};
+use crate::cluster_version::{COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION, CURRENT_RULES_VERSION};
 use crate::identity::Identity;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
@@ -36,6 +36,12 @@ pub(crate) fn check_settings<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
 ) -> Result<(), Rejection> {
+    if settings.governance.review_rules.lacks_repository_id() && context.cluster()?.version < CONTRIBUTION_VERSION {
+        return Err(invalid_field(
+            "workflow.pullRequests.repositoryId",
+            "must be set before cluster version 4",
+        ));
+    }
     let NamespaceSettings {
         display_name,
         description,

@@ -11,6 +11,7 @@ use crate::verdict::Verdict;
 
 use super::decide::{require_approvals, stale_reason};
 use super::publication::{Publication, Publisher, publish_request};
+use super::teams::check_reading_is_recent;
 
 /// Checks the base, approvals and schemas of `standby` again, publishes it for `period`, and returns the activation. It
 /// keeps the digest that was approved. The caller checks for a freeze, and stores the activation.
@@ -29,6 +30,7 @@ pub(crate) fn publish_activation<V: StateView>(
     }
     let mut standby = standby.clone();
     let approvers = require_approvals(context, &mut standby, lineage, effect)?;
+    check_reading_is_recent(context, &standby, lineage)?;
     let submission = new_step(context, StepKind::Submitted, publisher.principal(), standby.reason());
     let mut activation = PublishRequest {
         id: new_request_id(context)?,

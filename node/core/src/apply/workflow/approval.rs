@@ -13,6 +13,7 @@ use crate::verdict::Verdict;
 
 use super::decide::{ApprovalTally, supersede_approved, tally_approvals};
 use super::publication::{Publication, Publisher, publish_request};
+use super::teams::age_of_reading;
 
 /// A request whose base is unchanged, after its new approvals were added and counted.
 pub(crate) struct Approved<'a> {
@@ -53,7 +54,8 @@ pub(crate) fn advance_request<V: StateView>(
     } = approved;
     let is_ready = tally.approvals.are_enough() && !tally.waits_for_publisher && !request.is_standby();
     let hold = request.current_hold(lineage, &context.cluster()?.identity, context.time);
-    request.is_held = is_ready && (hold.is_some() || is_frozen(context, &request, effect)?);
+    let awaits_teams = age_of_reading(context, &request, lineage)?.is_some_and(|age| age > 0);
+    request.is_held = is_ready && (hold.is_some() || awaits_teams || is_frozen(context, &request, effect)?);
     if tally.approvals.are_enough() && request.is_standby() {
         replace_namesakes(context, &mut journal, &request, lineage)?;
     }

@@ -5,7 +5,7 @@ use confman_core::effect::{Edit, Effect};
 use confman_core::ids::Timestamp;
 use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
 use confman_core::publish_request::{Evidence, PublishRequest, PullRequestCheck};
-use confman_core::pull_request::{ManifestTerms, ReviewDecision, Writers};
+use confman_core::pull_request::{Directory, ManifestTerms, ReviewDecision, Team, Writers};
 use confman_core::reviewers::count_approvals;
 use confman_testing::builders::{caller, request_id};
 use confman_testing::forge::{Branch, Files, account, forge_identity, writers};
@@ -99,6 +99,14 @@ impl Step<'_> {
                 }
                 let mut command = branch.to_verification(world, self.target);
                 command.verdict = self.request_verdict(world);
+                command.directory = self.has("members").then(|| {
+                    let members = self.list("members").into_iter().map(|name| account(name).id).collect();
+                    let id = self.number("team-id").unwrap_or(1);
+                    Directory {
+                        repository_id: self.number("repository-id").unwrap_or(7),
+                        teams: [("acme/leads".to_owned(), Team { id, members })].into(),
+                    }
+                });
                 match self.option("other") {
                     Some("source") => command.source = Digest::ZERO,
                     Some(_) => command.digest = Digest::ZERO,
@@ -117,6 +125,7 @@ impl Step<'_> {
                     Some("evidence") => PullRequestCheck::Verified(Evidence {
                         source: Digest::ZERO,
                         pull_requests: Vec::new(),
+                        teams_read_at: None,
                     }),
                     Some("too-much") => {
                         PullRequestCheck::NotCovered("x".repeat(PullRequestCheck::MAX_MESSAGE_BYTES + 1))

@@ -26,6 +26,8 @@ pub(super) struct Api<'a> {
     client: Arc<Client>,
     credentials: Credentials,
     source: &'a PullRequestSource,
+    /// Keeps the cached answers apart when the repository's name changes hands.
+    pub(super) repository_id: u64,
     cache: &'a Cache,
 }
 
@@ -50,6 +52,7 @@ impl<'a> Api<'a> {
             client,
             credentials,
             source,
+            repository_id: source.repository_id,
             cache,
         }
     }
@@ -98,7 +101,7 @@ impl<'a> Api<'a> {
     }
 
     fn cache_key(&self, key: &str) -> String {
-        format!("{} {} {key}", self.source.repository_id, self.url("", &[]))
+        format!("{} {} {key}", self.repository_id, self.url("", &[]))
     }
 
     /// Starts a list, with pages of `size` items or the forge's maximum.
@@ -129,8 +132,10 @@ impl<'a> Api<'a> {
         Ok(items)
     }
 
+    /// A path that starts with `/` is outside the repository.
     fn url(&self, path: &str, query: Query<'_>) -> Url {
-        let mut url = self.client.url(&format!("repos/{}/{path}", self.source.repository));
+        let below_repository = format!("repos/{}/{path}", self.source.repository);
+        let mut url = self.client.url(path.strip_prefix('/').unwrap_or(&below_repository));
         if !query.is_empty() {
             url.query_pairs_mut().extend_pairs(query);
         }
@@ -138,7 +143,7 @@ impl<'a> Api<'a> {
     }
 
     async fn revalidate<T: Serialize + DeserializeOwned>(&self, url: Url) -> Result<Reply<T>> {
-        let key = format!("{} {url}", self.source.repository_id);
+        let key = format!("{} {url}", self.repository_id);
         let reply = self.fetch(url, self.cache.get(&key)).await?;
         if reply.etag.is_some() {
             self.cache.insert(key, &reply);

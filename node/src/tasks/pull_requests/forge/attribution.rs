@@ -67,7 +67,7 @@ impl Repository<'_> {
         approved_at: Option<Timestamp>,
     ) -> Result<(Attribution, Pushes)> {
         let commits = self.commits(pull, subject.last).await?;
-        let (mut trace, pushes) = if pull.head.is_in(self.source.repository_id) {
+        let (mut trace, pushes) = if pull.head.is_in(self.api.repository_id) {
             let (span, merged_at) = (Span::of(pull, approved_at), pull.merged_at.unwrap_or_default());
             Box::pin(self.trace_branch(span, merged_at, subject)).await?
         } else {
@@ -213,7 +213,7 @@ impl Repository<'_> {
         let mut pages = self.api.pages::<PullRequest>("pulls", &query, PULL_REQUESTS_PER_PAGE);
         while pages.has_next() && pages.pages_read() < MAX_MERGE_PAGES {
             for pull in pages.next().await?.unwrap_or_default() {
-                let is_into_branch = pull.base.name == branch && pull.base.is_in(self.source.repository_id);
+                let is_into_branch = pull.base.name == branch && pull.base.is_in(self.api.repository_id);
                 if is_into_branch && pull.merged_at.is_some() && pull.merge_commit().ok() == push.after {
                     return Ok(Some(pull));
                 }

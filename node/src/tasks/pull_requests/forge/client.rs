@@ -28,6 +28,8 @@ const DEFAULT_PAUSE: Duration = Duration::from_mins(1);
 const MAX_PAUSE_SECONDS: i64 = 3600;
 /// How long before its expiry an installation token is replaced.
 const TOKEN_MARGIN_MS: i64 = 60_000;
+pub(super) const DENIED: &str = "denies access; its credentials must be able to read the repository's contents and pull \
+                                 requests, which on Gitea takes the scopes read:repository and read:issue";
 const RATE_LIMITED: &str = "is limiting the rate of requests";
 
 #[derive(Deserialize)]
@@ -207,10 +209,7 @@ fn status_error(status: StatusCode) -> CheckError {
              workflow.pullRequests.repository, and otherwise the forge's url"
         }
         401 => "rejects the credentials; replace them in its Secret, or in --forge-secrets-dir",
-        403 => {
-            "denies access; its credentials must be able to read the repository's contents and pull requests, which \
-             on Gitea takes the scopes read:repository and read:issue"
-        }
+        403 => DENIED,
         500..=599 => "answered with a server error",
         other => return CheckError::unavailable(format!("answered with status {other}")),
     })

@@ -1,10 +1,13 @@
 //! The fixed properties of a forge's API. There is no default, so a new forge must state each.
 
+#[expect(clippy::struct_excessive_bools, reason = "the properties are independent")]
 pub(super) struct Conventions {
     /// Sent with every request.
     pub(super) headers: &'static [(&'static str, &'static str)],
     /// Whether an App's key can take the place of a token.
     pub(super) has_apps: bool,
+    /// What the credentials need in order to read a team.
+    pub(super) team_access: &'static str,
     pub(super) page_size_parameter: &'static str,
     pub(super) max_page_size: usize,
     /// Whether the page size holds only together with a page number.

@@ -5,7 +5,7 @@ use reqwest::Url;
 
 use super::api::Api;
 use super::conventions::Conventions;
-use super::model::{History, ObjectId, PullRequest};
+use super::model::{Account, History, ObjectId, PullRequest};
 use super::pushes::{Pushes, Span};
 use crate::tasks::pull_requests::error::Result;
 
@@ -30,6 +30,9 @@ pub(super) trait Dialect: Sync {
     fn merge_base<'a>(&self, api: &'a Api<'a>, branch: &'a ObjectId, commit: &'a ObjectId) -> Answer<'a, ObjectId>;
 
     fn history<'a>(&self, api: &'a Api<'a>, pull: &'a PullRequest) -> Answer<'a, History>;
+
+    /// The ID and the members of a team.
+    fn team<'a>(&self, api: &'a Api<'a>, owner: &'a str, name: &'a str) -> Answer<'a, (u64, Vec<Account>)>;
 
     /// Reads the record of pushes as far back as `span` asks.
     fn pushes<'a>(&self, api: &'a Api<'a>, span: Span<'a>) -> Answer<'a, Pushes>;

@@ -28,6 +28,7 @@ impl Dialect for Gitea {
         &Conventions {
             headers: &[("accept", "application/json")],
             has_apps: false,
+            team_access: "the scope read:organization, and an account that is in the team or owns the organization",
             page_size_parameter: "limit",
             max_page_size: 50,
             needs_page_number: true,
@@ -69,6 +70,15 @@ impl Dialect for Gitea {
         Box::pin(read_history(api, pull))
     }
 
+    fn team<'a>(&self, api: &'a Api<'a>, owner: &'a str, name: &'a str) -> Answer<'a, (u64, Vec<Account>)> {
+        Box::pin(async move {
+            let teams: Vec<Team> = api.list(&format!("/orgs/{owner}/teams"), &[]).await?;
+            let team = teams.into_iter().find(|team| team.name.eq_ignore_ascii_case(name));
+            let id = team.ok_or(CheckError::NotFound)?.id;
+            Ok((id, api.list(&format!("/teams/{id}/members"), &[]).await?))
+        })
+    }
+
     fn pushes<'a>(&self, api: &'a Api<'a>, span: Span<'a>) -> Answer<'a, Pushes> {
         Box::pin(read_pushes(api, span))
     }
@@ -82,6 +92,12 @@ struct Event {
     created_at: Timestamp,
     #[serde(default)]
     review_id: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Team {
+    id: u64,
+    name: String,
 }
 
 /// An item of the repository's activity feed.

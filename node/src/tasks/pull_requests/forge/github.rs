@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::api::{Api, Pages};
 use super::conventions::Conventions;
 use super::dialect::{Answer, Dialect};
-use super::model::{Account, History, Object, ObjectId, PullRequest, Review};
+use super::model::{Account, History, Id, Object, ObjectId, PullRequest, Review};
 use super::pushes::{Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
@@ -32,6 +32,7 @@ impl Dialect for Github {
                 ("x-github-api-version", "2022-11-28"),
             ],
             has_apps: true,
+            team_access: "the organization's permission to read members",
             page_size_parameter: "per_page",
             max_page_size: 100,
             needs_page_number: false,
@@ -75,6 +76,14 @@ impl Dialect for Github {
 
     fn history<'a>(&self, api: &'a Api<'a>, pull: &'a PullRequest) -> Answer<'a, History> {
         Box::pin(read_history(api, pull))
+    }
+
+    fn team<'a>(&self, api: &'a Api<'a>, owner: &'a str, name: &'a str) -> Answer<'a, (u64, Vec<Account>)> {
+        Box::pin(async move {
+            let path = format!("/orgs/{owner}/teams/{name}");
+            let team: Id = api.get(&path, &[]).await?;
+            Ok((team.id, api.list(&format!("{path}/members"), &[]).await?))
+        })
     }
 
     fn pushes<'a>(&self, api: &'a Api<'a>, span: Span<'a>) -> Answer<'a, Pushes> {

@@ -8,6 +8,7 @@ use crate::apply::journal::Journal;
 use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_request};
 use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
 use crate::apply::workflow::review::Review;
+use crate::apply::workflow::teams::check_reading_is_recent;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, StepKind};
@@ -40,6 +41,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         ..
     } = review;
     let approvers = require_approvals(context, &mut request, &lineage, effect)?;
+    check_reading_is_recent(context, &request, &lineage)?;
     let mut journal = Journal::new(context);
     let publication = Publication {
         request: &mut request,

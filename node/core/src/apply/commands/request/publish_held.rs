@@ -19,6 +19,7 @@ use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::PublishHeld;
 use crate::publish_request::{PublishRequest, RequestState};
+use crate::reviewers::rests_on_teams;
 use crate::state::{Change, StateView};
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHeld) -> ApplyResult<StateUpdate, V> {
@@ -38,21 +39,35 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
     if request.state == RequestState::Approved && request.is_standby() {
         return temporary::recheck_standby(context, request, &lineage, command);
     }
+    if rests_on_teams(&request, &lineage, &context.cluster()?.identity) {
+        // Its next verification publishes it.
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
+    }
+    end_hold(context, request, &lineage, command)
+}
+
+/// Publishes or supersedes `request` if it has waited only for a hold that is over.
+pub(super) fn end_hold<V: StateView>(
+    context: &Context<'_, V>,
+    request: PublishRequest,
+    lineage: &Lineage,
+    command: &PublishHeld,
+) -> ApplyResult<StateUpdate, V> {
     let is_held = request.state == RequestState::Approved && request.is_held;
     if !is_held
         || request
-            .current_hold(&lineage, &context.cluster()?.identity, context.time)
+            .current_hold(lineage, &context.cluster()?.identity, context.time)
             .is_some()
     {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
-    match publish_if_due(context, request.clone(), &lineage, command) {
+    match publish_if_due(context, request.clone(), lineage, command) {
         // Pass `VerdictOutdated` on instead of superseding: the request stays open, and the leader validates it again.
         published @ (Ok(_) | Err(ApplyError::Storage(_) | ApplyError::Rejected(Rejection::VerdictOutdated))) => {
             published
         }
         Err(ApplyError::Rejected(rejection)) => {
-            supersede_held(context, request, &lineage, &describe_rejection(&rejection))
+            supersede_held(context, request, lineage, &describe_rejection(&rejection))
         }
     }
 }
@@ -129,7 +144,7 @@ fn describe_rejection(rejection: &Rejection) -> String {
         Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
         Rejection::NameTaken { path } => format!("{path} has become a namespace"),
         Rejection::InvalidField { field, detail } => format!("{field}: {detail}"),
-        Rejection::UndoUnavailable { detail } => detail.clone(),
+        Rejection::UndoUnavailable { detail } | Rejection::NotCoveredByPullRequests { detail } => detail.clone(),
         _ => "it is no longer allowed".to_owned(),
     }
 }

@@ -104,6 +104,7 @@ fn attribute(
             identity,
             source,
             forge,
+            directory: None,
         };
         let (contributors, writers) = reviews.evaluate_writers(found);
         let known = known.get_or_insert_with(|| empty(&forge.name, found.source));

@@ -1,20 +1,26 @@
 //! Records the pull requests behind a request. If their approvals are enough, the request
 //! advances as it does on its last approval.
 
+use std::sync::Arc;
+
+use super::publish_held::end_hold;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_digest_matches};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
 use crate::apply::workflow::decide::{stale_reason, supersede_approved};
+use crate::apply::workflow::reopening::reopen_if_unapproved;
+use crate::apply::workflow::teams::{RENEWAL_MS, age_of_reading};
 use crate::audit::AuditAction;
+use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
-use crate::proposal::VerifyPullRequests;
+use crate::proposal::{PublishHeld, VerifyPullRequests};
 use crate::publish_request::{Evidence, PublishRequest, PullRequestCheck, RequestState};
 use crate::pull_request::{Baseline, MAX_PULL_REQUESTS, ReviewContext};
 use crate::reviewers::rests_on_pull_requests;
-use crate::state::StateView;
+use crate::state::{Change, StateView};
 use crate::webhook::WebhookEvent;
 
 /// How far the forge's clock may be ahead. A later merge time would outrank rejections and undos until it has passed.
@@ -29,23 +35,36 @@ pub(crate) fn apply<V: StateView>(
         Err(Rejection::RequestNotPending { state: stored.state })?;
     }
     check_digest_matches(stored.digest, command.digest)?;
-    let lineage = context.existing_lineage(&stored.namespace)?;
+    let mut lineage = context.existing_lineage(&stored.namespace)?;
+    let pinned = pin_ids(context, &lineage, command)?;
     if stored.state == RequestState::Approved {
         return recheck_approved(context, stored, &lineage, command);
+    }
+    // Publishing writes the namespace again, from the lineage.
+    if let Some((own, pinned)) = lineage.first_mut().zip(pinned.clone()) {
+        *own = Arc::new(pinned);
     }
     let effect = effect_of_request(context, &stored, &lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     if let Some(reason) = stale_reason(context, &stored, effect)? {
         Err(not_covered(reason))?;
     }
-    let evidence = build_evidence(context, &stored, &lineage, command)?;
+    let mut evidence = build_evidence(context, &stored, &lineage, command)?;
+    // A new reading of the teams is no reason to record the same evidence again.
+    let read_at = std::mem::replace(
+        &mut evidence.teams_read_at,
+        stored.evidence().and_then(|it| it.teams_read_at),
+    );
     let mut request = stored.clone();
     request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
     let tally = tally_and_set_state(context, &mut request, &lineage, effect)?;
     if request == stored {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
     }
+    evidence.teams_read_at = read_at;
+    request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
     let mut journal = Journal::new(context);
+    journal.put_all(pinned.map(Box::new).map(Change::PutNamespace));
     let event = AuditEventBuilder::new(AuditAction::RequestApproved, &Principal::nodes(), &request.namespace);
     let event = event.for_request(&request);
     for pull in evidence.pull_requests {
@@ -83,8 +102,71 @@ fn recheck_approved<V: StateView>(
     if let Err(reason) = load_baseline(context, &request, lineage)?.check_manifest(&command.manifest) {
         let note = format!("its pull requests no longer approve it: {reason}");
         supersede_approved(context, &mut journal, &mut request, lineage, note)?;
+    } else if let Some(age) = age_of_reading(context, &request, lineage)? {
+        return recheck_teams(context, request, lineage, command, age);
     }
     Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// Drops the approvals of those who have left their teams since the reading that is `age` milliseconds old. If nobody
+/// has, publishes the request when it is due.
+fn recheck_teams<V: StateView>(
+    context: &Context<'_, V>,
+    mut request: PublishRequest,
+    lineage: &Lineage,
+    command: &VerifyPullRequests,
+    age: i64,
+) -> ApplyResult<StateUpdate, V> {
+    let identity = &context.cluster()?.identity;
+    let source = lineage.first().and_then(|own| own.pull_request_source(identity));
+    let (Some((_, forge)), Some(directory), Some(mut evidence)) =
+        (source, &command.directory, request.evidence().cloned())
+    else {
+        Err(not_covered("the members of the forge's teams were not read"))?
+    };
+    for pull in &mut evidence.pull_requests {
+        pull.drop_leavers(|login| directory.groups_of(forge, login));
+    }
+    let has_leavers = request.evidence() != Some(&evidence);
+    if request.is_held && !has_leavers {
+        let held = PublishHeld {
+            request_id: request.id.clone(),
+            verdict: command.verdict.clone(),
+            refusal: None,
+        };
+        return end_hold(context, request, lineage, &held);
+    }
+    if age < RENEWAL_MS && !has_leavers {
+        return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
+    }
+    evidence.teams_read_at = Some(context.time);
+    request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
+    let mut journal = Journal::new(context);
+    if has_leavers {
+        let event = AuditEventBuilder::new(AuditAction::RequestApproved, &Principal::nodes(), &request.namespace);
+        for pull in evidence.pull_requests {
+            journal.record_event(event.clone().for_request(&request).pull_request(pull.record));
+        }
+        reopen_if_unapproved(context, &mut journal, &mut request, lineage, command.verdict.as_ref())?;
+    }
+    journal.put(Change::PutRequest(Box::new(request.clone())));
+    Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// Checks the IDs that the leader saw. Returns the namespace with the new ones pinned, if there are any.
+fn pin_ids<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    command: &VerifyPullRequests,
+) -> ApplyResult<Option<ConfigNamespace>, V> {
+    let Some((namespace, directory)) = lineage.first().zip(command.directory.as_ref()) else {
+        return Ok(None);
+    };
+    let Some((_, forge)) = namespace.pull_request_source(&context.cluster()?.identity) else {
+        return Ok(None);
+    };
+    let ledger = directory.pin(namespace, forge).map_err(not_covered)?;
+    Ok((ledger != namespace.ledger()).then(|| namespace.with_ledger(ledger)))
 }
 
 fn load_baseline<V: StateView>(
@@ -129,6 +211,7 @@ fn build_evidence<V: StateView>(
         identity,
         source,
         forge,
+        directory: command.directory.as_ref(),
     };
     let mut pull_requests = Vec::new();
     for (index, pull) in command.pull_requests.iter().enumerate() {
@@ -153,5 +236,6 @@ fn build_evidence<V: StateView>(
     Ok(Evidence {
         source: command.source,
         pull_requests,
+        teams_read_at: (!forge.teams.is_empty()).then_some(context.time),
     })
 }

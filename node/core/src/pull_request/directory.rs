@@ -1,0 +1,61 @@
+//! What the leader reports about a forge's teams and the repository's ID, and the pins that those must match.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::identity::Forge;
+use crate::namespace::{ConfigNamespace, Ledger};
+use crate::principal::Principal;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Directory {
+    pub repository_id: u64,
+    /// Every team that the forge's settings map, by its name there.
+    pub teams: BTreeMap<String, Team>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Team {
+    pub id: u64,
+    /// The IDs of its members. Accounts that have nothing to do with the request may be left out.
+    pub members: BTreeSet<i64>,
+}
+
+impl Directory {
+    /// The groups that `login` belongs to through teams.
+    pub(crate) fn groups_of(&self, forge: &Forge, login: &Principal) -> BTreeSet<Principal> {
+        let has_member = |team: &Team| login.name.parse::<i64>().is_ok_and(|id| team.members.contains(&id));
+        let teams = forge
+            .teams
+            .iter()
+            .filter(|(name, _)| self.teams.get(*name).is_some_and(has_member));
+        teams.map(|(_, group)| group.clone()).collect()
+    }
+
+    /// Returns the ledger of `namespace` with the IDs that are new to it, or says which ID has changed.
+    pub(crate) fn pin(&self, namespace: &ConfigNamespace, forge: &Forge) -> Result<Ledger, String> {
+        let mut ledger = namespace.ledger();
+        if namespace
+            .pinned_repository_id()
+            .is_some_and(|id| id != self.repository_id)
+        {
+            return Err("the repository has another ID than the pinned one; correct workflow.pullRequests".to_owned());
+        }
+        ledger.repository_id = Some(self.repository_id);
+        ledger.team_ids.retain(|name, _| forge.teams.contains_key(name));
+        for (name, team) in &self.teams {
+            let pinned = *ledger.team_ids.entry(name.clone()).or_insert(team.id);
+            if pinned != team.id {
+                return Err(format!(
+                    "team {name} has ID {}, but had {pinned} when this namespace first used it; if it is the team that you \
+                     mean, rename it and map the new name in identity.forges, or turn workflow.pullRequests off and on",
+                    team.id
+                ));
+            }
+        }
+        Ok(ledger)
+    }
+}
