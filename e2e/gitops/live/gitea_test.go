@@ -1,4 +1,4 @@
-// A real Gitea with one private repository, which pods reach over HTTPS with a private CA.
+// A real Gitea with private repositories, which pods reach over HTTPS with a private CA.
 package live
 
 import (
@@ -33,6 +33,8 @@ const (
 	repository = "platform/config"
 	repoAPI    = "repos/" + repository
 	password   = "only-for-this-test"
+	// Branches with this prefix are deleted when they are merged.
+	topicPrefix = "change-"
 	// Gitea does not run as root.
 	nobody = 65534
 )
@@ -56,10 +58,13 @@ PASSWORD_HASH_ALGO = pbkdf2_v1
 ENABLED = false
 `
 
+// gitea is the server and one of its repositories.
 type gitea struct {
 	folder, address, caPem string
 	client                 *http.Client
 	server                 *exec.Cmd
+	// repository is OWNER/NAME.
+	repository string
 	// clone is a working copy of the repository.
 	clone        string
 	repositoryID int
@@ -76,7 +81,7 @@ func startGitea(t *testing.T, kubernetes Kubernetes, users ...string) *gitea {
 	folder, err := os.MkdirTemp("", "gitea")
 	Check(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	g := &gitea{folder: folder, address: reserveAddress(t), clone: t.TempDir(), userIDs: map[string]int{}}
+	g := &gitea{folder: folder, address: reserveAddress(t), repository: repository, clone: t.TempDir(), userIDs: map[string]int{}}
 	_, port, _ := net.SplitHostPort(g.address)
 	g.issueCertificate(t)
 	writeFile(t, filepath.Join(folder, "custom/conf/app.ini"), fmt.Sprintf(giteaSettings, folder, port))
@@ -98,12 +103,37 @@ func startGitea(t *testing.T, kubernetes Kubernetes, users ...string) *gitea {
 		g.userIDs[name] = addUser(name, "write")
 	}
 	addUser("confman", "read")
-	g.token = g.call(t, "confman", "POST", "users/confman/tokens", Object{"name": "confman", "scopes": []string{"read:repository", "read:issue"}})["sha1"].(string)
+	g.token = g.call(t, "confman", "POST", "users/confman/tokens", Object{"name": "confman", "scopes": []string{"read:repository", "read:issue", "read:organization"}})["sha1"].(string)
 
 	t.Setenv("GIT_SSL_CAINFO", filepath.Join(folder, "ca.crt"))
 	git(t, g.clone, "clone", "--quiet", g.remote("ada"), ".")
 	return g
 }
+
+// addTeam creates a team that has `permission` in every repository of the organization. It returns the path of the team's
+// members in the API.
+func (g *gitea) addTeam(t *testing.T, organization, name, permission string, members ...string) string {
+	t.Helper()
+	team := g.call(t, "platform", "POST", "orgs/"+organization+"/teams", Object{"name": name, "permission": permission,
+		"includes_all_repositories": true, "units_map": Object{"repo.code": permission, "repo.pulls": permission, "repo.issues": permission}})
+	path := fmt.Sprint("teams/", team["id"], "/members/")
+	for _, member := range members {
+		g.call(t, "platform", "PUT", path+member, nil)
+	}
+	return path
+}
+
+// addRepository returns the same server with a new repository and its own working copy.
+func (g *gitea) addRepository(t *testing.T, organization, name string) *gitea {
+	t.Helper()
+	created := g.call(t, "platform", "POST", "orgs/"+organization+"/repos", Object{"name": name, "private": true, "auto_init": true, "default_branch": "main"})
+	added := *g
+	added.repository, added.repositoryID, added.clone = organization+"/"+name, int(created["id"].(float64)), t.TempDir()
+	git(t, added.clone, "clone", "--quiet", added.remote("ada"), ".")
+	return &added
+}
+
+func (g *gitea) api() string { return "repos/" + g.repository }
 
 func (g *gitea) command(arguments ...string) *exec.Cmd {
 	command := exec.Command(filepath.Join(g.folder, "gitea"), arguments...)
@@ -246,13 +276,18 @@ func (g *gitea) call(t *testing.T, user, method, path string, body Object) Objec
 }
 
 func (g *gitea) remote(user string) string {
-	return fmt.Sprintf("https://%s:%s@%s/%s.git", user, password, g.address, repository)
+	return fmt.Sprintf("https://%s:%s@%s/%s.git", user, password, g.address, g.repository)
 }
 
 // checkOutMain moves the working copy to the tip of main, and returns that commit.
 func (g *gitea) checkOutMain(t *testing.T) string {
 	t.Helper()
-	git(t, g.clone, "fetch", "--quiet", "origin", "main")
+	return g.checkOut(t, "main")
+}
+
+func (g *gitea) checkOut(t *testing.T, branch string) string {
+	t.Helper()
+	git(t, g.clone, "fetch", "--quiet", "origin", branch)
 	git(t, g.clone, "checkout", "--quiet", "--detach", "FETCH_HEAD")
 	return git(t, g.clone, "rev-parse", "HEAD")
 }
@@ -260,8 +295,13 @@ func (g *gitea) checkOutMain(t *testing.T) string {
 // commit commits the working copy. Every commit names ada, whoever pushes it.
 func (g *gitea) commit(t *testing.T) {
 	t.Helper()
+	g.commitAs(t, "ada")
+}
+
+func (g *gitea) commitAs(t *testing.T, user string) {
+	t.Helper()
 	git(t, g.clone, "add", "--all")
-	git(t, g.clone, "commit", "--quiet", "--message=Change the configuration")
+	git(t, g.clone, "-c", "user.name="+user, "-c", "user.email="+user+"@example.com", "commit", "--quiet", "--message=Change the configuration")
 }
 
 func (g *gitea) push(t *testing.T, user, branch string) {
@@ -278,24 +318,50 @@ type pullRequest struct {
 // open has ada push the commits of the working copy to a new branch, and open a pull request.
 func (g *gitea) open(t *testing.T) *pullRequest {
 	t.Helper()
-	g.branches++
-	branch := fmt.Sprint("change-", g.branches)
-	g.push(t, "ada", branch)
-	opened := g.call(t, "ada", "POST", repoAPI+"/pulls", Object{"base": "main", "head": branch, "title": branch})
-	return &pullRequest{g, int(opened["number"].(float64)), branch, git(t, g.clone, "rev-parse", "HEAD")}
+	return g.openAs(t, "ada", "main")
 }
 
-func (p *pullRequest) api() string { return fmt.Sprint(repoAPI, "/pulls/", p.number) }
+func (g *gitea) openAs(t *testing.T, user, base string) *pullRequest {
+	t.Helper()
+	g.branches++
+	branch := fmt.Sprint(topicPrefix, g.branches)
+	g.push(t, user, branch)
+	return g.openFrom(t, user, branch, base)
+}
+
+// openFrom opens a pull request from a branch that exists.
+func (g *gitea) openFrom(t *testing.T, user, branch, base string) *pullRequest {
+	t.Helper()
+	opened := g.call(t, user, "POST", g.api()+"/pulls", Object{"base": base, "head": branch, "title": branch})
+	return &pullRequest{g, int(opened["number"].(float64)), branch, fmt.Sprint(opened.At("head", "sha"))}
+}
+
+func (p *pullRequest) api() string { return fmt.Sprint(p.gitea.api(), "/pulls/", p.number) }
+
+// name is what messages call it.
+func (p *pullRequest) name() string { return fmt.Sprint("pull request ", p.number) }
 
 func (p *pullRequest) url() string {
-	return fmt.Sprintf("https://%s/%s/pulls/%d", giteaHost, repository, p.number)
+	return fmt.Sprintf("https://%s/%s/pulls/%d", giteaHost, p.gitea.repository, p.number)
 }
 
 // push adds the commits of the working copy. Gitea updates the pull request in the background.
 func (p *pullRequest) push(t *testing.T, user string) {
 	t.Helper()
 	p.gitea.push(t, user, p.branch)
-	p.head = git(t, p.gitea.clone, "rev-parse", "HEAD")
+	p.awaitHead(t, git(t, p.gitea.clone, "rev-parse", "HEAD"))
+}
+
+// update presses "Update branch", whose `style` is merge or rebase.
+func (p *pullRequest) update(t *testing.T, user, style string) {
+	t.Helper()
+	p.gitea.call(t, user, "POST", p.api()+"/update?style="+style, nil)
+	p.awaitHead(t, p.gitea.checkOut(t, p.branch))
+}
+
+func (p *pullRequest) awaitHead(t *testing.T, commit string) {
+	t.Helper()
+	p.head = commit
 	Eventually(t, "the pull request shows the push", func() error {
 		return contains(git(t, p.gitea.clone, "ls-remote", "origin", fmt.Sprintf("refs/pull/%d/head", p.number)), p.head)
 	})
@@ -308,11 +374,17 @@ func (p *pullRequest) approve(t *testing.T, user string) string {
 	return fmt.Sprint(p.api(), "/reviews/", review["id"])
 }
 
-// merge retries, because Gitea refuses while it checks for conflicts.
 func (p *pullRequest) merge(t *testing.T, style string) {
 	t.Helper()
+	p.mergeAs(t, "ada", style)
+}
+
+// mergeAs retries, because Gitea refuses while it checks for conflicts.
+func (p *pullRequest) mergeAs(t *testing.T, user, style string) {
+	t.Helper()
+	isTopic := strings.HasPrefix(p.branch, topicPrefix)
 	Eventually(t, "merge "+p.url(), func() error {
-		_, err := p.gitea.try("ada", "POST", p.api()+"/merge", Object{"Do": style, "delete_branch_after_merge": true})
+		_, err := p.gitea.try(user, "POST", p.api()+"/merge", Object{"Do": style, "delete_branch_after_merge": isTopic})
 		return err
 	})
 }

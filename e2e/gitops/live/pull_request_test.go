@@ -130,10 +130,10 @@ func TestPullRequestApprovedOncePublishesInEveryCluster(t *testing.T) {
 		name, message string
 		review        func(t *testing.T, pull *pullRequest)
 	}{
-		{"self-approval", "ada-ops wrote or pushed to the pull request", func(t *testing.T, pull *pullRequest) {
+		{"self-approval", "ada-ops wrote", func(t *testing.T, pull *pullRequest) {
 			pull.approve(t, "ada-ops")
 		}},
-		{"approval by a pusher", "cleo wrote or pushed to the pull request", func(t *testing.T, pull *pullRequest) {
+		{"approval by a pusher", "cleo wrote", func(t *testing.T, pull *pullRequest) {
 			f.set(t, baseFile, "retries", "98")
 			pull.push(t, "cleo")
 			pull.approve(t, "cleo")
@@ -284,8 +284,7 @@ func startFleet(t *testing.T) *fleet {
 		c.get = get
 		t.Cleanup(stop)
 	}
-	// Gitea records whole seconds, and a pull request counts only if it was merged after the feature was turned on.
-	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
+	awaitNextSecond()
 	for path, content := range firstCommit {
 		writeFile(t, filepath.Join(g.clone, path), content)
 	}
@@ -313,6 +312,11 @@ stringData: {username: confman, password: %[2]q, ca.crt: %[3]q}
 			"  ref:", "  secretRef: {name: gitea}\n  ref:", "nterval: 1m", "nterval: 1h", "interval: 10m", "interval: 1h")
 	}
 	return f
+}
+
+// awaitNextSecond makes the next merge later than what has just happened in Confman: Gitea records whole seconds.
+func awaitNextSecond() {
+	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Second)))
 }
 
 // create declares the cluster and /checkout, with the bindings and the API key of the samples.
@@ -392,8 +396,12 @@ func (c *cluster) edit(t *testing.T, timeout string) {
 }
 
 func (c *cluster) checkLive(expected values) error {
+	return c.checkLiveIn("checkout", expected)
+}
+
+func (c *cluster) checkLiveIn(namespace string, expected values) error {
 	for key, value := range expected {
-		status, live := c.get("config/checkout/"+key, "text/plain")
+		status, live := c.get("config/"+namespace+"/"+key, "text/plain")
 		if value == "" && status != http.StatusNotFound || value != "" && live != value {
 			return fmt.Errorf("%s serves %s as %q with status %d, not as %q", c.Namespace, key, live, status, value)
 		}
@@ -442,14 +450,19 @@ func (c *cluster) explainFailure(t *testing.T) {
 // set commits a new value of a key in a file; "" removes the key.
 func (f *fleet) set(t *testing.T, file, key, value string) {
 	t.Helper()
-	path, line := filepath.Join(f.gitea.clone, file), ""
+	setKey(t, filepath.Join(f.gitea.clone, file), key, value)
+	f.gitea.commit(t)
+}
+
+func setKey(t *testing.T, path, key, value string) {
+	t.Helper()
+	line := ""
 	content, err := os.ReadFile(path)
 	Check(t, err)
 	if value != "" {
 		line = "${1}" + value + "\n"
 	}
 	writeFile(t, path, regexp.MustCompile(`( +`+key+`: ).*\n`).ReplaceAllString(string(content), line))
-	f.gitea.commit(t)
 }
 
 // approveAndMerge takes the commits of the working copy through a pull request that bob approves.
