@@ -110,6 +110,7 @@ pub struct ConfigSetStatus {
     /// Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
     /// expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
     /// `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
+    /// `Succeeded` is `True` once the spec is approved, live and delivered, `False` if that has failed, and else `Unknown`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,

@@ -173,14 +173,14 @@ func judgeObject(t *testing.T, object *unstructured.Unstructured, what string) {
 		t.Errorf("%s: nobody says what %q means to Argo CD and Flux", kind, what)
 		return
 	}
-	health, err := argoRules(t).GetResourceHealth(object)
+	health, err := argoRules(t, "health.yaml").GetResourceHealth(object)
 	if err != nil {
 		t.Fatalf("%s %s: Argo CD: %v", kind, what, err)
 	}
 	if string(health.Status) != expected.argo || health.Message == "" {
 		t.Errorf("%s %s: Argo CD says %s (%q), expected %s and a message", kind, what, health.Status, health.Message, expected.argo)
 	}
-	found, err := fluxRules(t, kind).Evaluate(t.Context(), object)
+	found, err := fluxRules(t, "kustomization.yaml", kind).Evaluate(t.Context(), object)
 	if err != nil {
 		t.Fatalf("%s %s: Flux: %v", kind, what, err)
 	}
@@ -190,12 +190,12 @@ func judgeObject(t *testing.T, object *unstructured.Unstructured, what string) {
 }
 
 // argoRules are the entries of its ConfigMap, as Argo CD names them when it reads them.
-func argoRules(t *testing.T) lua.ResourceHealthOverrides {
+func argoRules(t *testing.T, file string) lua.ResourceHealthOverrides {
 	t.Helper()
 	var configuration struct {
 		Data map[string]string `json:"data"`
 	}
-	read(t, "../../manifests/gitops/argocd/health.yaml", &configuration)
+	read(t, "../../manifests/gitops/argocd/"+file, &configuration)
 	rules := lua.ResourceHealthOverrides{}
 	for key, script := range configuration.Data {
 		group, kind, _ := strings.Cut(strings.TrimPrefix(key, "resource.customizations.health."), "_")
@@ -204,14 +204,14 @@ func argoRules(t *testing.T) lua.ResourceHealthOverrides {
 	return rules
 }
 
-func fluxRules(t *testing.T, kind string) *cel.StatusEvaluator {
+func fluxRules(t *testing.T, file, kind string) *cel.StatusEvaluator {
 	t.Helper()
 	var kustomization struct {
 		Spec struct {
 			HealthCheckExprs []kustomize.CustomHealthCheck `json:"healthCheckExprs"`
 		} `json:"spec"`
 	}
-	read(t, "../../manifests/gitops/flux/kustomization.yaml", &kustomization)
+	read(t, "../../manifests/gitops/flux/"+file, &kustomization)
 	for _, check := range kustomization.Spec.HealthCheckExprs {
 		if check.Kind == kind {
 			evaluator, err := cel.NewStatusEvaluator(&check.HealthCheckExpressions)

@@ -48,7 +48,7 @@ fn run_gitops_tests(console: &Console, name: &str) -> anyhow::Result<()> {
     let path = std::env::var("PATH").context("read PATH")?;
     let status = Command::new("go")
         .args("test -trimpath -count=1 -p=1 -v -timeout=30m ./... -run".split(' '))
-        .arg(cases.as_deref().unwrap_or("ArgoCD|Flux|PullRequest"))
+        .arg(cases.as_deref().unwrap_or("ArgoCD|Flux|PullRequest|Waves"))
         .current_dir(repository_root().join("e2e/gitops"))
         .env("PATH", format!("{}:{}:{path}", dir.display(), binaries.display()))
         .env("CONFMAN_GITOPS_KUBECONFIG", kubeconfig)

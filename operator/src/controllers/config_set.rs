@@ -93,17 +93,19 @@ async fn reconcile(summary: Arc<ConfigSetSummary>, context: Arc<Context>) -> Res
         context.publish_failure_event(summary.as_ref(), error).await;
     }
     let uid = summary.uid().unwrap_or_default();
-    if result? {
+    let Some(delay) = result? else {
         return Ok(Action::requeue(context.backoffs.next_delay(&uid)));
-    }
+    };
     context.backoffs.reset(&uid);
-    Ok(Action::requeue(RESYNC_INTERVAL))
+    Ok(Action::requeue(delay))
 }
 
-/// Returns true if the set is waiting for its `ConfigNamespace` or cluster, and should be retried with backoff.
-async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> Result<bool, Error> {
+/// Returns the delay until the next reconcile. `None` if the set is waiting for its `ConfigNamespace` or cluster, and
+/// should be retried with backoff.
+async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> Result<Option<Duration>, Error> {
+    let reach = delivery::Reach::of(summary, context.stores());
     let Some((observed, client)) = observe::observe(summary, context).await? else {
-        return Ok(false);
+        return Ok(Some(RESYNC_INTERVAL));
     };
     let plan = plan::plan(&observed);
     let published_before_withdrawal = execute::execute(&plan, &observed, client.as_ref(), context).await?;
@@ -111,12 +113,14 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     let mut new = status::compute_status(&observed, &plan, published_before_withdrawal, &conditions::now());
     let current = observed.current_request.as_ref();
     delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
+    let poll = delivery::add_succeeded(&mut new, old, reach.as_ref(), client.as_ref()).await;
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
     patch::patch_status(&api, summary, old, &new).await?;
     if let Some(event) = status::status_event(old, &new) {
         context.publish_event(&observed.set, event).await;
     }
-    Ok(matches!(plan.edit_state, EditState::Wait(..)))
+    let is_waiting = matches!(plan.edit_state, EditState::Wait(..));
+    Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
 }
 
 #[expect(

@@ -5,6 +5,7 @@
 
 mod below;
 mod report;
+mod succeeded;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use kube::runtime::reflector::ObjectRef;
 
 pub(super) use self::below::{InheritedReport, is_below, monitored_descendants, unfinished_revisions};
 pub(super) use self::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, namespace_report};
+pub(super) use self::succeeded::{Reach, add_succeeded};
 use crate::error::Error;
 use crate::reason::Reason;
 use crate::request_state;
@@ -164,6 +166,14 @@ pub(super) async fn add_to_set_status(
     Ok(())
 }
 
+/// Returns the log index up to which every rollout and the watch have seen the publishes.
+fn processed_revision(status: &ConfigNamespaceStatus) -> Option<i64> {
+    let rollouts = status.rollouts.iter().map(|rollout| rollout.revision);
+    rollouts
+        .chain(status.watch_progress.iter().map(|watch| watch.revision))
+        .min()
+}
+
 /// Whether the nodes have a publish that the rollout progress in `status` does not cover yet. That happens because
 /// values go live shortly before their request reports it and their rollout begins. False while a rollout has failed or
 /// is blocked.
@@ -172,11 +182,7 @@ async fn has_unprocessed_publish(
     status: &ConfigNamespaceStatus,
     client: Option<&OperatorClient>,
 ) -> Result<bool, Error> {
-    let rollouts = status.rollouts.iter().map(|rollout| rollout.revision);
-    let processed_revision = rollouts
-        .chain(status.watch_progress.iter().map(|watch| watch.revision))
-        .min();
-    let Some((client, processed_revision)) = client.zip(processed_revision) else {
+    let Some((client, processed_revision)) = client.zip(processed_revision(status)) else {
         return Ok(true);
     };
     let newer = client

@@ -17,8 +17,8 @@ const MAX_NAMED: usize = 5;
 /// A descendant that monitors inherited changes.
 pub(crate) struct Descendant {
     pub(crate) path: NamespacePath,
-    /// Its status, without the rollouts of projections that leave inherited values out.
-    status: ConfigNamespaceStatus,
+    /// Its status, without the projections that leave inherited values out and their rollouts.
+    pub(super) status: ConfigNamespaceStatus,
 }
 
 /// How one descendant is doing with one inherited change.
@@ -34,16 +34,23 @@ pub(crate) struct InheritedReport {
 
 /// Lists the cached descendants of `ancestor` that have a rollout or a watch.
 pub(crate) fn monitored_descendants(ancestor: &ConfigNamespace, stores: &Stores) -> Vec<Descendant> {
+    let mut descendants = descendants_with_rollouts(ancestor, stores);
+    descendants.retain(|it| it.status.watch_progress.is_some() || !it.status.rollouts.is_empty());
+    descendants
+}
+
+/// Like [`monitored_descendants`], with those whose rollout or watch has recorded no progress yet.
+pub(super) fn descendants_with_rollouts(ancestor: &ConfigNamespace, stores: &Stores) -> Vec<Descendant> {
     let found = stores
         .namespaces
         .state_filter(|it| it.status.as_ref().is_some_and(has_rollouts) && is_below(it, ancestor));
     let descendants = found.iter().filter_map(|object| {
         let mut status = object.status.clone()?;
-        let effective = status.projections.iter().filter(|it| it.effective == Some(true));
-        let effective: Vec<_> = effective.map(|it| it.config_map_name.clone()).collect();
+        status.projections.retain(|it| it.effective == Some(true));
+        let effective: Vec<_> = status.projections.iter().map(|it| it.config_map_name.clone()).collect();
         status.rollouts.retain(|it| effective.contains(&it.config_map_name));
         let path = NamespacePath::parse(&object.spec.path).ok()?;
-        (status.watch_progress.is_some() || !status.rollouts.is_empty()).then_some(Descendant { path, status })
+        (status.watch_progress.is_some() || has_rollouts(&status)).then_some(Descendant { path, status })
     });
     let mut descendants: Vec<_> = descendants.collect();
     descendants.sort_by(|one, other| one.path.cmp(&other.path));
