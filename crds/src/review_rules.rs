@@ -39,14 +39,20 @@ pub struct PullRequestSource {
     /// The branch that pull requests are merged into, such as `main`.
     #[garde(length(chars, min = 1, max = 256))]
     pub branch: String,
-    /// 1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
-    /// precedence.
+    /// 1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches, or with `valuesPath`
+    /// a chart's `values.yaml`, followed by other values files. Later files take precedence.
     #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
     pub files: Vec<String>,
     /// Name of the `ConfigSet` in the first file. Default: the only one in that file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(length(chars, min = 1, max = 253))]
     pub config_set: Option<String>,
+    /// Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
+    /// Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
+    /// `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[garde(length(chars, min = 1, max = 256))]
+    pub values_path: Option<String>,
     /// How many approvals must be given in Confman, however many the pull requests got. Lowering it needs approval.
     /// Default: 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]

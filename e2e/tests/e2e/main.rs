@@ -4,6 +4,7 @@ mod charts;
 mod documents;
 mod examples;
 mod gitops;
+mod helm_values;
 mod kube;
 mod lifecycle;
 mod released;

@@ -17,8 +17,7 @@ use serde::{Deserialize, Serialize};
 use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::cluster_version::{
-    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION, EFFECTIVE_VIEWS_VERSION,
-    REVIEW_RULES_VERSION, STAGED_READS_VERSION, SWEEPS_VERSION,
+    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, STAGED_READS_VERSION, SWEEPS_VERSION,
 };
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
@@ -393,10 +392,7 @@ impl Governance {
 
     /// The minimum cluster version that supports the fields in use.
     pub fn min_cluster_version(&self) -> u16 {
-        let rules = (!self.review_rules.is_empty()).then_some(REVIEW_RULES_VERSION);
-        let others = rules
-            .into_iter()
-            .chain(self.review_rules.lacks_repository_id().then_some(CONTRIBUTION_VERSION))
+        let others = std::iter::once(self.review_rules.min_cluster_version())
             .chain(self.workflow.map(Workflow::min_cluster_version))
             .chain(self.history_retention.map(HistoryRetention::min_cluster_version));
         others.fold(1 + u16::from(self.freeze.is_some()), u16::max)

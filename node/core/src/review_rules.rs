@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster_version::{HELM_VALUES_VERSION, REVIEW_RULES_VERSION};
 use crate::digest::Digest;
 use crate::identity::{Forge, glob_matches};
 use crate::ids::ConfigKey;
@@ -61,11 +62,14 @@ pub struct PullRequestSource {
     #[serde(default)]
     pub repository_id: u64,
     pub branch: String,
-    /// A `ConfigSet` manifest, followed by its patches. Later files take precedence.
+    /// A `ConfigSet` manifest, followed by its patches, or Helm values files. Later files take precedence.
     pub files: Vec<String>,
     /// The `ConfigSet`'s name in the first file. Needed only if that file has several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_set: Option<String>,
+    /// Makes `files` Helm values files, and names the mapping in them that holds the values; see [`Self::values_keys`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub values_path: Option<String>,
     /// How many approvals must be given in Confman, whatever the pull requests got.
     #[serde(default)]
     pub min_native_approvals: u8,
@@ -101,10 +105,14 @@ impl ReviewRules {
         self.approvers.is_empty() && self.pull_requests.is_none()
     }
 
-    pub(crate) fn lacks_repository_id(&self) -> bool {
-        self.pull_requests
-            .as_ref()
-            .is_some_and(|source| source.repository_id == 0)
+    pub(crate) fn min_cluster_version(&self) -> u16 {
+        if self.pull_requests.as_ref().is_some_and(|it| it.values_path.is_some() || it.repository_id == 0) {
+            HELM_VALUES_VERSION
+        } else if self.is_empty() {
+            1
+        } else {
+            REVIEW_RULES_VERSION
+        }
     }
 
     pub fn validate(&self) -> Result<(), InvalidRule> {
@@ -137,7 +145,9 @@ impl ReviewRules {
                 Some(_) => return None,
             };
             let (forge, repository, branch) = (&after.forge, &after.repository, &after.branch);
-            let what = format!("workflow.pullRequests {what}, for branch {branch} of {repository} on {forge}");
+            let place = after.values_path.as_ref();
+            let place = place.map_or_else(String::new, |path| format!(", with the Helm values at {path}"));
+            let what = format!("workflow.pullRequests {what}, for branch {branch} of {repository} on {forge}{place}");
             Some(Loosening::with_content(&what, after))
         });
         // The minimum also binds the pull requests of ancestors, which stay on.
@@ -226,6 +236,21 @@ impl PullRequestSource {
             == (&other.forge, &other.repository, other.repository_id, &other.branch)
     }
 
+    /// Splits `values_path` at its dots. As in `helm --set`, a backslash makes the next character part of the key.
+    pub fn values_keys(&self) -> Option<Vec<String>> {
+        let mut characters = self.values_path.as_ref()?.chars();
+        let (mut keys, mut key) = (Vec::new(), String::new());
+        while let Some(character) = characters.next() {
+            match character {
+                '.' => keys.push(std::mem::take(&mut key)),
+                '\\' => key.push(characters.next().unwrap_or(character)),
+                _ => key.push(character),
+            }
+        }
+        keys.push(key);
+        Some(keys)
+    }
+
     pub(crate) fn has_same_files(&self, other: &Self) -> bool {
         self.without_native_approvals() == other.without_native_approvals()
     }
@@ -271,6 +296,19 @@ impl PullRequestSource {
                 self.config_set.as_deref().is_none_or(is_valid_text),
                 "configSet",
                 "the name of a ConfigSet",
+            ),
+            (
+                self.values_path
+                    .as_deref()
+                    .is_none_or(|it| is_valid_text(it) && !it.contains('['))
+                    && self.values_keys().is_none_or(|keys| !keys.iter().any(String::is_empty)),
+                "valuesPath",
+                "keys joined by dots, such as confman.values, without .Values or a list index",
+            ),
+            (
+                self.values_path.is_none() || self.config_set.is_none(),
+                "configSet",
+                "omitted if valuesPath is set",
             ),
             (self.min_native_approvals <= MAX_COUNT, "minNativeApprovals", "0 to 16"),
         ];

@@ -1,10 +1,11 @@
-//! Reads a `ConfigSet` manifest and its Kustomize patches as data, and computes what the cluster would be asked to
-//! publish.
+//! Reads a `ConfigSet` manifest and its Kustomize patches, or Helm values files, as data, and computes what the cluster
+//! would be asked to publish.
 //!
-//! The result decides what a pull request approves. So wherever the outcome in Kustomize is in doubt, this is an error
-//! rather than a guess. Nothing is run, and no reference to another file is followed.
+//! The result decides what a pull request approves. So wherever the outcome in Kustomize or Helm is in doubt, this is
+//! an error rather than a guess. Nothing is run, and no reference to another file is followed.
 
 mod document;
+mod helm;
 mod overlay;
 mod spec;
 #[cfg(test)]
@@ -14,7 +15,9 @@ use confman_core::pull_request::Manifest;
 
 pub use self::document::{ManifestError, ManifestFile};
 use self::document::{is_config_set, metadata, read_file};
+pub use self::helm::render_helm_values;
 use self::overlay::Overlay;
+use crate::tree::Value;
 
 /// Finds the `ConfigSet` in the first of `files`, and applies the others to it in order. Each of those holds
 /// `ConfigSet` patches or is a kustomization.
@@ -25,6 +28,13 @@ pub fn render(files: &[ManifestFile<'_>], name: Option<&str>) -> Result<Manifest
         return Ok(Manifest::default());
     };
     let (source, documents) = read_file(first)?;
+    if let [document] = documents.as_slice()
+        && matches!(document.value, Value::Map(_))
+        && document.member("apiVersion").is_none()
+    {
+        let reason = "this is not a Kubernetes manifest; for Helm values files, set workflow.pullRequests.valuesPath";
+        return Err(source.at(document).error(reason));
+    }
     let is_selected = |found: Option<&str>| name.is_none() || found == name;
     let sets = documents.iter().filter(|document| is_config_set(document));
     let mut sets = sets.filter(|set| is_selected(metadata(set, "name")));

@@ -161,6 +161,40 @@ async fn rule_survives_other_edits_and_its_removal_needs_approval() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn released_client_neither_sees_nor_erases_values_path() {
+    let shop = Shop::start(json!({})).await;
+    let (ada, agent) = (shop.user("ada"), "confman-client/0.3.0");
+    let source = json!({"forge": "git", "repository": "acme/config", "repositoryId": 1, "branch": "main",
+        "files": ["values.yaml"], "valuesPath": "confman.values"});
+    let pending = ada.put(WORKFLOW, json!({"workflow": {"pullRequests": source}})).await;
+    pending.assert_status(202);
+    let path = request_path(&json!({"id": pending.json()["requestId"]}));
+    let request = ada.get(&path).header("user-agent", agent).await.json();
+    let change = request["governance"].to_string();
+    assert!(
+        !change.contains("valuesPath") && change.contains("Helm values at confman.values"),
+        "{change}"
+    );
+    shop.user("bob").decide(&request, "approve").await.assert_status(200);
+
+    for path in ["/namespaces", "/namespaces/shop", WORKFLOW] {
+        ada.get(path)
+            .header("user-agent", agent)
+            .await
+            .assert_omits("valuesPath");
+    }
+    let mut body = ada.get(WORKFLOW).header("user-agent", agent).await.json();
+    body["workflow"]["pullRequests"]["minNativeApprovals"] = json!(1);
+    ada.put(WORKFLOW, &body)
+        .header("user-agent", agent)
+        .await
+        .assert_status(200);
+    body["workflow"]["pullRequests"]["valuesPath"] = json!("confman.values");
+    let stored = ada.get(WORKFLOW).await.json();
+    assert_eq!(stored["workflow"]["pullRequests"], body["workflow"]["pullRequests"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn invalid_review_rules_are_rejected_with_their_field() {
     let shop = Shop::start(json!({})).await;
     let rule = |keys: Value, subject: &str| json!({"approvers": [{"keys": keys, "subjects": [subject]}]});

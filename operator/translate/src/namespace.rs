@@ -274,6 +274,7 @@ mod tests {
             r#","workflow":{"approvers":[{"keys":["a"],"subjects":["group:dba"],"count":2}]}"#,
             r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":1,"branch":"main","files":["a"]}}"#,
             r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":2,"branch":"main","files":["a"]}}"#,
+            r#","workflow":{"pullRequests":{"forge":"f","repository":"a/b","repositoryId":2,"branch":"main","files":["a"],"valuesPath":"a"}}"#,
         ]
         .map(|extra| governance_digest(&spec(extra)).expect("a valid spec"));
         assert_eq!(BTreeSet::from(digests).len(), digests.len());

@@ -36,6 +36,7 @@ fn convert_source(given: &SourceSpec) -> PullRequestSource {
         branch,
         files,
         config_set,
+        values_path,
         min_native_approvals,
     } = given.clone();
     PullRequestSource {
@@ -45,6 +46,7 @@ fn convert_source(given: &SourceSpec) -> PullRequestSource {
         branch,
         files,
         config_set,
+        values_path,
         min_native_approvals: min_native_approvals.map_or(0, to_count),
     }
 }

@@ -162,10 +162,14 @@ pub(crate) struct PullRequestSourceSchema {
     repository_id: u64,
     /// The branch that pull requests are merged into.
     branch: String,
-    /// 1 to 16 paths: a `ConfigSet` manifest, followed by its patches. Later files take precedence.
+    /// 1 to 16 paths: a `ConfigSet` manifest, followed by its patches, or Helm values files. Later files take
+    /// precedence.
     files: Vec<String>,
     /// Name of the `ConfigSet` in the first file, if that has several.
     config_set: Option<String>,
+    /// Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
+    /// Needs cluster version 4.
+    values_path: Option<String>,
     /// How many approvals must be given in Confman, whatever the pull requests got.
     #[schema(required = false, default = 0, maximum = 16)]
     min_native_approvals: u8,

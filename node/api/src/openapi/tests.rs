@@ -19,7 +19,7 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     let review_rules = json!({
         "approvers": [{"keys": ["db.*"], "subjects": ["group:dba"]}],
         "pullRequests": {"forge": "git", "repository": "acme/config", "repositoryId": 1, "branch": "main",
-            "files": ["shop.yaml"], "configSet": "shop"},
+            "files": ["shop.yaml"], "configSet": "shop", "valuesPath": "config"},
     });
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),

@@ -71,6 +71,7 @@ pub fn source() -> PullRequestSource {
         branch: "main".to_owned(),
         files: vec!["payments.yaml".to_owned()],
         config_set: None,
+        values_path: None,
         min_native_approvals: 0,
     }
 }

@@ -4,10 +4,18 @@
 use confman_core::namespace::Governance;
 use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
 use confman_core::publish_request::PullRequestCheck;
+use confman_core::review_rules::PullRequestSource;
 use confman_testing::builders::{caller, put_namespace_command, request_id, result_label, settings, workflow};
 use confman_testing::forge::{Branch, forge_identity, source};
 use confman_testing::world::World;
 use serde_json::{Value, json};
+
+fn helm_source(path: &str) -> PullRequestSource {
+    PullRequestSource {
+        values_path: Some(path.to_owned()),
+        ..source()
+    }
+}
 
 fn with_workflow(workflow: &Value) -> Result<Governance, serde_json::Error> {
     serde_json::from_value(json!({ "workflow": workflow }))
@@ -81,6 +89,7 @@ fn new_settings_and_commands_need_cluster_version_3() {
         (put(json!({"approvers": []})), 1),
         (put(json!({"approvers": [rule()]})), 3),
         (put(json!({"pullRequests": source()})), 3),
+        (put(json!({"pullRequests": helm_source("config")})), 4),
         (Command::SetIdentity(SetIdentity { actor, identity }), 3),
         (
             Branch::default().verify_command(&World::with_request(workflow(1)), "r1"),
@@ -90,4 +99,12 @@ fn new_settings_and_commands_need_cluster_version_3() {
     ] {
         assert_eq!(command.min_cluster_version(), version, "{command:?}");
     }
+}
+
+#[test]
+fn values_path_splits_at_unescaped_dots() {
+    let keys = helm_source(r"a.example\.com.b\\.c").values_keys().expect("keys");
+    assert_eq!(keys, ["a", "example.com", r"b\", "c"]);
+    assert_eq!(source().values_keys(), None);
+    assert_eq!(json!(source()).get("valuesPath"), None, "earlier digests must stay");
 }

@@ -1,4 +1,5 @@
-//! Reads YAML as Kustomize does. It follows neither version of YAML: `no` is text, but `0755` is octal.
+//! Reads YAML as Go's parsers do, and its scalars as Kustomize does. That follows neither version of YAML: `no` is
+//! text, but `0755` is octal.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +7,8 @@ use granit_parser::ScalarStyle;
 use serde_json::{Number, Value as Json};
 
 use crate::limits;
-use crate::read::yaml;
+use crate::read::yaml::{self, Stream};
+use crate::syntax::SyntaxError;
 use crate::tree::{Node, Value};
 
 #[derive(Clone, Copy, Debug)]
@@ -48,6 +50,12 @@ impl Location<'_> {
 
 /// Returns the documents of `file`; none if it is absent.
 pub(super) fn read_file<'a>(file: &ManifestFile<'a>) -> Result<(Source<'a>, Vec<Node>), ManifestError> {
+    let (source, text) = decode_file(file)?;
+    Ok((source, source.parse(text)?))
+}
+
+/// Returns the text of `file`, which is empty if it is absent.
+pub(super) fn decode_file<'a>(file: &ManifestFile<'a>) -> Result<(Source<'a>, &'a str), ManifestError> {
     let (path, bytes) = (file.path, file.content.unwrap_or_default());
     let source = Source { path, lines_before: 0 };
     if bytes.len() > limits::MAX_FILE_BYTES {
@@ -58,11 +66,11 @@ pub(super) fn read_file<'a>(file: &ManifestFile<'a>) -> Result<(Source<'a>, Vec<
         let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
         source.at_line(line).error("the file is not UTF-8; convert it")
     })?;
-    Ok((source, source.parse(text.strip_prefix('\u{feff}').unwrap_or(text))?))
+    Ok((source, text.strip_prefix('\u{feff}').unwrap_or(text)))
 }
 
 impl<'a> Source<'a> {
-    fn at_line(self, line: usize) -> Location<'a> {
+    pub(super) fn at_line(self, line: usize) -> Location<'a> {
         let (path, line) = (self.path, self.lines_before + line);
         Location { path, line }
     }
@@ -71,8 +79,7 @@ impl<'a> Source<'a> {
         self.at_line(node.line)
     }
 
-    /// Returns the documents in `text`, with each `List` replaced by its items.
-    pub(super) fn parse(self, text: &str) -> Result<Vec<Node>, ManifestError> {
+    pub(super) fn parse_stream(self, text: &str) -> Result<Stream, ManifestError> {
         let text = text.replace("\r\n", "\n");
         // Parsers disagree on whether these end a line, so one could read a key where another reads a comment.
         let is_disputed = |character: char| {
@@ -82,13 +89,30 @@ impl<'a> Source<'a> {
             let reason = "a control character or an unusual line break; remove it, or escape it in double quotes";
             return Err(self.at_line(index + 1).error(reason));
         }
-        let mut pending = yaml::read_like_go(&text).map_err(|error| {
-            // The parser may go on to quote the text.
-            let reason = error.message.split([':', '`', '"', '\'']).next().unwrap_or_default();
-            self.at_line(error.line)
-                .error(format!("invalid YAML: {}", reason.trim_end()))
-        })?;
-        pending.iter().try_for_each(|node| self.check_duplicates(node))?;
+        let stream = yaml::read_like_go(&text).map_err(|error| self.explain(&text, &error))?;
+        stream
+            .documents
+            .iter()
+            .try_for_each(|node| self.check_duplicates(node))?;
+        Ok(stream)
+    }
+
+    fn explain(self, text: &str, error: &SyntaxError) -> ManifestError {
+        if let Some(line) = find_template_action(text, error.line) {
+            return self.at_line(line).error(
+                "this looks like a Helm template, which is not rendered; list the chart's values files instead, and \
+                 set workflow.pullRequests.valuesPath",
+            );
+        }
+        // What follows is a character of the text.
+        let cause = error.message.split(": `").next().unwrap_or_default();
+        self.at_line(error.line).error(format!("invalid YAML: {cause}"))
+    }
+
+    /// Returns the non-empty documents in `text`, with each `List` replaced by its items.
+    pub(super) fn parse(self, text: &str) -> Result<Vec<Node>, ManifestError> {
+        let mut pending = self.parse_stream(text)?.documents;
+        pending.retain(|document| document.value != Value::Null);
         pending.reverse();
         let mut documents = Vec::new();
         while let Some(document) = pending.pop() {
@@ -138,6 +162,21 @@ impl<'a> Source<'a> {
     }
 }
 
+/// Returns the last line up to `error_line` where a key or a value starts with `{{`, unless that is inside a block of
+/// text.
+fn find_template_action(text: &str, error_line: usize) -> Option<usize> {
+    let starts_node = |before: &str| before.is_empty() || (before.ends_with([':', '-']) && !before.starts_with('#'));
+    let lines: Vec<_> = text.split_inclusive('\n').take(error_line).collect();
+    let has_action = |line: &&str| {
+        line.split_once("{{")
+            .is_some_and(|(before, _)| starts_node(before.trim()))
+    };
+    let index = lines.iter().rposition(has_action)?;
+    yaml::read_like_go(&lines[..=index].concat())
+        .is_err()
+        .then_some(index + 1)
+}
+
 pub(super) fn members(node: &Node) -> &[(String, Node)] {
     if let Value::Map(members) = &node.value {
         members
@@ -180,15 +219,20 @@ pub(super) fn is_config_set(document: &Node) -> bool {
 
 /// Resolves an unquoted scalar like `resolve` in Go's `yaml.v3`.
 fn resolve_plain(text: &str) -> Result<Json, &'static str> {
+    if is_rewritten_time(text) {
+        return Err("Kustomize rewrites an unquoted date or time; quote it");
+    }
+    resolve_boolean_or_number(text)
+}
+
+/// Resolves the unquoted scalars that Kustomize and Helm agree on. Any other is returned as text.
+pub(super) fn resolve_boolean_or_number(text: &str) -> Result<Json, &'static str> {
     const NOT_FINITE: &str = "the number is out of range; quote it";
     match text {
         "true" | "True" | "TRUE" => return Ok(true.into()),
         "false" | "False" | "FALSE" => return Ok(false.into()),
         _ if !text.starts_with(|first: char| first.is_ascii_digit() || "+-.".contains(first)) => return Ok(text.into()),
         _ => {}
-    }
-    if is_rewritten_time(text) {
-        return Err("Kustomize rewrites an unquoted date or time; quote it");
     }
     let number = text.replace('_', "").to_ascii_lowercase();
     let unsigned = number.strip_prefix(['+', '-']).unwrap_or(&number);

@@ -208,8 +208,23 @@ fn resolve_path(from: &str, relative: &str) -> String {
     segments.join("/")
 }
 
-/// Matches all of `text` against a regular expression. `None` if it has more than names, dots and a final `.*`.
+/// Matches all of `text` against a regular expression. `None` unless that is a list of simple alternatives, such as
+/// `^(Deployment|Stateful.*)$`.
 fn matches_pattern(pattern: &str, text: &str) -> Option<bool> {
+    let pattern = without_anchors(pattern);
+    let group = pattern.strip_prefix("(?:").or_else(|| pattern.strip_prefix('('));
+    let alternatives = group.and_then(|it| it.strip_suffix(')')).unwrap_or(pattern);
+    alternatives.split('|').try_fold(false, |is_match, alternative| {
+        Some(matches_alternative(without_anchors(alternative), text)? || is_match)
+    })
+}
+
+fn without_anchors(pattern: &str) -> &str {
+    pattern.trim_start_matches('^').trim_end_matches('$')
+}
+
+/// `None` if `pattern` has more than names, dots and a final `.*`.
+fn matches_alternative(pattern: &str, text: &str) -> Option<bool> {
     let prefix = pattern.strip_suffix(".*");
     let fixed = prefix.unwrap_or(pattern);
     let is_simple = fixed

@@ -15,24 +15,31 @@ use crate::tree::{Node, Value};
 
 const DIRECTIVE: &str = "$patch";
 
+/// Where each field and key was last written, by its path below `spec`.
+pub(super) type Origins<'a> = BTreeMap<Vec<String>, Location<'a>>;
+
 pub(super) struct Spec<'a> {
     /// An object with at most the member `spec`, so that the paths of JSON patches apply.
     document: Json,
-    /// Where each field and key was last written, by its path below `spec`.
-    origins: BTreeMap<Vec<String>, Location<'a>>,
+    origins: Origins<'a>,
     start: Location<'a>,
 }
 
 impl<'a> Spec<'a> {
     pub(super) fn new(source: Source<'a>, set: &Node) -> Result<Self, ManifestError> {
         let content = spec_without_reason(set).map(|spec| source.to_json(&spec)).transpose()?;
-        let mut spec = Self {
-            document: json!({"spec": content}),
-            origins: BTreeMap::new(),
-            start: source.at(set),
-        };
+        let mut spec = Self::from_json(content.unwrap_or_default(), Origins::new(), source.at(set));
         spec.record_origins(source, set);
         Ok(spec)
+    }
+
+    pub(super) fn from_json(content: Json, origins: Origins<'a>, start: Location<'a>) -> Self {
+        let document = Json::from_iter([("spec", content)]);
+        Self {
+            document,
+            origins,
+            start,
+        }
     }
 
     fn record_origins(&mut self, source: Source<'a>, document: &Node) {

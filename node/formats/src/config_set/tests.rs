@@ -98,6 +98,38 @@ fn doubtful_or_invalid_manifest_is_refused_without_its_values() {
 }
 
 #[test]
+fn helm_file_is_refused_with_advice_to_set_values_path() {
+    let template = "this looks like a Helm template";
+    for (text, line, cause) in [
+        (values("\n    {{- toYaml .Values.config | nindent 4 }}"), 6, template),
+        (values("\n{{ toYaml .Values.config | indent 4 }}"), 6, template),
+        (values("\n    a: {{ .Values.a | quote }}"), 6, template),
+        ("{{- if .Values.enabled }}\n".to_owned() + &values("{}"), 1, template),
+        ("config: {a: 1}\n".to_owned(), 1, "this is not a Kubernetes manifest"),
+    ] {
+        for part in [&format!("a.yaml, line {line}: {cause}"), "pullRequests.valuesPath"] {
+            assert_renders(&[("a.yaml", &text)], &part.into());
+        }
+    }
+}
+
+#[test]
+fn invalid_yaml_has_its_cause() {
+    for (text, cause) in [
+        ("[-]", "plain scalar cannot start with '-' followed by"),
+        ("[a}", "mismatched bracket '[' closed by '}'"),
+        (
+            "\n    a: |\n      {{ .text }}\n    b: *hunter2",
+            "while parsing node, found unknown anchor",
+        ),
+    ] {
+        assert_renders(&[("a.yaml", &values(text))], &format!("invalid YAML: {cause}").into());
+    }
+    let error = render_texts(&[("a.yaml", &values("@hunter2"))], None).expect_err("invalid");
+    assert_eq!(error.to_string(), "a.yaml, line 5: invalid YAML: unexpected character");
+}
+
+#[test]
 fn config_set_is_selected_by_name_among_documents_and_lists() {
     let item = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "listed"},
         "spec": {"prune": true}});
@@ -147,7 +179,16 @@ fn kustomization_applies_patches_that_select_the_config_set_in_its_order() {
         (targeted(json!({"name": "sho"})), &unchanged),
         (targeted(json!({"kind": "Pod", "labelSelector": "a=b"})), &unchanged),
         (targeted(json!({"labelSelector": "a=b"})), &json!("cannot tell")),
-        (targeted(json!({"name": "shop|cart"})), &json!("cannot tell")),
+        (targeted(json!({"name": "shop|cart"})), &changed),
+        (targeted(json!({"kind": "Deployment|StatefulSet"})), &unchanged),
+        (
+            targeted(json!({"kind": "^(Job|Cron.*)$", "labelSelector": "a"})),
+            &unchanged,
+        ),
+        (targeted(json!({"kind": "Config|Set"})), &unchanged),
+        (targeted(json!({"kind": "(?:Pod|ConfigSet)"})), &changed),
+        (targeted(json!({"kind": "Config(Map|Set)"})), &json!("cannot tell")),
+        (targeted(json!({"kind": "(Pod)|(ConfigSet)"})), &json!("cannot tell")),
         (json!([{"target": {}, "path": "unlisted.yaml"}]), &json!("add its file")),
         (operation("{op: replace, path: /spec/values/a, value: 2}"), &changed),
         (operation("{op: add, path: /metadata/labels/a, value: b}"), &unchanged),

@@ -11,16 +11,25 @@ use crate::tree::{Members, Node, NumberSpelling, ParseBudget, Value};
 
 /// Parses a YAML stream, and returns its non-empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
-    read_documents(text, false)
+    let mut documents = read_stream(text, false)?.documents;
+    documents.retain(|document| document.value != Value::Null);
+    Ok(documents)
+}
+
+pub(crate) struct Stream {
+    /// Includes the empty ones, as null.
+    pub(crate) documents: Vec<Node>,
+    /// The line and text of each key that Go resolves like an unquoted value.
+    pub(crate) unquoted_keys: BTreeSet<(usize, String)>,
 }
 
 /// Like [`read`], for a caller that must agree with Go's parser. Leaves folded and unquoted scalars other than null as
 /// [`Value::Styled`], and refuses the tags and merge keys that Go reads differently.
-pub(crate) fn read_like_go(text: &str) -> Result<Vec<Node>, SyntaxError> {
-    read_documents(text, true)
+pub(crate) fn read_like_go(text: &str) -> Result<Stream, SyntaxError> {
+    read_stream(text, true)
 }
 
-fn read_documents(text: &str, is_like_go: bool) -> Result<Vec<Node>, SyntaxError> {
+fn read_stream(text: &str, is_like_go: bool) -> Result<Stream, SyntaxError> {
     let mut reader = Reader {
         is_like_go,
         source: text,
@@ -28,6 +37,7 @@ fn read_documents(text: &str, is_like_go: bool) -> Result<Vec<Node>, SyntaxError
         anchors: BTreeMap::new(),
         budget: ParseBudget::default(),
         copied_bytes: 0,
+        unquoted_keys: BTreeSet::new(),
     };
     let mut documents = Vec::new();
     while let Some(event) = reader.events.next() {
@@ -36,8 +46,10 @@ fn read_documents(text: &str, is_like_go: bool) -> Result<Vec<Node>, SyntaxError
             documents.push(reader.read_node(event, 0)?);
         }
     }
-    documents.retain(|document| document.value != Value::Null);
-    Ok(documents)
+    Ok(Stream {
+        documents,
+        unquoted_keys: reader.unquoted_keys,
+    })
 }
 
 type SpannedEvent<'t> = (Event<'t>, Span);
@@ -49,6 +61,7 @@ struct Reader<'t, E> {
     anchors: BTreeMap<usize, Node>,
     budget: ParseBudget,
     copied_bytes: usize,
+    unquoted_keys: BTreeSet<(usize, String)>,
 }
 
 impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E> {
@@ -66,7 +79,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
         let value = if let Some((text, style)) = event.scalar() {
             if self.is_like_go && style == ScalarStyle::Folded {
-                Value::Styled(text.to_owned(), style)
+                Value::Styled(self.end_block_like_go(text, span)?.to_owned(), style)
             } else if self.is_like_go && style == ScalarStyle::Literal {
                 Value::Text(self.end_block_like_go(text, span)?.to_owned())
             } else if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
@@ -119,9 +132,13 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
             let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
             let Node { line, value: name } = self.read_node(event, depth)?;
+            let is_unquoted = self.is_like_go && !matches!(name, Value::Text(_));
             let name = written.or_else(|| name.scalar_text().map(str::to_owned));
             let reason = "a key is a mapping or a list; if this is a {{ template }}, quote it";
             let name = name.ok_or_else(|| SyntaxError::new(line, reason))?;
+            if is_unquoted {
+                self.unquoted_keys.insert((line, name.clone()));
+            }
             let value = self
                 .next_in_collection()?
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;

@@ -1,7 +1,7 @@
 //! Reads and writes config namespaces. Viewers read and admins write; a change that loosens governance becomes a
 //! publish request.
 
-mod released_clients;
+pub(super) mod released_clients;
 mod subresource;
 pub(super) mod warnings;
 

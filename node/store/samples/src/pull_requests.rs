@@ -52,6 +52,7 @@ pub fn namespace() -> ConfigNamespace {
             branch: "main".to_owned(),
             files: vec!["base.yaml".to_owned(), "prod.yaml".to_owned()],
             config_set: Some("payments".to_owned()),
+            values_path: None,
             min_native_approvals: 1,
         }),
     };

@@ -72,9 +72,11 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_key_limit = workflow_has(|it| it.max_keys_per_request.is_some());
     let has_approvers = workflow_has(|it| !it.approvers.is_empty());
     let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
+    let has_values_path = workflow_has(|it| it.pull_requests.as_ref().is_some_and(|it| it.values_path.is_some()));
     let has_all_copies = spec.history_retention.as_ref().is_some_and(|it| it.all_copies);
     let newest_first = [
         (4, "spec.historyRetention.allCopies", has_all_copies),
+        (4, "spec.workflow.pullRequests.valuesPath", has_values_path),
         (4, "spec.rollout", spec.rollout.is_some()),
         (4, "spec.workflow.autoUndo", workflow_has(|it| it.auto_undo.is_some())),
         (3, "spec.workflow.approvers", has_approvers),
@@ -109,7 +111,13 @@ mod tests {
             json!({"name": "chat", "url": "https://example.com/", "secretRef": {"name": "chat"}, "values": false});
         let rule = json!({"keys": ["db.*"], "subjects": ["group:dba"]});
         let source = json!({"forge": "git", "repository": "a/b", "repositoryId": 1, "branch": "main", "files": ["a"]});
+        let mut helm = source.clone();
+        helm["valuesPath"] = json!("config");
         for (mut spec, field) in [
+            (
+                json!({"workflow": {"pullRequests": helm}}),
+                Some("spec.workflow.pullRequests.valuesPath"),
+            ),
             (
                 json!({"workflow": {"approvers": [rule]}}),
                 Some("spec.workflow.approvers"),

@@ -153,6 +153,7 @@ function PullRequestSource({ source }: { source: Schemas["PullRequestSource"] })
             ["Branch", <Name text={source.branch} />],
             ["Files", source.files.map((file) => <Name key={file} text={file} />)],
             ["ConfigSet", source.configSet && <Visible text={source.configSet} />],
+            ["Helm values at", source.valuesPath && <Name text={source.valuesPath} />],
             [
               "In Confman",
               minimum > 0

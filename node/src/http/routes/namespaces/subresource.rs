@@ -1,7 +1,7 @@
 //! The settings of a namespace that can be read and replaced separately, such as `:roles`, and the dry run for
 //! `:schema`.
 
-use super::released_clients::hide_new_workflow_fields;
+use super::released_clients::hide_new_fields;
 use axum::body::Body;
 use confman_api::namespaces::{FreezeSettingView, RolesView, SchemaBindingView, WorkflowView};
 use confman_api::problem::{Problem, ProblemType};
@@ -78,8 +78,11 @@ pub(super) fn read(
             schema: governance.schema.clone(),
         }),
         Subresource::Workflow => {
-            let (mut workflow, review_rules) = (governance.workflow, governance.review_rules.clone());
-            hide_new_workflow_fields(workflow.as_mut().filter(|_| is_released_client(ctx.headers())));
+            let mut settings = namespace.settings.clone();
+            if is_released_client(ctx.headers()) {
+                hide_new_fields(&mut settings);
+            }
+            let (workflow, review_rules) = (settings.governance.workflow, settings.governance.review_rules);
             reply::json(&WorkflowView { workflow, review_rules })
         }
         Subresource::Freeze => reply::json(&FreezeSettingView {

@@ -7,7 +7,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::pull_request::Manifest;
 use confman_core::review_rules::PullRequestSource;
-use confman_formats::config_set::{ManifestFile, render};
+use confman_formats::config_set::{ManifestFile, render, render_helm_values};
 use serde::{Deserialize, Serialize};
 
 use super::api::{Api, MAX_PAGES};
@@ -72,14 +72,21 @@ pub(super) async fn read_manifest(
         let task = tokio::task::spawn_blocking(move || {
             let files = source.files.iter().zip(contents.iter().map(Option::as_deref));
             let files: Vec<_> = files.map(|(path, content)| ManifestFile { path, content }).collect();
-            render(&files, source.config_set.as_deref()).map_err(|error| error.to_string())
+            let manifest = match source.values_keys() {
+                Some(keys) => render_helm_values(&files, &keys),
+                None => render(&files, source.config_set.as_deref()),
+            };
+            manifest.map_err(|error| error.to_string())
         });
         Ok(task
             .await
             .unwrap_or_else(|_| Err("the files cannot be read".to_owned())))
     };
     let blobs: Vec<_> = entries.iter().map(|it| it.as_ref().map(|entry| &entry.sha)).collect();
-    let key = format!("manifest {:?}", (&source.config_set, &source.files, blobs));
+    let key = format!(
+        "manifest {:?}",
+        (&source.config_set, &source.values_path, &source.files, blobs)
+    );
     api.memoize(&key, rendering).await?.map_err(CheckError::NotCovered)
 }
 
