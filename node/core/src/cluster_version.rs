@@ -18,10 +18,8 @@ pub const CURRENT_RULES_VERSION: u16 = 4;
 pub const STAGED_READS_VERSION: u16 = 4;
 /// From this cluster version on, a request can be urgent, expiring or on standby, and scheduled requests compose.
 pub(crate) const TEMPORARY_CHANGES_VERSION: u16 = 4;
-/// From this cluster version on, the files of `workflow.pullRequests` can be Helm values files.
-pub(crate) const HELM_VALUES_VERSION: u16 = 4;
 /// From this cluster version on, sweeps erase, expire and re-encrypt stored values.
 pub(crate) const SWEEPS_VERSION: u16 = 4;
-/// From this cluster version on, the contributors of a pull request are those who wrote its change, and forges have bots
-/// and teams.
+/// From this cluster version on, the contributors of a pull request are those who wrote its change, forges have bots
+/// and teams, and the files can be Helm values files.
 pub const CONTRIBUTION_VERSION: u16 = 4;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::{HELM_VALUES_VERSION, REVIEW_RULES_VERSION};
+use crate::cluster_version::{CONTRIBUTION_VERSION, REVIEW_RULES_VERSION};
 use crate::digest::Digest;
 use crate::identity::{Forge, glob_matches};
 use crate::ids::ConfigKey;
@@ -106,8 +106,12 @@ impl ReviewRules {
     }
 
     pub(crate) fn min_cluster_version(&self) -> u16 {
-        if self.pull_requests.as_ref().is_some_and(|it| it.values_path.is_some() || it.repository_id == 0) {
-            HELM_VALUES_VERSION
+        if self
+            .pull_requests
+            .as_ref()
+            .is_some_and(|it| it.values_path.is_some() || it.repository_id == 0)
+        {
+            CONTRIBUTION_VERSION
         } else if self.is_empty() {
             1
         } else {

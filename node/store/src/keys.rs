@@ -70,6 +70,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::SchemaReference;
 use confman_core::publish_request::RequestState;
+use confman_core::sweep::Table;
 
 /// The format of both databases that this binary writes, and the only one that it reads. Format 1 had a `ConfigEntry`
 /// row for every key.
@@ -117,7 +118,7 @@ pub const IDEMPOTENCY_PREFIX: u8 = 0x42;
 pub const IDEMPOTENCY_BY_EXPIRY_PREFIX: u8 = 0x43;
 pub const API_KEYS_BY_HASH_PREFIX: u8 = 0x44;
 pub const OPEN_REQUESTS_BY_SUBTREE_PREFIX: u8 = 0x45;
-pub(crate) const COMMENTS_PREFIX: u8 = 0x46;
+const COMMENTS_PREFIX: u8 = 0x46;
 pub const VERSIONS_PREFIX: u8 = 0x20;
 pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
 pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
@@ -151,6 +152,18 @@ impl Family {
             Self::History => "history",
             Self::Audit => "audit",
         }
+    }
+}
+
+pub(crate) const fn table_prefix(table: Table) -> u8 {
+    match table {
+        Table::Versions => VERSIONS_PREFIX,
+        Table::Requests => REQUESTS_PREFIX,
+        Table::Drafts => DRAFTS_PREFIX,
+        Table::Comments => COMMENTS_PREFIX,
+        Table::Audit => AUDIT_EVENTS_PREFIX,
+        Table::Idempotency => IDEMPOTENCY_PREFIX,
+        Table::Namespaces => NAMESPACES_PREFIX,
     }
 }
 

@@ -127,7 +127,7 @@ impl StoreStats {
             sizes.into_iter().sum()
         };
         let requests = prefix_bytes(&REQUEST_PREFIXES);
-        let comments = prefix_bytes(&[keys::COMMENTS_PREFIX]);
+        let comments = prefix_bytes(&[keys::table_prefix(confman_core::sweep::Table::Comments)]);
         let idempotency = prefix_bytes(&[keys::IDEMPOTENCY_PREFIX, keys::IDEMPOTENCY_BY_EXPIRY_PREFIX]);
         let other = family_bytes(Family::State).saturating_sub(requests + comments + idempotency);
         [

@@ -15,15 +15,7 @@ impl SnapshotView<'_> {
         after: Option<Vec<u8>>,
         mut budget: PageBudget,
     ) -> Result<Page<Row, Vec<u8>>, ReadError> {
-        let prefix = vec![match table {
-            Table::Versions => keys::VERSIONS_PREFIX,
-            Table::Requests => keys::REQUESTS_PREFIX,
-            Table::Drafts => keys::DRAFTS_PREFIX,
-            Table::Comments => keys::COMMENTS_PREFIX,
-            Table::Audit => keys::AUDIT_EVENTS_PREFIX,
-            Table::Namespaces => keys::NAMESPACES_PREFIX,
-            Table::Idempotency => keys::IDEMPOTENCY_PREFIX,
-        }];
+        let prefix = vec![keys::table_prefix(table)];
         let range = RangeScan::for_prefix(Family::for_key(&prefix), prefix).starting_after(after);
         let (mut items, mut last) = (Vec::new(), Vec::new());
         let has_more = self.scan(range, &mut budget, |key, bytes| {

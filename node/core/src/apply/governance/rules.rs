@@ -36,7 +36,8 @@ pub(crate) fn check_settings<V: StateView>(
     context: &Context<'_, V>,
     settings: &NamespaceSettings,
 ) -> Result<(), Rejection> {
-    if settings.governance.review_rules.lacks_repository_id() && context.cluster()?.version < CONTRIBUTION_VERSION {
+    let source = settings.governance.review_rules.pull_requests.as_ref();
+    if source.is_some_and(|it| it.repository_id == 0) && context.cluster()?.version < CONTRIBUTION_VERSION {
         return Err(invalid_field(
             "workflow.pullRequests.repositoryId",
             "must be set before cluster version 4",

@@ -318,16 +318,16 @@ fn adopted_cluster_is_never_bootstrapped_again() {
     };
     let starting = plan_with(vec![None, Some(node_status(None, None)), None]);
     assert!(
-        starting.starts_with("apply 6 => Forming(Cause { reason: Adopting,"),
+        starting.starts_with("apply 7 => Forming(Cause { reason: Adopting,"),
         "{starting}"
     );
     let empty = plan_with(vec![Some(node_status(None, None)); 3]);
     assert!(
-        empty.starts_with("apply 6 => Stalled(Cause { reason: NothingToAdopt,"),
+        empty.starts_with("apply 7 => Stalled(Cause { reason: NothingToAdopt,"),
         "{empty}"
     );
     let adopted = plan_with(vec![Some(node_status(None, Some("cluster-0"))); 3]);
-    assert!(adopted.starts_with("apply 6 => Steady"), "{adopted}");
+    assert!(adopted.starts_with("apply 7 => Steady"), "{adopted}");
 }
 
 #[test]
