@@ -171,6 +171,29 @@ async fn direct_pusher_is_barred_and_one_other_approval_publishes() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs GitHub's API description; run `make github`"]
+async fn keeping_an_old_value_in_an_update_is_writing_it() {
+    let harness = Harness::start(1).await;
+    let id = harness.add_repository().await;
+    let first = harness.sync(id, |it| merge_approved(it, "a", 1)).await;
+    harness.wait_published(&first).await;
+    let second = harness.sync(id, |repository| {
+        // Pull request 2 changes no value.
+        repository.open("eve", &[]);
+        merge_approved(repository, "a", 2);
+    });
+    harness.wait_published(&second.await).await;
+    let request = harness.sync(id, |repository| {
+        repository.update_branch_keeping_values(2, "pat");
+        repository.review(2, "pat", "APPROVED");
+        repository.merge(&[2], Merge);
+    });
+    let request = request.await;
+    harness.wait(&request, PENDING, &["not counted: pat wrote"]).await;
+    assert_barred(&harness, "pat", &request).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
 async fn teams_make_people_without_aliases_or_ids() {
     let harness = Harness::start_with(1, |identity| {
         identity["aliases"] = json!({});

@@ -179,6 +179,13 @@ impl Repository {
         self.move_head(number, user, commit);
     }
 
+    /// Merges `main` into the pull request as `git merge -s ours` does.
+    pub(super) fn update_branch_keeping_values(&mut self, number: usize, user: &'static str) {
+        let head = self.pull(number).head;
+        let commit = self.commit(vec![head, self.main], self.commits[head].values.clone(), user, user);
+        self.move_head(number, user, commit);
+    }
+
     pub(super) fn review(&mut self, number: usize, user: &str, state: &str) {
         let review = json!({"id": self.pull(number).reviews.len() + 1, "user": account(user), "state": state,
             "commit_id": self.head(number), "submitted_at": time(self.tick(number))});

@@ -124,7 +124,8 @@ impl Repository<'_> {
         for step in moves {
             // A branch's creation counts as a push from the merge base.
             let Some(from) = step.from.or(subject.base) else { break };
-            let changed = self.changed_parts(&open, [from, step.to], subject.renames).await?;
+            let mut changed = self.changed_parts(&open, [from, step.to], subject.renames).await?;
+            changed.extend(self.overridden_parts(&(&open - &changed), step, subject).await?);
             let ends = [from.clone(), step.to.clone()];
             if changed.is_empty() {
                 trace.carried.push(ends);
@@ -160,6 +161,23 @@ impl Repository<'_> {
             }
         }
         Ok(trace)
+    }
+
+    /// Those of the `kept` parts that differ between the merge bases before and after `step`. Keeping a branch's value
+    /// against a newer one, as `git merge -s ours` does, changes the diff although the branch's files stay the same.
+    async fn overridden_parts(&self, kept: &Parts, step: &Move<'_>, subject: Subject<'_>) -> Result<Parts> {
+        let Some((base, from)) = subject.base.zip(step.from).filter(|_| !kept.is_empty()) else {
+            return Ok(Parts::new());
+        };
+        let finding = async {
+            let before = self.merge_base(base, from).await?;
+            let after = self.merge_base(base, step.to).await?;
+            self.differing_parts(kept, [&before, &after], subject.renames).await
+        };
+        match Box::pin(finding).await {
+            Err(CheckError::NotFound) => Ok(kept.clone()),
+            parts => parts,
+        }
     }
 
     /// Returns who answers for the change that `push` made, and whether it is exactly that of a pull request.

@@ -133,6 +133,9 @@ struct PushedCommit {
 /// Gitea has no endpoint for a merge base. It is the newest parent at which the commits that `branch` lacks end.
 async fn merge_base(api: &Api<'_>, branch: &ObjectId, commit: &ObjectId) -> Result<ObjectId> {
     let commits = list_commits(api, commit, branch).await?;
+    if commits.is_empty() {
+        return Ok(commit.clone());
+    }
     let parents = commits.iter().flat_map(|commit| &commit.parents).map(|it| &it.sha);
     let shared: BTreeSet<_> = parents.filter(|id| commits.iter().all(|it| it.sha != **id)).collect();
     let mut newest = *shared.first().ok_or(CheckError::NotFound)?;
