@@ -160,6 +160,19 @@ impl Baseline {
             .collect()
     }
 
+    /// Whether `manifest` has the live value of `key`, which the request changes.
+    pub fn is_live_in(&self, manifest: &Manifest, key: &ConfigKey) -> bool {
+        let value = manifest.values.get(key).copied();
+        self.changes.get(key).is_some_and(|it| it.live == value)
+    }
+
+    /// Whether the requested value of `key` was rejected, or the key was written outside Git, since `pushed_at`.
+    pub fn is_overruled(&self, key: &ConfigKey, pushed_at: Timestamp) -> bool {
+        let (value, mut rejected) = (self.values.get(key).copied(), self.ledger.rejected.iter());
+        self.changes.get(key).is_some_and(|it| it.written_at >= Some(pushed_at))
+            || rejected.any(|it| it.key == *key && it.value == value && it.at >= pushed_at)
+    }
+
     /// Adds the files, the cause and the remedy to `why`. `last` is about the key of `why`, and may be of any age.
     pub fn explain(&self, why: &Uncovered, source: &PullRequestSource, last: Option<LastChange<'_>>) -> String {
         let pull = last.map_or_else(

@@ -223,7 +223,7 @@ impl Repository<'_> {
         if keys.is_empty() {
             return Ok(None);
         }
-        let found = Box::pin(self.attribute_tip(&ObjectId::parse(&tip)?, keys)).await?;
+        let found = Box::pin(self.attribute_tip(&ObjectId::parse(&tip)?, keys, baseline)).await?;
         Ok(Some(Writers {
             source,
             pushers: distinct(found.pushers),
@@ -325,6 +325,7 @@ impl Repository<'_> {
                 parts: &parts,
                 last,
                 base: Some(&change.base),
+                live: None,
                 renames: &change.renames,
                 depth: 0,
             };

@@ -194,6 +194,38 @@ async fn keeping_an_old_value_in_an_update_is_writing_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs GitHub's API description; run `make github`"]
+async fn later_push_does_not_hide_the_writer_of_an_unpublished_value() {
+    let harness = Harness::start(1).await;
+    let id = harness.add_repository().await;
+    let first = harness.sync(id, |it| merge_approved(it, "a", 1)).await;
+    harness.wait_published(&first).await;
+    let request = harness.sync(id, |repository| {
+        let number = repository.open("pat", &[("a", 2)]);
+        repository.merge(&[number], Squash);
+        repository.push_to_main(&[("a", 3)]);
+    });
+    let request = request.await;
+    harness
+        .wait(&request, PENDING, &["written by user:corp/eve, user:corp/pat"])
+        .await;
+    assert_barred(&harness, "pat", &request).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn rejected_push_keeps_the_extra_approval() {
+    let harness = Harness::start(1).await;
+    let id = harness.add_repository().await;
+    let rejected = harness.sync(id, |it| it.push_to_main(&[("a", 1)])).await;
+    harness.user("pam").decide(&rejected, "reject").await.assert_status(200);
+    let request = harness.sync(id, |_| {}).await;
+    harness.wait(&request, PENDING, &["written by user:corp/eve"]).await;
+    let approved = harness.user("pat").decide(&request, "approve").await;
+    assert_eq!(approved.json()["state"], PENDING);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
 async fn teams_make_people_without_aliases_or_ids() {
     let harness = Harness::start_with(1, |identity| {
         identity["aliases"] = json!({});

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::ids::{ConfigKey, Timestamp};
-use confman_core::pull_request::{ForgeUser, Manifest};
+use confman_core::pull_request::{Baseline, ForgeUser, Manifest};
 
 use super::api::MAX_PAGES;
 use super::dialect::Answer;
@@ -40,11 +40,24 @@ pub(super) struct Attribution {
 pub(super) struct Subject<'a> {
     pub(super) parts: &'a Parts,
     pub(super) last: &'a ObjectId,
-    /// Has the values that the change replaces. Without it, only the latest change of each part counts.
+    /// Has the values that the change replaces.
     pub(super) base: Option<&'a ObjectId>,
+    /// Takes the place of `base` for a change that replaces the live values.
+    pub(super) live: Option<&'a Baseline>,
     pub(super) renames: &'a [ChangedFile],
     /// How many pull requests were followed to get here.
     pub(super) depth: u8,
+}
+
+impl Subject<'_> {
+    /// Those of the `parts` that were rejected, undone or written outside Git after `push` changed them.
+    fn overruled_parts(&self, parts: &Parts, push: Option<&Push>) -> Parts {
+        let Some((live, push)) = self.live.zip(push) else {
+            return Parts::new();
+        };
+        let keys = parts.iter().flatten().filter(|key| live.is_overruled(key, push.at));
+        keys.cloned().map(Some).collect()
+    }
 }
 
 #[derive(Default)]
@@ -81,8 +94,13 @@ impl Repository<'_> {
         Ok((trace.found, pushes))
     }
 
-    /// Finds who last changed each of `keys` on the branch, which is at `tip`.
-    pub(super) async fn attribute_tip(&self, tip: &ObjectId, keys: BTreeSet<ConfigKey>) -> Result<Attribution> {
+    /// Finds who has changed each of `keys` on the branch, which is at `tip`, since it had the `live` value.
+    pub(super) async fn attribute_tip(
+        &self,
+        tip: &ObjectId,
+        keys: BTreeSet<ConfigKey>,
+        live: &Baseline,
+    ) -> Result<Attribution> {
         let parts: Parts = keys.into_iter().map(Some).chain([None]).collect();
         let (branch, now) = (self.source.branch.as_str(), now());
         let span = Span {
@@ -96,6 +114,7 @@ impl Repository<'_> {
             parts: &parts,
             last: tip,
             base: None,
+            live: Some(live),
             renames: &[],
             depth: 0,
         };
@@ -136,6 +155,7 @@ impl Repository<'_> {
                     parts: &changed,
                     last: step.to,
                     base: Some(from),
+                    live: None,
                     ..subject
                 };
                 let (writers, is_merge) = self.credit(branch, push, pushed).await?;
@@ -146,10 +166,10 @@ impl Repository<'_> {
             } else {
                 is_known = false;
             }
-            let unsettled = match subject.base {
-                Some(base) => self.differing_parts(&changed, [base, from], subject.renames).await?,
-                None => Parts::new(),
-            };
+            // An overruled push does not show that its writer still wants the change.
+            let overruled = subject.overruled_parts(&changed, step.push);
+            is_known &= overruled.is_empty();
+            let unsettled = self.unsettled_parts(&(&changed - &overruled), from, subject).await?;
             for part in &changed - &unsettled {
                 open.remove(&part);
                 trace.origins.push((part, from.clone()));
@@ -161,6 +181,20 @@ impl Repository<'_> {
             }
         }
         Ok(trace)
+    }
+
+    /// Those of the `parts` that do not have the replaced value at `commit`. Terms have no live value, so without a base
+    /// only their latest change counts.
+    async fn unsettled_parts(&self, parts: &Parts, commit: &ObjectId, subject: Subject<'_>) -> Result<Parts> {
+        if let Some(base) = subject.base {
+            return self.differing_parts(parts, [base, commit], subject.renames).await;
+        }
+        let manifest = self.try_manifest(commit, subject.renames).await?;
+        let mut parts = parts.clone();
+        if let Some((live, manifest)) = subject.live.zip(manifest) {
+            parts.retain(|part| part.as_ref().is_some_and(|key| !live.is_live_in(&manifest, key)));
+        }
+        Ok(parts)
     }
 
     /// Those of the `kept` parts that differ between the merge bases before and after `step`. Keeping a branch's value
