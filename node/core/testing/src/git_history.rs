@@ -131,7 +131,7 @@ impl GitWorld {
                 self.last_writer = Some(author);
             }
             GitAction::Push(edit) => {
-                (self.branch.files, self.last_writer) = (self.files_with(edited(tip, edit)), Some("ada"))
+                (self.branch.files, self.last_writer) = (self.files_with(edited(tip, edit)), Some("ada"));
             }
             GitAction::Sync(who) => self.submit(who, tip),
             GitAction::Ask(edit) => self.submit("ada", edited(self.live().map(|(_, value)| value), edit)),

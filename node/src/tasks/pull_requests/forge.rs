@@ -295,10 +295,10 @@ impl Repository<'_> {
         }
         let accounts = commits.iter().flat_map(|commit| [&commit.author, &commit.committer]);
         let users = accounts.map(|account| Account::to_user(account.as_ref()));
-        let pushers = pushes.pushers(pull, last);
+        let recorded = pushes.pushers(pull, last);
         let found = Attribution {
-            is_complete: pushers.is_some(),
-            pushers: pushers.unwrap_or_default(),
+            is_complete: recorded.is_some(),
+            pushers: recorded.unwrap_or_default(),
             named: users.filter(|user| user.id > 0).collect(),
         };
         Ok((found, pushes))

@@ -69,6 +69,8 @@ struct Trace {
     merges: Vec<[ObjectId; 2]>,
     /// The ends of the pushes that changed no part, such as a rebase.
     carried: Vec<[ObjectId; 2]>,
+    /// Whether a part came by a push that merged no pull request.
+    has_plain_push: bool,
 }
 
 impl Repository<'_> {
@@ -87,7 +89,8 @@ impl Repository<'_> {
             (Trace::default(), Pushes::new(Recording::default()))
         };
         let mut named = Box::pin(self.named_by_commits(&commits, &trace, subject)).await?;
-        if !trace.found.is_complete {
+        // A plain push can carry another's commits unnoticed, so whoever proposes it for this branch answers for it too.
+        if !trace.found.is_complete || trace.has_plain_push {
             named.push(Account::to_user(pull.user.as_ref()));
         }
         trace.found.named.extend(named.into_iter().filter(|user| user.id > 0));
@@ -162,6 +165,7 @@ impl Repository<'_> {
                 is_known &= writers.is_complete;
                 trace.found.pushers.extend(writers.pushers);
                 trace.found.named.extend(writers.named);
+                trace.has_plain_push |= !is_merge;
                 trace.merges.extend(is_merge.then_some(ends));
             } else {
                 is_known = false;

@@ -311,14 +311,10 @@ mod tests {
             let (last, [opened_at, merged_at]) =
                 (id("f").expect("an ID"), [10_000, 100_000].map(Timestamp::from_millis));
             let show = |it: &Move<'_>| {
-                let pusher = it
+                let by = it
                     .push
                     .map_or_else(|| "?".to_owned(), |push| push.pusher.id.to_string());
-                format!(
-                    "{:.1}>{:.1}:{pusher}",
-                    it.from.map_or("", ObjectId::as_str),
-                    it.to.as_str()
-                )
+                format!("{:.1}>{:.1}:{by}", it.from.map_or("", ObjectId::as_str), it.to.as_str())
             };
             let moves: Vec<_> = pushes
                 .moves_back(&last, opened_at, merged_at)
