@@ -73,6 +73,7 @@ impl History {
                 writers.clear();
             } else if value != *current {
                 writers.insert(who);
+                writers.extend(matches!(action, Action::Push(..)).then_some(self.opener));
             }
             *current = value;
         }
