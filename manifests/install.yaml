@@ -885,8 +885,8 @@ spec:
                         type: string
                       files:
                         description: |-
-                          1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
-                          precedence.
+                          1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches, or with `valuesPath`
+                          a chart's `values.yaml`, followed by other values files. Later files take precedence.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -916,16 +916,25 @@ spec:
                       repositoryId:
                         description: |-
                           The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                          could take after a rename or deletion.
+                          could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
+                          verify a pull request.
                         format: int64
-                        minimum: 1.0
+                        minimum: 0.0
                         type: integer
+                      valuesPath:
+                        description: |-
+                          Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
+                          Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
+                          `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                        maxLength: 256
+                        minLength: 1
+                        nullable: true
+                        type: string
                     required:
                     - branch
                     - files
                     - forge
                     - repository
-                    - repositoryId
                     type: object
                   requireApproval:
                     description: |-
@@ -2665,6 +2674,7 @@ spec:
                   Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
                   expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
                   `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
+                  `Succeeded` is `True` once the spec is approved, live and delivered, `False` if that has failed, and else `Unknown`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -3167,8 +3177,8 @@ spec:
                             type: string
                           files:
                             description: |-
-                              1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
-                              precedence.
+                              1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches, or with `valuesPath`
+                              a chart's `values.yaml`, followed by other values files. Later files take precedence.
                             items:
                               maxLength: 256
                               minLength: 1
@@ -3198,16 +3208,25 @@ spec:
                           repositoryId:
                             description: |-
                               The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                              could take after a rename or deletion.
+                              could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
+                              verify a pull request.
                             format: int64
-                            minimum: 1.0
+                            minimum: 0.0
                             type: integer
+                          valuesPath:
+                            description: |-
+                              Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
+                              Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
+                              `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                            maxLength: 256
+                            minLength: 1
+                            nullable: true
+                            type: string
                         required:
                         - branch
                         - files
                         - forge
                         - repository
-                        - repositoryId
                         type: object
                       requireApproval:
                         description: |-
@@ -3324,6 +3343,14 @@ spec:
                     items:
                       description: A Git host that the nodes ask about pull requests.
                       properties:
+                        bots:
+                          description: Up to 64 names of accounts that are never people, even with an alias, such as `renovate`. Needs cluster version 4.
+                          items:
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          maxItems: 64
+                          type: array
                         caPem:
                           description: 'PEM CA certificates to trust when connecting to the forge. Default: public CAs.'
                           maxLength: 65536
@@ -3363,6 +3390,15 @@ spec:
                               type: string
                           required:
                           - name
+                          type: object
+                        teams:
+                          additionalProperties:
+                            type: string
+                          description: |-
+                            Map of up to 64 teams to groups, such as `acme/platform: group:platform`. A team's members count as people
+                            without an alias, and have the group's roles when they review a pull request. This trusts whoever maintains the
+                            team. Needs cluster version 4.
+                          maxProperties: 64
                           type: object
                         type:
                           description: 'The forge''s API: `github` (including GitHub Enterprise) or `gitea` (including Forgejo).'

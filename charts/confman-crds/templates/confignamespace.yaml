@@ -872,8 +872,8 @@ spec:
                         type: string
                       files:
                         description: |-
-                          1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches. Later files take
-                          precedence.
+                          1 to 16 paths from the repository's root: a `ConfigSet` manifest, followed by its patches, or with `valuesPath`
+                          a chart's `values.yaml`, followed by other values files. Later files take precedence.
                         items:
                           maxLength: 256
                           minLength: 1
@@ -903,16 +903,25 @@ spec:
                       repositoryId:
                         description: |-
                           The repository's numeric ID, which is `id` in the forge's API. It pins the repository, whose name someone else
-                          could take after a rename or deletion.
+                          could take after a rename or deletion. Default, from cluster version 4: the ID that the nodes find when they first
+                          verify a pull request.
                         format: int64
-                        minimum: 1.0
+                        minimum: 0.0
                         type: integer
+                      valuesPath:
+                        description: |-
+                          Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
+                          Write a dot in a key as `\.`. If the path ends in `.values`, the keys beside that one are the rest of the
+                          `ConfigSet`'s spec. Excludes `configSet`, and needs cluster version 4. Default: `files` are manifests.
+                        maxLength: 256
+                        minLength: 1
+                        nullable: true
+                        type: string
                     required:
                     - branch
                     - files
                     - forge
                     - repository
-                    - repositoryId
                     type: object
                   requireApproval:
                     description: |-

@@ -265,6 +265,7 @@ spec:
                   Conditions: `Ready` (the live values equal the spec, apart from temporary ones; or the edit is on standby or has
                   expired), `Approved`, `Drifted`, `Conflict`, `Reconciling`,
                   `Stalled`, `PullRequestVerified` (with `workflow.pullRequests`) and, with rollouts or a watch, `Delivered`.
+                  `Succeeded` is `True` once the spec is approved, live and delivered, `False` if that has failed, and else `Unknown`.
                 items:
                   properties:
                     lastTransitionTime:
