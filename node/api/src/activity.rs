@@ -9,7 +9,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::audit::OmissionReason;
-use crate::diff::present;
+use crate::diff::{SettingsDiffView, present};
 
 /// One atomic change to a namespace's values or settings.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -40,6 +40,9 @@ pub struct ActivityView {
     /// The request that was published or undone. Absent if the caller may not read `namespace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<ActivityRequest>,
+    /// The old and new settings, from cluster version 4 on. Absent if the caller may not read `namespace`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<SettingsDiffView>,
     /// The changed keys, in the request's order. Only `config.` actions have values.
     pub keys: Vec<ActivityKey>,
 }

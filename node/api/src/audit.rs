@@ -21,6 +21,7 @@ pub use self::bookmark::{AuditBookmark, InvalidBookmark};
 pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
 pub use crate::compat::audit::*;
 use crate::config::PositionView;
+use crate::diff::SettingsDiffView;
 
 /// One audit event. Its `hash` is the SHA-256 of the event's canonical JSON (RFC 8785) without the `hash` member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -197,6 +198,8 @@ pub struct AuditEventSchema {
     change: Option<AuditChangeSchema>,
     /// The publish request that the event belongs to.
     workflow: Option<AuditWorkflowSchema>,
+    /// With `values=true`: the old and new settings, from cluster version 4 on. Not hashed.
+    settings: Option<SettingsDiffView>,
     /// The actor's comment.
     comment: Option<String>,
     /// W3C trace ID of the request that caused the event.

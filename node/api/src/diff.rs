@@ -60,6 +60,29 @@ pub struct BinaryView {
     pub digest: Digest,
 }
 
+/// The old and new settings of a namespace, a key or the cluster, without the members that are equal. A list is given
+/// whole, and an inline schema as JSON. For a past change, the paths and header values of webhooks are hidden, and so
+/// are the changed parts of a schema beyond 32 KiB.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct SettingsDiffView {
+    /// The old settings; `null` if the namespace did not exist.
+    #[schema(value_type = Value)]
+    pub before: Box<RawValue>,
+    /// The new settings; `null` if the namespace is deleted.
+    #[schema(value_type = Value)]
+    pub after: Box<RawValue>,
+}
+
+impl SettingsDiffView {
+    /// Builds the view from two JSON texts, or returns `None` if one is not JSON.
+    pub fn from_json(before: String, after: String) -> Option<Self> {
+        Some(Self {
+            before: RawValue::from_string(before).ok()?,
+            after: RawValue::from_string(after).ok()?,
+        })
+    }
+}
+
 /// A `deserialize_with` helper that deserializes a field that is present as `Some`, even if it is `null`.
 pub(crate) fn present<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Option<T>, D::Error> {
     T::deserialize(deserializer).map(Some)

@@ -53,6 +53,13 @@ pub struct VersionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
+    /// Who asked for the version: its requester, or whoever wrote, rolled back or undid. Nodes before 0.4 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, example = "user:ada")]
+    pub author: Option<Principal>,
+    /// The author's reason.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
     /// Who published the version: the last approver, or the writer if no approval was required.
     #[schema(value_type = String, example = "user:bob")]
     pub published_by: Principal,
@@ -69,8 +76,8 @@ pub struct VersionView {
 }
 
 impl VersionView {
-    /// Builds the view of `version`, with `live` and `pinned` left false for the caller to set. The value is included
-    /// if `values` is true and the version is not sensitive.
+    /// Builds the view of `version`, leaving `live`, `pinned`, `author` and `reason` for the caller to set. The value is
+    /// included if `values` is true and the version is not sensitive.
     pub fn from_version(version: Version, values: bool) -> Self {
         let hidden = is_value_hidden(&version);
         let value = version.value.as_ref().filter(|_| values && !hidden);
@@ -86,6 +93,8 @@ impl VersionView {
             erased: version.is_erased(),
             published_at: version.published_at,
             expires_at: version.expires_at(),
+            author: None,
+            reason: None,
             published_by: version.published_by,
             approvers: version.approvers,
             request_id: version.request_id,

@@ -25,6 +25,7 @@
 pub mod activity;
 pub mod api_keys;
 pub mod approval_status;
+pub mod attention;
 pub mod audit;
 pub mod change_set;
 #[cfg(feature = "client")]

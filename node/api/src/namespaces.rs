@@ -83,6 +83,9 @@ pub struct EffectiveSettingsView {
     /// The approver rules of the namespace and of all its ancestors, nearest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub approver_rules: Vec<EffectiveRuleView>,
+    /// How many namespaces below this one the caller may not read. Counted only when a single namespace is read.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hidden_descendants: Option<usize>,
     /// The rules that the people with roles here cannot meet. Each warning's key names the setting.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
@@ -137,6 +140,7 @@ impl NamespaceView {
             inherits_from: ancestors.map(|ancestor| ancestor.path.clone()).collect(),
             freeze: FreezeView::active_at(lineage, now),
             protect_inherited: None,
+            hidden_descendants: None,
             approver_rules: approver_rules(lineage)
                 .map(|(path, rule)| EffectiveRuleView::new(path, rule))
                 .collect(),

@@ -19,9 +19,10 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::approval_status::{ApprovalCountView, OwnApprovalView, PullRequestsView, UnmetRuleView};
+use crate::attention::AttentionView;
 use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
-use crate::diff::{DiffView, present};
+use crate::diff::{DiffView, SettingsDiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::erasure::RequestErasureView;
 use crate::temporary::TemporaryView;
@@ -220,10 +221,13 @@ impl WaitingView {
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
     /// The diff against the base value (own or inherited), or against the governance in effect. Absent once the base
-    /// version is no longer retained, and for a decided governance change. For a change set, each path begins with the
-    /// key, and the entry of a secret has no content.
+    /// version is no longer retained, and for a governance change that was decided before cluster version 4. For a
+    /// change set, each path begins with the key, and the entry of a secret has no content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<DiffView>,
+    /// For a change of settings: those that it changes or, if it was closed unpublished, asked to change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub settings: Option<SettingsDiffView>,
     /// The key's latest version, counting deletions; 0 if it has none. If this differs from `baseVersion`, approving
     /// the request publishes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -439,6 +443,9 @@ pub struct PublishRequestItem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub changed_keys: Vec<ConfigKey>,
+    /// With `waiting-for=author`: what the request needs from the caller.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attention: Vec<AttentionView>,
 }
 
 /// The approvers of the request's pull requests, followed by those in Confman.
@@ -482,6 +489,7 @@ impl PublishRequestItem {
             waiting: None,
             undo_until: None,
             changed_keys: Vec::new(),
+            attention: Vec::new(),
         }
     }
 }

@@ -7,6 +7,7 @@
 //! 3. The handler checks the rules: `workflow` for requests, `governance` for settings, `validation` for schemas.
 //! 4. `journal` collects the changed rows, audit events and webhook deliveries.
 //! 5. `staging` holds the changed values back from the applications that a rollout protects.
+//! 6. `settings_history` keeps the old and new settings.
 //!
 //! Nothing here writes. The store commits the returned changes atomically.
 
@@ -19,6 +20,7 @@ mod inheritance;
 mod journal;
 mod permission;
 mod request_status;
+mod settings_history;
 mod staging;
 mod steps;
 mod validation;
@@ -72,6 +74,7 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
         Ok(Some(replayed)) => Ok(replayed),
         Ok(None) => commands::dispatch(&context, &proposal.command).and_then(|mut update| {
             staging::stage_changes(&context, &proposal.command, &mut update.changes)?;
+            settings_history::record_settings(&context, &mut update.changes)?;
             idempotency::record_outcome(&context, proposal, update)
         }),
         Err(error) => Err(error),

@@ -11,6 +11,8 @@ pub(crate) const RELEASE_WITHDRAWS_VERSION: u16 = 4;
 /// From this cluster version on, settings change field by field, and deleting or recreating a namespace needs what the
 /// direct change would need.
 pub const COMPOSABLE_SETTINGS_VERSION: u16 = 4;
+/// From this cluster version on, the old and new settings of each change are kept.
+pub(crate) const SETTINGS_HISTORY_VERSION: u16 = 4;
 /// From this cluster version on, approver rules match every spelling of a setting and apply as they are now, and a
 /// request that lacks approvals returns to review.
 pub const CURRENT_RULES_VERSION: u16 = 4;

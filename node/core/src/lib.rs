@@ -49,6 +49,7 @@ pub mod safeguards;
 pub mod schema;
 pub mod schema_text;
 pub mod setting_name;
+pub mod settings_diff;
 pub mod stamp;
 pub mod state;
 pub mod sweep;

@@ -147,8 +147,8 @@ impl MemoryState {
                     *stored = *event;
                 }
             }
-            // This row only indexes audit events for queries. Apply never reads it, so it is not stored here.
-            Change::ListInheritedEvent { .. } => {}
+            // These rows only serve queries of the audit log. Apply never reads them, so they are not stored here.
+            Change::ListInheritedEvent { .. } | Change::PutSettingsRecord(_) => {}
         }
     }
 

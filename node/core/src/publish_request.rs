@@ -370,6 +370,14 @@ impl PublishRequest {
         self.changes().next().filter(|_| !self.is_change_set())?.value
     }
 
+    /// Estimates the size of the request's changes, for reads that have a budget.
+    pub fn value_bytes(&self) -> usize {
+        let values = self.changes().map(|change| change.value);
+        values
+            .map(|it| 64 + it.map_or(0, |value| value.canonical_bytes().len()))
+            .sum()
+    }
+
     /// Returns whether any value must be masked, because the schema marks it as secret or it is stored as one.
     pub fn has_masked_values(&self) -> bool {
         self.changes().any(|change| change.is_masked())

@@ -13,6 +13,7 @@ use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
+use crate::settings_diff::SettingsRecord;
 use crate::webhook::{Delivery, TargetHealth};
 
 /// Read access to the replicated state as it was before the entry being applied.
@@ -234,6 +235,8 @@ pub enum Change {
     AppendAudit(Box<AuditEvent>),
     /// Overwrites an audit event with its erased form.
     ReplaceAudit(Box<AuditEvent>),
+    /// Stores the old and new settings of an audit event under that event's log index and sequence number.
+    PutSettingsRecord(Box<SettingsRecord>),
     /// Adds an ancestor's audit event to the audit view of a namespace whose effective values it changed.
     ListInheritedEvent {
         /// The descendant whose audit view lists the event.

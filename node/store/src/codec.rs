@@ -89,6 +89,7 @@ pub enum Kind {
     TargetHealth = 41,
     IdempotencyRecord = 42,
     Comment = 43,
+    SettingsRecord = 44,
     SnapshotManifest = 32,
     Identity = 33,
     /// The durability floor: a lower bound on the entries and vote that this node has acknowledged.

@@ -4,6 +4,7 @@
 
 mod activity;
 mod approver_rules;
+mod attention;
 mod audit;
 mod audit_values;
 mod azure;
@@ -14,6 +15,7 @@ mod canary;
 mod catch_up;
 mod certificate_logins;
 mod certificates;
+mod change_records;
 mod change_sets;
 mod cluster;
 mod comments;

@@ -223,7 +223,27 @@ async fn changes_are_planned_edited_compared_and_promoted() {
     assert_shows(&output, 0, &["0 of 1 approvals"]);
     assert_shows(&fixture.confirm("approve --context bob"), 0, &["3 keys"]);
     let output = fixture.run("kubectl confman compare payments shop --exit-code");
-    assert_shows(&output, 0, &["the same values"]);
+    assert_shows(&output, 0, &["the same values", "--recursive includes those"]);
+    let output = fixture.run("kubectl confman compare payments shop -R --exit-code");
+    assert_shows(&output, 7, &["Only below /teams/payments: eu"]);
+    let mut spec = World::payments_spec();
+    spec["path"] = json!("/teams/shop/eu");
+    spec.as_object_mut().expect("fields").remove("roles");
+    let created = world.create("platform", "confignamespaces", "shop-eu", spec).await;
+    created.expect("platform governs");
+    namespaces.wait_condition("shop-eu", "Ready", "True").await;
+    let output = fixture.run("kubectl confman compare payments shop -R --exit-code");
+    assert_shows(&output, 0, &["below them, see the same values"]);
+    assert_shows(
+        &fixture.run("kubectl confman submit shop-eu/zone west -r Closer"),
+        0,
+        &[],
+    );
+    assert_shows(&fixture.confirm("approve --context bob"), 0, &["published"]);
+    let output = fixture.run("kubectl confman compare payments shop -R --exit-code");
+    assert_shows(&output, 7, &["+++ /teams/shop/eu", "@ zone"]);
+    let output = fixture.run("kubectl confman history shop-eu/zone");
+    assert_shows(&output, 0, &["user:ada", "user:bob", "Closer"]);
 
     let edit = |script: &str| {
         fixture.run(&format!(

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::diff::present;
+use crate::diff::{SettingsDiffView, present};
 
 /// An [`AuditEvent`] with the type of its actor and the values of its change.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -24,6 +24,8 @@ pub struct AuditEventWithValues {
     pub previous: Option<AuditValue>,
     /// The value after the event. `None` for a deletion, or if the event publishes no version.
     pub new: Option<AuditValue>,
+    /// The old and new settings, if the event changes settings that the caller may read.
+    pub settings: Option<SettingsDiffView>,
 }
 
 /// The old or new value of a change.
@@ -91,6 +93,8 @@ struct WireEvent {
     change: Option<WireChange>,
     #[serde(skip_serializing_if = "Option::is_none")]
     workflow: Option<AuditWorkflow>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    settings: Option<SettingsDiffView>,
     #[serde(skip_serializing_if = "Option::is_none")]
     comment: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -173,6 +177,7 @@ impl From<AuditEventWithValues> for WireEvent {
                 new_value_omitted,
             }),
             workflow: event.workflow,
+            settings: view.settings,
             comment: event.comment,
             trace_id: event.trace_id,
             previous_hash: event.previous_hash,
@@ -214,6 +219,7 @@ impl From<WireEvent> for AuditEventWithValues {
             actor_type: wire.actor.actor_type,
             previous,
             new,
+            settings: wire.settings,
         }
     }
 }

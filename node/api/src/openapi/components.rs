@@ -10,6 +10,7 @@ use crate::approval_status::{
     ApprovalCountView, EffectiveRuleView, OwnApprovalView, PullRequestState, PullRequestView, PullRequestsView,
     UnmetRuleView,
 };
+use crate::attention::AttentionView;
 use crate::audit::{
     ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditForgeApprovalSchema, AuditHeadView,
     AuditPullRequestSchema, AuditResourceSchema, AuditVerifyView, AuditWorkflowSchema, BrokenView, OmissionReason,
@@ -21,7 +22,7 @@ use crate::cluster::{
 };
 use crate::comment::{CommentBody, CommentView};
 use crate::config::{ConfigValueView, KeyView, MetaPatch, PositionView, WrittenView};
-use crate::diff::{BinaryView, DiffEntryView, DiffView};
+use crate::diff::{BinaryView, DiffEntryView, DiffView, SettingsDiffView};
 use crate::draft::{DraftView, DraftWrittenView};
 use crate::effective::EffectiveValueView;
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
@@ -78,6 +79,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<KeyChangeBody>()
         .schema_from::<KeyChangeView>()
         .schema_from::<ImpactView>()
+        .schema_from::<AttentionView>()
+        .schema_from::<SettingsDiffView>()
         .schema_from::<EffectiveChangeView>()
         .schema_from::<ChangedValueView>()
         .schema_from::<PullRequestsView>()

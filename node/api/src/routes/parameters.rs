@@ -58,14 +58,14 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "actor",
         "only events of this principal, e.g. user:ada, and the pull requests that they approved",
     ),
-    parameter("key", "only events of this key"),
+    parameter("key", "only events of this key, and of the change sets that have it"),
     parameter("action", "only this action, e.g. config.published"),
     parameter("request", "only events of this publish request"),
     parameter("from", "only events at or after this time (RFC 3339)"),
     parameter("to", "only events before this time (RFC 3339)"),
     parameter(
         "values",
-        "true to add actor.type, change.previousValue and change.newValue, except secrets; not for an export",
+        "true to add actor.type, settings, change.previousValue and change.newValue, except secrets; not for an export",
     ),
     parameter(
         "erased",
@@ -208,7 +208,7 @@ pub(super) const LIST_REQUESTS_PARAMS: &[Parameter] = &[
     ),
     parameter(
         "waiting-for",
-        "me: only requests that the caller can approve or publish now",
+        "me: only requests that the caller can approve or publish now; author: only their own that need attention",
     ),
     parameter(
         "q",
@@ -326,6 +326,8 @@ pub(super) const ACTIVITY_PARAMS: &[Parameter] = &[
     MAX_AGE,
     parameter("from", "only changes at or after this time (RFC 3339)"),
     parameter("to", "only changes before this time (RFC 3339)"),
+    parameter("key", "only the changes of this key"),
+    parameter("author", "only the changes of this author, e.g. user:ada or ada"),
     LIMIT,
     CURSOR,
 ];

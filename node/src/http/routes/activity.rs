@@ -9,11 +9,12 @@ use confman_api::activity::ActivityView;
 use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_core::audit::AuditAction;
-use confman_core::ids::Timestamp;
+use confman_core::ids::{ConfigKey, Timestamp};
 use confman_store::AuditPosition;
 use http::Response;
 
 use self::events::{MergedEvents, first_position_at};
+use super::audit::filter::{ActorFilter, parse_parameter};
 use super::audit::parse_position;
 use super::audit::values::{PUBLISHING_ACTIONS, ValueLoader};
 use super::scan::{self, Scan, ScanResult};
@@ -25,8 +26,20 @@ use crate::validate::Gate;
 /// These can change what applications read, through `inherit` and `final`, without publishing a version.
 const SETTINGS_ACTIONS: [AuditAction; 2] = [AuditAction::NamespaceUpdated, AuditAction::EntryDescribed];
 
+struct Filter {
+    from: Option<Timestamp>,
+    key: Option<ConfigKey>,
+    author: Option<ActorFilter>,
+}
+
 pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let (from, to) = (time_parameter(ctx, "from")?, time_parameter(ctx, "to")?);
+    let time = |name| parse_parameter(ctx, name, Timestamp::parse);
+    let (from, to) = (time("from")?, time("to")?);
+    let filter = Filter {
+        from,
+        key: parse_parameter(ctx, "key", ConfigKey::parse)?,
+        author: parse_parameter(ctx, "author", ActorFilter::parse)?,
+    };
     if to.is_some() && to < from {
         return Err(bad_parameter("to", "must not be before from"));
     }
@@ -36,28 +49,27 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
             (None, Some(to)) => Some(first_position_at(scan.view, to)?),
             _ => resume,
         };
-        read_page(scan, from, before)
+        read_page(scan, &filter, before)
     })
     .await
 }
 
-fn time_parameter(ctx: &RequestContext, name: &str) -> Result<Option<Timestamp>, Problem> {
-    let time = ctx.parameter(name).map(Timestamp::parse).transpose();
-    time.map_err(|error| bad_parameter(name, &format!("is not valid: {error}")))
-}
-
-fn read_page(scan: &Scan<'_, '_>, from: Option<Timestamp>, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
+fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
     let mut events = MergedEvents::new(scan, before)?;
     let gate = Gate::new(scan.view, scan.validator);
     let mut values = ValueLoader::new(&gate);
     let mut items: Vec<ActivityView> = Vec::new();
     let (mut request, mut keys, mut last, mut next) = (None, 0, None, None);
+    // The log index of the last change that another author made.
+    let mut skipped = None;
     while let Some((event, is_visible)) = events.pop_newest()? {
-        if Some(event.time) < from {
+        if Some(event.time) < filter.from {
             break;
         }
-        let is_listed =
-            is_visible && (PUBLISHING_ACTIONS.contains(&event.action) || SETTINGS_ACTIONS.contains(&event.action));
+        let is_listed = is_visible
+            && skipped != Some(event.position.index)
+            && (filter.key.is_none() || filter.key == event.resource.key)
+            && (PUBLISHING_ACTIONS.contains(&event.action) || SETTINGS_ACTIONS.contains(&event.action));
         let starts_item = is_listed && items.last().is_none_or(|item| item.index != event.position.index);
         let is_full = (starts_item && items.len() == scan.limit) || keys == limits::PAGE_SIZE.value || values.is_full();
         if last.is_some() && (is_full || scan.is_out_of_time()) {
@@ -67,7 +79,13 @@ fn read_page(scan: &Scan<'_, '_>, from: Option<Timestamp>, before: Option<AuditP
         last = Some((event.position.index, event.seq));
         if starts_item {
             request = changes::load_request(scan, &event)?;
-            items.push(changes::describe(scan, &event, request.as_ref())?);
+            let mut item = changes::describe(scan, &event, request.as_ref())?;
+            if filter.author.as_ref().is_some_and(|it| !it.matches(&item.author)) {
+                skipped = Some(item.index);
+                continue;
+            }
+            item.settings = values.load_settings(&scan.caller, &event)?;
+            items.push(item);
         }
         if is_listed && let Some(item) = items.last_mut() {
             item.keys

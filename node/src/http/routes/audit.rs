@@ -2,7 +2,7 @@
 //! as an export of the whole chain.
 
 mod export;
-mod filter;
+pub(super) mod filter;
 pub(super) mod values;
 pub mod verify;
 
@@ -32,7 +32,7 @@ const CLUSTER_ID_HEADER: HeaderName = HeaderName::from_static("confman-cluster-i
 /// Returns a page of the matching events that the caller may read, or an export if `Accept` asks for one.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = target::parse_namespace(target::strip_route_prefix(ctx.path(), ctx.route.prefix()))?;
-    let filter = AuditFilter::from_query(ctx)?;
+    let mut filter = AuditFilter::from_query(ctx)?;
     let order = match ctx.parameter("order") {
         None | Some("newest") => ScanOrder::NewestFirst,
         Some("oldest") => ScanOrder::OldestFirst,
@@ -58,31 +58,36 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let mut response = if is_export {
         let scope = export::ExportScope {
             namespace,
-            is_filtered: !filter.is_empty(),
             shows_erased: ctx.bool_parameter("erased")?,
-            is_visible: Box::new(move |event| filter.matches(event) && is_readable(event)),
+            is_readable: Box::new(is_readable),
+            filter,
         };
         export::export(app, scope).await?
     } else {
         let page = app.read_blocking(move |view| {
             let is_inherited = inherited_by(view.namespaces(), &namespace);
-            view.audit_events_with_inherited(&namespace, range, |event| {
-                let is_visible = is_inherited(event) || is_readable(event);
+            let mut failed = None;
+            let page = view.audit_events_with_inherited(&namespace, range, |event| {
                 // A newer event may be in a namespace that `namespaces` lacks. Whoever resumes after it would miss it.
                 let is_too_new = after.is_some() && event.position.index > read_point.index;
-                match (
-                    is_too_new || filter.is_past_time_range(event, order),
-                    filter.matches(event) && is_visible,
-                ) {
-                    (true, _) => FilterAction::End,
-                    (false, true) => FilterAction::Keep,
-                    (false, false) => FilterAction::PassOver,
+                if is_too_new || filter.is_past_time_range(event, order) {
+                    return FilterAction::End;
                 }
-            })
+                let is_visible = is_inherited(event) || is_readable(event);
+                match is_visible.then(|| filter.matches(view, event)) {
+                    Some(Ok(true)) => FilterAction::Keep,
+                    Some(Ok(false)) | None => FilterAction::PassOver,
+                    Some(Err(error)) => {
+                        failed = Some(error);
+                        FilterAction::End
+                    }
+                }
+            });
+            failed.map_or(page, Err)
         });
         let page = page.await?;
         let json = if with_values {
-            let page = values::add_to_page(app, page).await?;
+            let page = values::add_to_page(app, ctx.authenticated()?.clone(), page).await?;
             reply::to_json(&build_page(ctx, limit, page.items, page.next))?
         } else {
             let items = page.items.into_iter().map(AuditEventView).collect();

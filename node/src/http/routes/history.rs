@@ -8,9 +8,12 @@ use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
-use confman_core::entry::{ConfigEntry, Version};
+use confman_core::audit::AuditAction;
+use confman_core::entry::Version;
+use confman_core::principal::Principal;
+use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_store::ReadError;
+use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::Response;
 
 use crate::auth::access::{Namespaces, is_allowed};
@@ -23,6 +26,8 @@ use crate::raft::read::ReadPoint;
 use crate::validate::Gate;
 
 const PREFIX: &str = "/api/v1/history";
+/// A page ends early once the requests behind its versions have this size.
+const MAX_REQUEST_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
 
 /// Lists a key's versions or, for `KEY:diff`, compares two of them.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -46,9 +51,6 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     }
 }
 
-/// The entry of a key and a page of its versions.
-type EntryVersions = (ConfigEntry, confman_store::Page<Version, u64>);
-
 async fn list(
     app: &App,
     ctx: &RequestContext,
@@ -61,18 +63,12 @@ async fn list(
     let before = cursor::decode(ctx)?
         .map(|text| parse_version("cursor", &text))
         .transpose()?;
-    let (entry, page) = app
-        .read_values(move |gate| read_versions(gate, &key, before, limit))
+    let page = app
+        .read_values(move |gate| read_versions(gate, &key, before, limit, with_values))
         .await?
         .ok_or_else(not_found)?;
     let next_cursor = page.next.map(|number| cursor::encode(ctx, &number.to_string()));
-    let to_view = |version: Version| VersionView {
-        live: entry.live == Some(version.number),
-        pinned: entry.meta.pins.contains(&version.number),
-        ..VersionView::from_version(version, with_values)
-    };
-    let items = page.items.into_iter().map(to_view).collect();
-    listing::respond(ctx.headers(), read_point, Page::new(items, limit, next_cursor)).await
+    listing::respond(ctx.headers(), read_point, Page::new(page.items, limit, next_cursor)).await
 }
 
 fn read_versions(
@@ -80,14 +76,51 @@ fn read_versions(
     KeyTarget { namespace, key }: &KeyTarget,
     before: Option<u64>,
     limit: usize,
-) -> Result<Option<EntryVersions>, ReadError> {
+    with_values: bool,
+) -> Result<Option<confman_store::Page<VersionView, u64>>, ReadError> {
     let view = gate.view;
     let Some(entry) = view.entry(namespace, key)? else {
         return Ok(None);
     };
-    let mut page = view.list_versions(namespace, key, before, limit)?;
-    page.items = page.items.into_iter().map(|version| gate.mask(version)).collect();
-    Ok(Some((entry, page)))
+    let page = view.list_versions(namespace, key, before, limit)?;
+    let (mut items, mut next, mut bytes) = (Vec::<VersionView>::new(), page.next, 0);
+    for version in page.items {
+        if bytes > MAX_REQUEST_BYTES {
+            next = items.last().map(|it| it.version);
+            break;
+        }
+        let request = version.request_id.as_ref().map_or(Ok(None), |id| view.request(id))?;
+        bytes += request.as_ref().map_or(0, PublishRequest::value_bytes);
+        let (author, reason) = author_and_reason(view, &version, request.as_ref())?;
+        items.push(VersionView {
+            live: entry.live == Some(version.number),
+            pinned: entry.meta.pins.contains(&version.number),
+            author: Some(author),
+            reason,
+            ..VersionView::from_version(gate.mask(version), with_values)
+        });
+    }
+    Ok(Some(confman_store::Page { items, next }))
+}
+
+/// The reason is read where it is stored, so that an erased one stays erased.
+fn author_and_reason(
+    view: &SnapshotView<'_>,
+    version: &Version,
+    request: Option<&PublishRequest>,
+) -> Result<(Principal, Option<String>), ReadError> {
+    let Some(request) = request else {
+        // Of the changes without a request, only an instant rollback has a reason.
+        let event = view.audit_event(version.position.index, 0)?;
+        let rollback = event.filter(|it| it.action == AuditAction::ConfigRolledBack);
+        return Ok((version.published_by.clone(), rollback.and_then(|it| it.comment)));
+    };
+    Ok(
+        match request.undone.as_ref().filter(|it| it.position == version.position) {
+            Some(undo) => (undo.by.clone(), undo.comment.clone()),
+            None => (request.requested_by.clone(), request.reason().map(str::to_owned)),
+        },
+    )
 }
 
 /// One side of a diff; `None` stands for version 0, before the key existed.

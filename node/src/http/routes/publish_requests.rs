@@ -1,5 +1,6 @@
 //! The handlers for publish requests, and the request views that they share.
 
+mod attention;
 mod conflicts;
 pub mod decide;
 mod denials;
@@ -8,6 +9,7 @@ pub mod list;
 pub mod open;
 mod restore;
 mod review;
+mod settings;
 
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;

@@ -31,7 +31,7 @@ pub(super) type ScanResult<T> = Result<(Vec<T>, Option<String>), LoadError>;
 pub(super) struct Scan<'a, 'r> {
     pub(super) view: &'a SnapshotView<'r>,
     pub(super) validator: &'a Validator,
-    caller: AuthenticatedCaller,
+    pub(super) caller: AuthenticatedCaller,
     pub(super) path: NamespacePath,
     pub(super) subtree: ReadableSubtree,
     pub(super) limit: usize,

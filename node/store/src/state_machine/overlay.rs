@@ -175,6 +175,7 @@ impl View<Overlay> {
             Change::PutRequest(request) => return self.put_request(&request),
             Change::AppendAudit(event) => return self.append_audit(&event),
             Change::ReplaceAudit(event) => self.put(keys::audit_event_key(event.position.index, event.seq), &*event),
+            Change::PutSettingsRecord(it) => self.put(keys::settings_record_key(it.index, it.seq), &*it),
             Change::ListInheritedEvent { namespace, index, seq } => {
                 self.put_index_row(keys::audit_subtree_index_key(&namespace, index, seq));
             }

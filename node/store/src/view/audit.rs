@@ -4,6 +4,7 @@ use std::ops::Bound;
 
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
+use confman_core::settings_diff::SettingsRecord;
 
 use super::SnapshotView;
 use super::listing::{PAGE_IS_FULL, Page, PageBudget, RangeScan, ScanOrder};
@@ -129,6 +130,11 @@ impl SnapshotView<'_> {
         })?;
         let next = last.filter(|_| more);
         Ok(Page { items, next })
+    }
+
+    /// Returns the old and new settings of an audit event, which are kept from cluster version 4 on.
+    pub fn settings_record(&self, index: u64, seq: u32) -> Result<Option<SettingsRecord>, ReadError> {
+        self.0.get_record(Family::Audit, &keys::settings_record_key(index, seq))
     }
 
     fn load_indexed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {

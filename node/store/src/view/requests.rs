@@ -121,10 +121,7 @@ impl SnapshotView<'_> {
     fn load_indexed_request(&self, id: &[u8]) -> Result<(PublishRequest, usize), ReadError> {
         let request = self.request(&self.parse_request_id(id)?)?;
         let request = self.require_row(request, keys::REQUESTS_PREFIX)?;
-        let sizes = request
-            .changes()
-            .map(|change| 64 + change.value.map_or(0, |value| value.canonical_bytes().len()));
-        let bytes = sizes.sum::<usize>() + 448;
+        let bytes = request.value_bytes() + 448;
         Ok((request, bytes))
     }
 

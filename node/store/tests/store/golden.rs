@@ -18,6 +18,7 @@ use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
 use confman_core::proposal::Checkpoint;
 use confman_core::publish_request::{Operation, RequestState};
+use confman_core::settings_diff::SettingsRecord;
 use confman_core::value::{ConfigValue, ValueError};
 use confman_core::webhook::{DeliveryResult, TargetHealth, WebhookHeaders};
 use confman_store::codec::{
@@ -61,6 +62,7 @@ fn stem(kind: Kind) -> &'static str {
         Kind::AuditHead => "audit-head",
         Kind::AppliedSpec => "applied-spec",
         Kind::Comment => "comment",
+        Kind::SettingsRecord => "settings-record",
         Kind::Draft => "draft",
         Kind::StoredSchema => "stored-schema",
         Kind::ApiKeyRecord => "api-key",
@@ -324,6 +326,13 @@ fn check_rows(golden: &mut Golden) {
 fn check_other_rows(golden: &mut Golden) {
     golden.check("", &draft());
     golden.check("", &confman_store_samples::comment());
+    let settings = SettingsRecord {
+        index: 258,
+        seq: 3,
+        before: r#"{"description":null}"#.to_owned(),
+        after: r#"{"description":"Cards"}"#.to_owned(),
+    };
+    golden.check("", &settings);
     golden.check("", &schema());
     golden.check("", &api_key());
     golden.check("", &Revision(7));

@@ -5,6 +5,7 @@ use confman_core::ids::{RequestId, Timestamp};
 use serde_json::{Value, json};
 
 use super::{Staged, fail};
+use crate::attention::attention;
 
 async fn events_of(staged: &Staged, request: &Value) -> Vec<Value> {
     let id = request["id"].as_str().expect("an ID");
@@ -41,6 +42,21 @@ async fn request_filter_finds_each_outcome_of_rollout_to_readers() {
     for (comment, (start, end)) in found.iter().zip(expected) {
         assert!(comment.starts_with(start) && comment.ends_with(end), "{comment}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn author_hears_of_failed_rollout_until_it_succeeds() {
+    let staged = Staged::new(json!({})).await;
+    staged.start(json!({"colour": "red"})).await;
+    staged.step(fail()).await;
+    let found = attention(&staged.tree).await;
+    assert_eq!(found.len(), 1, "{found:?}");
+    assert_eq!(found[0]["kind"], "rolloutFailed");
+    assert!(found[0]["text"].to_string().contains("pod web-0 crashes"), "{found:?}");
+    let retry = staged.decide("pat", json!({"action": "promote", "retry": true}));
+    retry.await.assert_status(200);
+    staged.finish().await;
+    assert!(attention(&staged.tree).await.is_empty());
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -42,6 +42,7 @@ async fn request_is_undone_by_default_and_resubmission_is_warned() {
     assert_eq!(undo_running(&staged).await, 1);
     assert_eq!(staged.tree.effective(&staged.path, "colour").await, "blue");
     assert_eq!(staged.state().await.view.changes, []);
+    assert_eq!(crate::attention::attention(&staged.tree).await[0]["kind"], "undone");
     let again = staged.tree.dry_run(&staged.path, changes(json!({"colour": "red"})));
     assert_eq!(warnings(&again.await.json()), ["FailedBefore"]);
 }

@@ -1,23 +1,25 @@
 //! `compare`: the keys whose effective values differ between two namespaces, or for one namespace between several
 //! kubeconfig contexts.
 
+mod children;
 mod keys;
 mod many;
+mod pair;
 
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_translate::changes;
-use serde_json::json;
 
-use self::keys::{Comparison, warn_if_same_namespace};
+use self::children::Descendants;
+use self::keys::warn_if_same_namespace;
+use self::pair::Report;
 use crate::candidates;
+use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::contexts::ContextPair;
 use crate::failure::{Failure, FailureKind};
-use crate::request::colorize_diff;
+use crate::output::print_notice;
 use crate::request::outcome::parse_duration;
-use crate::text::sanitize;
 
 /// Arguments of `compare`.
 #[derive(Clone, Debug, clap::Args)]
@@ -38,6 +40,9 @@ pub(crate) struct Compare {
     #[arg(long, default_value = "30s", value_parser = parse_duration)]
     #[arg(conflicts_with_all = ["b", "from_context", "to_context"])]
     timeout: Duration,
+    /// Also compare the namespaces below the two, paired by their relative paths.
+    #[arg(short = 'R', long, conflicts_with = "contexts")]
+    recursive: bool,
     /// Exit with 7 if any value differs.
     #[arg(long)]
     exit_code: bool,
@@ -45,7 +50,7 @@ pub(crate) struct Compare {
 
 pub(crate) async fn run(options: &Options, args: &Compare) -> Result<(), Failure> {
     let has_differences = if args.contexts.is_empty() {
-        compare_two(options, args).await?
+        Box::pin(compare_two(options, args)).await?
     } else {
         many::compare(options, &args.a, &args.contexts, args.timeout).await?
     };
@@ -55,7 +60,8 @@ pub(crate) async fn run(options: &Options, args: &Compare) -> Result<(), Failure
     Ok(())
 }
 
-/// Prints a diff for each key that differs, and returns whether any does. The values of a sensitive key are not shown.
+/// Prints the differences, and returns whether there are any. If a descendant cannot be read, prints those of the
+/// others, and then fails.
 async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure> {
     let [from, to] = args.context_pair.open(options)?;
     let first = from.read(&args.a).await?;
@@ -65,29 +71,20 @@ async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure>
     if has_contexts {
         warn_if_same_namespace(&[(&a, &first), (&b, &second)]);
     }
-    let comparison = Comparison::new(&[&first, &second], has_contexts)?;
-    let (mut items, mut lines) = (Vec::new(), vec![format!("--- {a}\n+++ {b}\n")]);
-    for difference in &comparison.differences {
-        let (key, is_sensitive) = (difference.key, difference.is_sensitive);
-        let diff = if is_sensitive {
-            " a sensitive value, which is not shown\n".to_owned()
-        } else {
-            changes::render_between(difference.value(0), difference.value(1))
-        };
-        let [a, b] = [0, 1].map(|side| difference.to_json(side));
-        items.push(json!({"key": key, "a": a, "b": b, "sensitive": is_sensitive}));
-        lines.push(format!("@ {key}\n{diff}"));
+    let (mut report, mut subject) = (Report::new(has_contexts), format!("{a} and {b}"));
+    report.data = report.add_pair([a, b], [&first, &second])?;
+    let mut unread = None;
+    if args.recursive {
+        unread = Box::pin(children::compare(&mut report, [&from, &to], [&first, &second])).await?;
+        subject.push_str(", and the namespaces that you may read below them,");
     }
-    let mut data = json!({"items": items});
-    if has_contexts {
-        data["notCompared"] = json!(comparison.not_compared);
+    options.output.print(&report.data, || report.render(&subject))?;
+    if !args.recursive && !options.output.is_machine_readable() {
+        // The comparison itself has succeeded, so a failure here only costs the note.
+        let has_children = async |view: &EffectiveView| Descendants::find(view).await.is_ok_and(|it| !it.is_empty());
+        if has_children(&first).await || has_children(&second).await {
+            print_notice("The namespaces below them were not compared; --recursive includes those.");
+        }
     }
-    options.output.print(&data, || {
-        let result = match items.len() {
-            0 => sanitize(&format!("{a} and {b} see the same {}.\n", comparison.compared_values())),
-            _ => colorize_diff(&lines.concat()),
-        };
-        result + &comparison.not_compared_note()
-    })?;
-    Ok(!items.is_empty())
+    unread.map_or(Ok(report.has_differences()), Err)
 }

@@ -1,4 +1,4 @@
-//! `history`: lists the versions of a key, with the requester and approvers of each.
+//! `history`: lists the versions of a key, with the requester, approvers and reason of each.
 
 use std::collections::BTreeMap;
 
@@ -85,13 +85,16 @@ async fn find_pull_requests(
     Ok(links)
 }
 
-/// Looks up in the audit log who submitted the request behind each of `versions`.
+/// Looks up in the audit log who submitted the request behind each of `versions`, for nodes before 0.4.
 async fn find_requesters(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
     key: &ConfigKey,
     versions: &[VersionView],
 ) -> Result<BTreeMap<RequestId, Principal>, ClientError> {
+    if versions.iter().all(|version| version.author.is_some()) {
+        return Ok(BTreeMap::new());
+    }
     let by_key = AuditQuery {
         key: Some(key.clone()),
         ..AuditQuery::default()
@@ -150,6 +153,8 @@ fn format_table(
     let mut headings = vec!["VERSION", "VALUE", "PUBLISHED", "REQUESTED BY", "APPROVED BY"];
     let has_expiry = versions.iter().any(|version| version.expires_at.is_some());
     headings.extend(has_expiry.then_some("EXPIRES"));
+    let has_reason = versions.iter().any(|version| version.reason.is_some());
+    headings.extend(has_reason.then_some("REASON"));
     headings.extend(wide.then_some(["REQUEST", "DIGEST"]).into_iter().flatten());
     headings.extend(versions.iter().find_map(links_of).map(|_| "PULL REQUESTS"));
     let mut table = Table::new(&headings);
@@ -174,10 +179,15 @@ fn format_table(
             number,
             value.into(),
             version.published_at.to_string().into(),
-            Cell::optional(requester),
+            Cell::optional(version.author.as_ref().or(requester)),
             approvers.join(", ").into(),
         ];
         row.extend(has_expiry.then(|| Cell::optional(version.expires_at)));
+        let reason = version
+            .reason
+            .as_ref()
+            .map(|it| excerpt(it, if wide { 2048 } else { 60 }));
+        row.extend(has_reason.then(|| Cell::optional(reason)));
         if wide {
             row.extend([Cell::optional(request), Cell::optional(version.digest)]);
         }

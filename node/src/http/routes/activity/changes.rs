@@ -50,6 +50,7 @@ pub(super) fn describe(
         request: request
             .filter(|_| may_read)
             .map(|request| describe_request(scan.view, request)),
+        settings: None,
         keys: Vec::new(),
     })
 }

@@ -18,6 +18,7 @@ use http::{HeaderValue, Response};
 use tokio::sync::Semaphore;
 
 use super::App;
+use super::filter::AuditFilter;
 use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters};
 use crate::http::response::reply;
 
@@ -29,12 +30,11 @@ const BATCH_SIZE: usize = 64;
 pub(super) struct ExportScope {
     /// Events outside this namespace and its descendants are hidden.
     pub(super) namespace: NamespacePath,
-    /// Whether the query leaves out events that the caller could read.
-    pub(super) is_filtered: bool,
+    pub(super) filter: AuditFilter,
     /// Whether events with an erased comment are shown. Verifiers before 0.4.0 take them for altered ones.
     pub(super) shows_erased: bool,
-    /// Returns whether an event inside `namespace` matches the query's filter and may be read by the caller.
-    pub(super) is_visible: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
+    /// Returns whether an event inside `namespace` may be read by the caller.
+    pub(super) is_readable: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
 
 /// Returns `true` if `Accept` asks for an export. Rejects pagination parameters in that case.
@@ -80,7 +80,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         format: AuditBegin::FORMAT,
         cluster_id: cluster.cluster_id.clone(),
         namespace: scope.namespace.clone(),
-        filtered: scope.is_filtered,
+        filtered: !scope.filter.is_empty(),
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
@@ -183,10 +183,12 @@ impl AuditExporter {
     }
 
     /// An erased event is shown only together with its attestation, without which it would count as altered.
-    fn is_shown(&self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
+    fn is_shown(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
         let namespace = &event.resource.namespace;
         let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
-        let is_visible = is_inside && (self.scope.is_visible)(event);
+        let is_visible = is_inside
+            && (self.scope.is_readable)(event)
+            && self.scope.filter.matches(view, event).map_err(io::Error::other)?;
         let Some((index, seq)) = event.erased_in().filter(|_| is_visible) else {
             return Ok(is_visible);
         };

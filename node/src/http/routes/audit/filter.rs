@@ -1,16 +1,21 @@
 //! Parses and applies the filter parameters of an audit query.
 
+use std::collections::BTreeMap;
+
 use confman_api::problem::Problem;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::ids::{ConfigKey, RequestId, Timestamp};
 use confman_core::principal::{Principal, SubjectError};
-use confman_store::ScanOrder;
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, ScanOrder, SnapshotView};
 use http::header::USER_AGENT;
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde::de::value::Error;
 
 use crate::http::extract::context::{RequestContext, bad_parameter};
+
+const MAX_CACHED_SETS: usize = 1_000;
 
 /// The filters of an audit query. An event must match every field that is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -25,24 +30,26 @@ pub(super) struct AuditFilter {
     to: Option<Timestamp>,
     /// Set for the 0.2 client, which fails on a page or export that has an unknown action.
     hides_comments: bool,
+    /// Whether each of the change sets that were loaded last has `key`.
+    sets: BTreeMap<RequestId, bool>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum ActorFilter {
+pub(crate) enum ActorFilter {
     Exact(Principal),
     /// A principal as people write it: without its kind, and perhaps without its realm.
     Name(String),
 }
 
 impl ActorFilter {
-    fn parse(text: &str) -> Result<Self, SubjectError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, SubjectError> {
         match Principal::parse(text) {
             Err(SubjectError::UnknownKind { .. }) if !text.is_empty() => Ok(Self::Name(text.to_owned())),
             parsed => parsed.map(Self::Exact),
         }
     }
 
-    fn matches(&self, principal: &Principal) -> bool {
+    pub(crate) fn matches(&self, principal: &Principal) -> bool {
         match self {
             Self::Exact(expected) => principal == expected,
             Self::Name(name) => {
@@ -64,6 +71,7 @@ impl AuditFilter {
             request: parse_parameter(ctx, "request", RequestId::parse)?,
             from: parse_parameter(ctx, "from", Timestamp::parse)?,
             to: parse_parameter(ctx, "to", Timestamp::parse)?,
+            sets: BTreeMap::new(),
         };
         match (filter.from, filter.to) {
             (Some(from), Some(to)) if to < from => Err(bad_parameter("to", "must not be before from")),
@@ -81,13 +89,31 @@ impl AuditFilter {
             }
     }
 
-    pub(super) fn matches(&self, event: &AuditEvent) -> bool {
-        let (key, request) = (
-            event.resource.key.as_ref(),
-            event.workflow.as_ref().map(|workflow| &workflow.request_id),
-        );
+    pub(super) fn matches(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, ReadError> {
+        Ok(self.matches_fields(event) && self.matches_key(view, event)?)
+    }
+
+    /// The events about a whole change set name no key, so its request is asked.
+    fn matches_key(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, ReadError> {
+        let Some(key) = &self.key else { return Ok(true) };
+        let set = event.workflow.as_ref().filter(|it| it.set_size.is_some());
+        let Some(id) = set.filter(|_| event.resource.key.is_none()).map(|it| &it.request_id) else {
+            return Ok(event.resource.key.as_ref() == Some(key));
+        };
+        if let Some(has_key) = self.sets.get(id) {
+            return Ok(*has_key);
+        }
+        let has_key = view.request(id)?.is_some_and(|it| it.keys().any(|own| own == key));
+        if self.sets.len() == MAX_CACHED_SETS {
+            self.sets.clear();
+        }
+        self.sets.insert(id.clone(), has_key);
+        Ok(has_key)
+    }
+
+    fn matches_fields(&self, event: &AuditEvent) -> bool {
+        let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
         self.actor.as_ref().is_none_or(|actor| is_by(event, actor))
-            && self.key.as_ref().is_none_or(|expected| key == Some(expected))
             && self.action.is_none_or(|action| event.action == action)
             && self.request.as_ref().is_none_or(|expected| request == Some(expected))
             && !(self.hides_comments && event.action == AuditAction::RequestCommented)
@@ -116,7 +142,7 @@ fn is_by(event: &AuditEvent, actor: &ActorFilter) -> bool {
         || pull.is_some_and(|pull| pull.approvals.iter().any(|approval| actor.matches(&approval.principal)))
 }
 
-fn parse_parameter<T, E: std::fmt::Display>(
+pub(crate) fn parse_parameter<T, E: std::fmt::Display>(
     ctx: &RequestContext,
     name: &'static str,
     parse: impl FnOnce(&str) -> Result<T, E>,

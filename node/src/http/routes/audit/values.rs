@@ -1,14 +1,18 @@
 //! Loads values from the history and masks the secret ones, for audit pages (`values=true`) and activity.
 
 use confman_api::audit::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
+use confman_api::diff::SettingsDiffView;
 use confman_api::limits;
 use confman_api::problem::Problem;
+use confman_core::access::Action;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, Page, ReadError};
 use serde_json::value::RawValue;
 
+use crate::auth::access::is_allowed;
+use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
 use crate::validate::Gate;
@@ -33,9 +37,10 @@ pub(crate) enum LoadError {
 /// values of every event on the page.
 pub(super) async fn add_to_page(
     app: &App,
+    caller: AuthenticatedCaller,
     page: Page<AuditEvent, AuditPosition>,
 ) -> Result<Page<AuditEventWithValues, AuditPosition>, Problem> {
-    let loaded = app.read_values(move |gate| Ok(ValueLoader::new(gate).load_page(page)));
+    let loaded = app.read_values(move |gate| Ok(ValueLoader::new(gate).load_page(&caller, page)));
     loaded.await?.map_err(|error| storage_problem(&error))
 }
 
@@ -56,6 +61,7 @@ impl<'a, 'r> ValueLoader<'a, 'r> {
 
     fn load_page(
         mut self,
+        caller: &AuthenticatedCaller,
         page: Page<AuditEvent, AuditPosition>,
     ) -> Result<Page<AuditEventWithValues, AuditPosition>, LoadError> {
         let (mut items, mut last) = (Vec::new(), None);
@@ -67,12 +73,16 @@ impl<'a, 'r> ValueLoader<'a, 'r> {
                 index: event.position.index,
                 seq: event.seq,
             });
-            items.push(self.load_event(event)?);
+            items.push(self.load_event(caller, event)?);
         }
         Ok(Page { items, next: page.next })
     }
 
-    fn load_event(&mut self, event: AuditEvent) -> Result<AuditEventWithValues, LoadError> {
+    fn load_event(
+        &mut self,
+        caller: &AuthenticatedCaller,
+        event: AuditEvent,
+    ) -> Result<AuditEventWithValues, LoadError> {
         let (previous, new) = match (&event.resource.key, &event.change) {
             (Some(key), Some(change)) if PUBLISHING_ACTIONS.contains(&event.action) => {
                 let mut load = |number| self.load_value(&event.resource.namespace, key, number);
@@ -85,10 +95,35 @@ impl<'a, 'r> ValueLoader<'a, 'r> {
         };
         Ok(AuditEventWithValues {
             actor_type: ActorType::for_principal(&event.actor.principal),
+            settings: self.load_settings(caller, &event)?,
             event,
             previous,
             new,
         })
+    }
+
+    /// Returns the old and new settings of `event`, for a caller who may read such settings today. A submission has
+    /// none, since it changes nothing.
+    pub(crate) fn load_settings(
+        &mut self,
+        caller: &AuthenticatedCaller,
+        event: &AuditEvent,
+    ) -> Result<Option<SettingsDiffView>, ReadError> {
+        let needed = if [AuditAction::IdentityUpdated, AuditAction::ClusterGoverned].contains(&event.action) {
+            Action::Govern
+        } else {
+            Action::ReadPublished
+        };
+        let view = self.gate.view;
+        if event.change.is_none()
+            || PUBLISHING_ACTIONS.contains(&event.action)
+            || !is_allowed(view.namespaces(), caller, needed, &event.resource.namespace)
+        {
+            return Ok(None);
+        }
+        let record = view.settings_record(event.position.index, event.seq)?;
+        self.bytes_read += record.as_ref().map_or(0, |it| it.before.len() + it.after.len());
+        Ok(record.and_then(|it| SettingsDiffView::from_json(it.before, it.after)))
     }
 
     pub(crate) fn load_value(

@@ -13,6 +13,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
 use http::Response;
 
+use crate::auth::access::is_allowed;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::extract::context::storage_problem;
@@ -69,7 +70,14 @@ pub(super) fn read(
     match subresource {
         Subresource::Whole => {
             let (namespaces, cluster) = (app.reader.state().namespaces(), app.reader.state().cluster());
-            reply::json(&super::namespace_view(ctx, &namespaces, namespace, cluster.as_deref()))
+            let mut view = super::namespace_view(ctx, &namespaces, namespace, cluster.as_deref());
+            let caller = ctx.authenticated()?;
+            let below = namespaces.keys().filter(|path| path.is_below(&namespace.path));
+            let hidden = below.filter(|path| !is_allowed(&namespaces, caller, Action::ReadPublished, path));
+            if let Some(effective) = &mut view.effective {
+                effective.hidden_descendants = Some(hidden.count()).filter(|count| *count > 0);
+            }
+            reply::json(&view)
         }
         Subresource::Roles => reply::json(&RolesView {
             roles: governance.roles.clone(),

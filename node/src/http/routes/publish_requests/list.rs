@@ -1,5 +1,6 @@
 //! Lists the publish requests of the namespaces that the caller may read, newest first.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::body::Body;
@@ -19,9 +20,11 @@ use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
 
+use super::attention::OwnRequests;
 use super::review::waiting_view;
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request, with_rules_naming};
 use crate::auth::caller::AuthenticatedCaller;
+use crate::auth::subtree::ReadableSubtree;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
@@ -35,6 +38,13 @@ const MAX_WORDS: usize = 32;
 /// A position in the listing: the submission's log index and the request ID.
 type ListPosition = (u64, RequestId);
 
+/// The role in which the caller is needed.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Waiting {
+    Reviewer,
+    Author,
+}
+
 /// The parameters of one request to list publish requests.
 struct RequestListQuery {
     actor: AuthenticatedCaller,
@@ -46,7 +56,7 @@ struct RequestListQuery {
     words: Vec<String>,
     with_keys: bool,
     submitter: Option<Principal>,
-    waiting_for_me: bool,
+    waiting_for: Option<Waiting>,
     before: Option<ListPosition>,
 }
 
@@ -92,10 +102,11 @@ impl RequestListQuery {
         }
         let submitter = ctx.parameter("submitter").map(Principal::parse).transpose();
         let submitter = submitter.map_err(|error| bad_parameter("submitter", &format!("is no principal: {error}")))?;
-        let waiting_for_me = match ctx.parameter("waiting-for") {
-            None => false,
-            Some("me") => true,
-            Some(_) => return Err(bad_parameter("waiting-for", "must be me")),
+        let waiting_for = match ctx.parameter("waiting-for") {
+            None => None,
+            Some("me") => Some(Waiting::Reviewer),
+            Some("author") => Some(Waiting::Author),
+            Some(_) => return Err(bad_parameter("waiting-for", "must be me or author")),
         };
         Ok(Self {
             actor: ctx.authenticated()?.clone(),
@@ -105,7 +116,7 @@ impl RequestListQuery {
             words,
             with_keys: ctx.bool_parameter("keys")?,
             submitter,
-            waiting_for_me,
+            waiting_for,
             before: cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?,
         })
     }
@@ -118,8 +129,12 @@ impl RequestListQuery {
         is_allowed(namespaces, &self.actor, Action::ReadPublished, path)
     }
 
+    fn is_for_reviewer(&self) -> bool {
+        self.waiting_for == Some(Waiting::Reviewer)
+    }
+
     fn is_open_only(&self) -> bool {
-        self.is_open || self.waiting_for_me || self.state.is_some_and(|state| !state.is_final())
+        self.is_open || self.is_for_reviewer() || self.state.is_some_and(|state| !state.is_final())
     }
 
     fn read_page(
@@ -127,6 +142,9 @@ impl RequestListQuery {
         view: &SnapshotView<'_>,
         limit: usize,
     ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
+        if self.waiting_for == Some(Waiting::Author) {
+            return self.read_author_page(view, limit);
+        }
         let range = RequestRange {
             below: &self.subtree,
             only_open: self.is_open_only(),
@@ -141,7 +159,7 @@ impl RequestListQuery {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && may_read_request(view, &self.actor, &request)
                 && self.has_words(&request)
-                && (!self.waiting_for_me
+                && (!self.is_for_reviewer()
                     || self.awaits_caller(
                         &with_rules_naming(view, &self.actor, &request),
                         view.namespaces(),
@@ -152,11 +170,48 @@ impl RequestListQuery {
             let is_held = |item: &PublishRequestItem| {
                 item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery()
             };
-            (!(self.waiting_for_me && item.as_ref().is_ok_and(is_held))).then_some(item)
+            (!(self.is_for_reviewer() && item.as_ref().is_ok_and(is_held))).then_some(item)
         })?;
         Ok(confman_store::Page {
             items: page.items.into_iter().collect::<Result<_, _>>()?,
             next: page.next,
+        })
+    }
+
+    /// Each page repeats the search, since a newer request can deal with an older one.
+    fn read_author_page(
+        &self,
+        view: &SnapshotView<'_>,
+        limit: usize,
+    ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
+        let readable = ReadableSubtree::find(view.namespaces(), &self.actor, &self.subtree);
+        let roots = readable.map(|it| it.roots).unwrap_or_default();
+        let (own, cluster) = (
+            OwnRequests::find(view, &roots, &self.actor.person.principal)?,
+            view.cluster()?,
+        );
+        let mut found = BTreeMap::new();
+        for request in own.requests.values() {
+            let position = (
+                request.steps.first().map_or(0, |step| step.position.index),
+                request.id.clone(),
+            );
+            if self.before.as_ref().is_none_or(|before| position < *before)
+                && !(self.is_open && request.state.is_final())
+                && self.matches(request, cluster.as_ref())
+                && may_read_request(view, &self.actor, request)
+                && self.has_words(request)
+            {
+                let mut item = self.build_item(view, request)?;
+                item.attention = own.attention(view, request, item.outdated)?;
+                found.extend((!item.attention.is_empty()).then_some((position, item)));
+            }
+        }
+        let has_more = found.len() > limit;
+        let (mut positions, items): (Vec<_>, Vec<_>) = found.into_iter().rev().take(limit).unzip();
+        Ok(confman_store::Page {
+            items,
+            next: positions.pop().filter(|_| has_more),
         })
     }
 

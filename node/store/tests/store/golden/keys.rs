@@ -98,6 +98,7 @@ fn sample_keys() -> Vec<(&'static str, Vec<u8>)> {
         ),
         ("version", keys::version_key(&namespace, &key, 258)),
         ("audit-event", keys::audit_event_key(258, 3)),
+        ("settings-record", keys::settings_record_key(258, 3)),
         ("audit-of-subtree", keys::audit_subtree_index_key(&namespace, 258, 3)),
     ]
 }

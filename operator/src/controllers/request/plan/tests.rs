@@ -100,6 +100,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
             r#"{"entries":[{"op":"add","path":"","value":"v2"}],"truncated":false,"masked":false}"#,
         )
         .expect("a diff"),
+        settings: None,
         last_version: Some(0),
         approvals_needed: 2,
         approvals_counted: request.approvers.clone(),

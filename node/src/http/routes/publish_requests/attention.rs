@@ -1,0 +1,207 @@
+//! Finds the requests that need their author: for a question, a conflict, a rejection or a failed rollout.
+//!
+//! The candidates come from the open requests and from recent audit events, which name a request's contributors. Both
+//! scans are bounded, and cover only the subtrees that the author may read.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound;
+
+use confman_api::attention::AttentionView;
+use confman_api::limits;
+use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::ids::{NamespacePath, RequestId, Timestamp};
+use confman_core::principal::Principal;
+use confman_core::publish_request::{PublishRequest, RequestState, StepKind};
+use confman_core::state::StateView as _;
+use confman_store::{AuditRange, FilterAction, PageBudget, ReadError, RequestRange, ScanOrder, SnapshotView};
+
+use crate::time::now;
+
+/// For how long an event on a closed request is reported.
+const WINDOW_MS: i64 = 14 * 24 * 60 * 60 * 1000;
+/// Most closed requests to load, and most open ones to keep.
+const MAX_CANDIDATES: usize = 200;
+const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
+/// A submission needs nothing, but may deal with an earlier request.
+const ACTIONS: [AuditAction; 5] = [
+    AuditAction::RequestSubmitted,
+    AuditAction::RequestCommented,
+    AuditAction::RequestRejected,
+    AuditAction::RequestSuperseded,
+    AuditAction::ConfigRolledBack,
+];
+
+/// An author's open and recently active requests.
+pub(super) struct OwnRequests {
+    pub(super) requests: BTreeMap<RequestId, PublishRequest>,
+    /// The last outcome of each rollout, by request, namespace and target; `None` unless it has failed.
+    rollouts: BTreeMap<(RequestId, NamespacePath, String), Option<AttentionView>>,
+    since: Timestamp,
+}
+
+impl OwnRequests {
+    pub(super) fn find(
+        view: &SnapshotView<'_>,
+        roots: &[NamespacePath],
+        author: &Principal,
+    ) -> Result<Self, ReadError> {
+        let mut own = Self {
+            requests: BTreeMap::new(),
+            rollouts: BTreeMap::new(),
+            since: Timestamp::from_millis(now().as_millis() - WINDOW_MS),
+        };
+        let share = |total: usize| total.div_ceil(roots.len());
+        let mut active = BTreeSet::new();
+        for root in roots {
+            let range = RequestRange {
+                below: root,
+                only_open: true,
+                before: None,
+            };
+            let mut budget = PageBudget {
+                items: share(limits::REQUESTS_SCANNED.value),
+                bytes: share(MAX_READ_BYTES),
+            };
+            let keep = |it: PublishRequest| it.contributors.contains(author).then(|| (it.id.clone(), it));
+            let open = view.list_requests_in_subtree(range, MAX_CANDIDATES, &mut budget, keep)?;
+            own.requests.extend(open.items);
+            let range = AuditRange {
+                from: Bound::Unbounded,
+                to: Bound::Unbounded,
+                order: ScanOrder::NewestFirst,
+                limit: 1,
+                walk: share(limits::AUDIT_EVENTS_SCANNED.value),
+            };
+            view.audit_in_subtree(root, range, |event| {
+                if event.time < own.since {
+                    return FilterAction::End;
+                }
+                if let Some(workflow) = &event.workflow
+                    && workflow.contributors.contains(author)
+                    && ACTIONS.contains(&event.action)
+                {
+                    active.insert((event.position.index, workflow.request_id.clone()));
+                    own.note_rollout(&workflow.request_id, event);
+                }
+                FilterAction::PassOver
+            })?;
+        }
+        let (most, mut bytes) = (own.requests.len() + MAX_CANDIDATES, 0);
+        for (_, id) in active.into_iter().rev() {
+            if own.requests.len() == most || bytes > MAX_READ_BYTES {
+                break;
+            }
+            if !own.requests.contains_key(&id)
+                && let Some(request) = view.request(&id)?
+            {
+                bytes += request.value_bytes();
+                own.requests.insert(id, request);
+            }
+        }
+        Ok(own)
+    }
+
+    /// Reads an outcome in the form that `docs/reference/audit-format.md` gives. Events arrive newest first.
+    fn note_rollout(&mut self, id: &RequestId, event: &AuditEvent) {
+        if is_system(&event.actor.principal)
+            && let Some(outcome) = event.comment.as_deref().and_then(|it| it.strip_prefix("rollout "))
+            && let Some((result, rest)) = outcome.split_once(": ")
+            && let Some((target, rest)) = rest.split_once(", at ")
+        {
+            let cause = rest.split_once(": ").map(|(_, cause)| cause);
+            let failure =
+                matches!(result, "failed" | "aborted").then(|| note("rolloutFailed", None, event.time, cause));
+            let rollout = (id.clone(), event.resource.namespace.clone(), target.to_owned());
+            self.rollouts.entry(rollout).or_insert(failure);
+        }
+    }
+
+    /// Returns what `request` needs from its authors. Any comment of theirs answers all that came before it.
+    pub(super) fn attention(
+        &self,
+        view: &SnapshotView<'_>,
+        request: &PublishRequest,
+        is_outdated: bool,
+    ) -> Result<Vec<AttentionView>, ReadError> {
+        if request.state == RequestState::Withdrawn {
+            return Ok(Vec::new());
+        }
+        let comments = view.comments(&request.id)?;
+        let is_own = |who: &Principal| request.contributors.contains(who);
+        let answered_at = comments.iter().rfind(|it| is_own(&it.author)).map(|it| it.at);
+        let mut unanswered = comments.iter().rev().take_while(|it| !is_own(&it.author));
+        // A question is settled by a new revision, by the request's closing, and by its asker's approval.
+        let question = unanswered.find(|comment| {
+            let mut later = request.steps.iter().filter(|step| step.at > comment.at);
+            let is_settled = later.any(|step| step.kind != StepKind::Approved || step.actor == comment.author);
+            let is_recent = !request.state.is_final() || comment.at >= self.since;
+            !is_settled && is_recent && !is_system(&comment.author)
+        });
+        let question = question.map(|it| note("question", Some(&it.author), it.at, Some(&it.text)));
+        let setback = self.setback(view, request)?;
+        let setback = setback.filter(|it| it.at > answered_at && it.at >= Some(self.since));
+        let mut found: Vec<_> = setback.into_iter().chain(question).collect();
+        found.retain(|it| !self.is_followed_up(request, it.at));
+        found.extend(is_outdated.then(|| AttentionView {
+            kind: "outdated".to_owned(),
+            by: None,
+            at: None,
+            text: None,
+        }));
+        Ok(found)
+    }
+
+    /// Returns how a closed request has failed, unless a person has since taken back or replaced what it published.
+    fn setback(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<Option<AttentionView>, ReadError> {
+        if let Some(undo) = &request.undone {
+            let is_expiry = undo.by == Principal::nodes() && request.terms.expires_after.is_some();
+            let is_automatic = is_system(&undo.by) && !is_expiry;
+            return Ok(is_automatic.then(|| note("undone", None, undo.at, undo.comment.as_deref())));
+        }
+        let last_step = |kind: StepKind| request.steps.last().filter(|step| step.kind == kind);
+        if let Some(step) = last_step(StepKind::Rejected) {
+            let rejected = note("rejected", Some(&step.actor), step.at, step.comment.as_deref());
+            return Ok((!request.contributors.contains(&step.actor)).then_some(rejected));
+        }
+        // One that has a version was superseded because it had been published before.
+        if let Some(step) = last_step(StepKind::Superseded).filter(|_| request.published_version.is_none()) {
+            return Ok(Some(note("superseded", None, step.at, step.comment.as_deref())));
+        }
+        let mut outcomes = self.rollouts.iter().filter(|((id, ..), _)| *id == request.id);
+        let Some(failure) = outcomes.find_map(|(_, failure)| failure.as_ref()) else {
+            return Ok(None);
+        };
+        for change in request.effective_changes() {
+            if view.entry(&request.namespace, change.key)?.map(|it| it.last_version) == change.published_version {
+                return Ok(Some(failure.clone()));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the author has tried a closed request again since `time`. Not every client says what it resubmits.
+    fn is_followed_up(&self, request: &PublishRequest, time: Option<Timestamp>) -> bool {
+        let keys: BTreeSet<_> = request.keys().collect();
+        let follows = |later: &PublishRequest| {
+            let has_same_subject = later.keys().any(|key| keys.contains(key))
+                || (later.settings_change().is_some() && request.settings_change().is_some());
+            let is_later = later.steps.first().map(|step| step.at) >= time && later.id != request.id;
+            let is_retry = later.resubmits.as_ref() == Some(&request.id);
+            is_later && later.namespace == request.namespace && (is_retry || has_same_subject)
+        };
+        request.state.is_final() && self.requests.values().any(follows)
+    }
+}
+
+fn is_system(principal: &Principal) -> bool {
+    *principal == Principal::operator() || *principal == Principal::nodes()
+}
+
+fn note(kind: &str, by: Option<&Principal>, at: Timestamp, text: Option<&str>) -> AttentionView {
+    AttentionView {
+        kind: kind.to_owned(),
+        by: by.cloned(),
+        at: Some(at),
+        text: text.map(str::to_owned),
+    }
+}
