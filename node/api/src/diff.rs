@@ -2,6 +2,7 @@
 
 use confman_core::diff::{Diff, DiffContent, DiffEntry};
 use confman_core::digest::Digest;
+use confman_core::value::ConfigValue;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -81,6 +82,18 @@ impl SettingsDiffView {
             after: RawValue::from_string(after).ok()?,
         })
     }
+
+    /// Lists the differences, or returns `None` if a side is missing or too large.
+    pub fn to_diff(&self) -> Option<DiffView> {
+        let parse = |side: &RawValue| {
+            ConfigValue::from_json_text(side.get())
+                .ok()
+                .filter(|_| side.get() != "null")
+        };
+        let (before, after) = (parse(&self.before)?, parse(&self.after)?);
+        let found = confman_core::diff::diff(Some(&before), Some(&after), false);
+        Some(DiffView::from_diff(found, false))
+    }
 }
 
 /// A `deserialize_with` helper that deserializes a field that is present as `Some`, even if it is `null`.
@@ -126,7 +139,6 @@ fn split_content(content: Option<DiffContent>) -> (Option<Box<RawValue>>, Option
 #[cfg(test)]
 mod tests {
     use confman_core::diff::diff;
-    use confman_core::value::ConfigValue;
 
     use super::*;
 

@@ -221,8 +221,8 @@ impl WaitingView {
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
     /// The diff against the base value (own or inherited), or against the governance in effect. Absent once the base
-    /// version is no longer retained, and for a governance change that was decided before cluster version 4. For a
-    /// change set, each path begins with the key, and the entry of a secret has no content.
+    /// version is no longer retained, and for a decided governance change. For a change set, each path begins with the
+    /// key, and the entry of a secret has no content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<DiffView>,
     /// For a change of settings: those that it changes or, if it was closed unpublished, asked to change.

@@ -116,11 +116,11 @@ fn drop_equal_members(before: &mut Value, after: &mut Value) {
     });
 }
 
-/// A schema stays text if parsing could lose part of it, or would nest the settings too deeply for a diff.
+/// A schema stays text if parsing could lose part of it, such as a repeated member.
 fn parse_schema(settings: &mut Value) {
     if let Some(schema) = settings.pointer_mut(INLINE_SCHEMA)
         && let Some(text) = schema.as_str()
-        && ConfigValue::from_json_text(&format!("[[[{text}]]]")).is_ok()
+        && ConfigValue::from_json_text(text).is_ok()
         && let Ok(parsed) = serde_json::from_str(text)
     {
         *schema = parsed;

@@ -43,25 +43,21 @@ async fn history_and_key_filters_name_author_approver_and_reason() {
 async fn settings_differ_by_meaning_also_after_request_is_closed() {
     let schema = |maximum: u8| json!({"properties": {"a": {"type": "integer", "maximum": maximum}}});
     let tree = Tree::parent(json!({"schema": {"inline": schema(5).to_string()}})).await;
-    let expected = json!([
-        {"op": "replace", "path": "/governance/schema/inline/properties/a/maximum", "before": 5, "value": 6}
-    ]);
-    let mut settings = Value::Null;
+    let only = |it: u8| json!({"governance": {"schema": {"inline": {"properties": {"a": {"maximum": it}}}}}});
+    let expected = json!({"before": only(5), "after": only(6)});
     for decision in ["reject", "approve"] {
         let reformatted = json!({"schema": {"inline": format!("{:#}", schema(6))}});
         let request = tree
             .pending_request(&tree.update(&tree.parent, reformatted).await)
             .await;
-        assert_eq!(request["review"]["diff"]["entries"], expected);
+        assert_eq!(request["review"]["settings"], expected);
         tree.decide("bob", &request, decision).await.assert_status(200);
-        let mut review = tree.read(&request).await["review"].take();
-        assert_eq!(review["diff"]["entries"], expected, "{decision}");
-        settings = review["settings"].take();
+        assert_eq!(tree.read(&request).await["review"]["settings"], expected, "{decision}");
     }
     let (path, eve) = (&tree.parent, tree.user("eve"));
     let audit = format!("/audit{path}?action=namespace.updated");
     for query in [format!("/activity{path}"), format!("{audit}&values=true")] {
-        assert_eq!(eve.get(&query).await.item_fields("settings")[0], settings, "{query}");
+        assert_eq!(eve.get(&query).await.item_fields("settings")[0], expected, "{query}");
     }
     eve.get(&audit).await.assert_omits("maximum");
 

@@ -269,7 +269,8 @@ impl GovernanceDiff {
             why.strip_suffix(": ")
         });
         let review = found.review.as_ref();
-        let difference = review.and_then(|review| review.diff.as_ref());
+        let by_meaning = review.and_then(|review| review.settings.as_ref()?.to_diff());
+        let difference = by_meaning.as_ref().or(review.and_then(|review| review.diff.as_ref()));
         let approvals = review.and_then(inheritance::governance_approvals);
         let held = review.and_then(|review| review.waiting.as_ref());
         Ok(Self {

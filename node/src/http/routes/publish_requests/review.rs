@@ -9,18 +9,19 @@ use confman_api::limits;
 use confman_api::publish_request::{ReviewView, WaitingView};
 use confman_api::watch::ChangeKind;
 use confman_core::apply::outdated_reason;
-use confman_core::cluster::ClusterRecord;
+use confman_core::cluster::{ClusterGovernance, ClusterRecord};
 use confman_core::effect::{Effect, FROZEN_DESCENDANT_MESSAGE};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::json::pointer_token;
-use confman_core::publish_request::{PublishRequest, Subject};
+use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
 use confman_core::reviewers::{UnmetRule, can_rule_be_met, count_approvals, eligible_subjects};
 use confman_core::state::StateView as _;
+use confman_core::value::ConfigValue;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+use serde::Serialize;
 
-use super::settings;
 use crate::auth::access::lineage;
 use crate::budget::large_work::diff;
 use crate::changes::{self, KeyDiff};
@@ -85,10 +86,9 @@ pub(super) fn review_view(
     let inherited = key_diffs
         .iter()
         .filter(|key_diff| key_diff.involves_inheritance(&request.namespace));
-    let changed_settings = settings::find(view, request)?;
     let diff = match &request.subject {
         Subject::Key(_) => diff_keys(request, &key_diffs),
-        Subject::Governance(change) => settings::to_diff(request, change, changed_settings.as_ref()),
+        Subject::Governance(change) => diff_governance(view, request, change, cluster.as_deref())?,
     };
     let is_open = !request.state.is_final();
     let may_name = |path: &NamespacePath| !path.is_below(&request.namespace) || may_read(path);
@@ -105,7 +105,7 @@ pub(super) fn review_view(
         unmet_rules: unmet_rules.map(to_view).collect(),
         native_approvals_missing: Some(counted.missing_native).filter(|missing| is_open && *missing > 0),
         diff,
-        settings: changed_settings,
+        settings: super::settings::find(view, request)?,
         last_version,
         approvals_needed: counted.required,
         approvals_counted: counted.approvers,
@@ -232,4 +232,57 @@ fn diff_keys(request: &PublishRequest, key_diffs: &[KeyDiff<'_>]) -> Option<Diff
             }));
     }
     Some(combined)
+}
+
+/// Diffs the requested governance against the current one. Returns `None` once the request is decided.
+fn diff_governance(
+    view: &SnapshotView<'_>,
+    request: &PublishRequest,
+    change: &GovernanceChange,
+    cluster: Option<&ClusterRecord>,
+) -> Result<Option<DiffView>, ReadError> {
+    if request.state.is_final() {
+        return Ok(None);
+    }
+    let (before, after) = match change {
+        GovernanceChange::Settings(change) => {
+            let Some(namespace) = view.namespace(&request.namespace)? else {
+                return Ok(None);
+            };
+            let current = to_config_value(&namespace.settings);
+            if request.deletes_namespace() {
+                return Ok(Some(DiffView::from_diff(diff(current.as_ref(), None, false), false)));
+            }
+            (current, to_config_value(&change.applied_to(&namespace.settings)))
+        }
+        GovernanceChange::Entry { key, meta } => {
+            let entry = view.entry(&request.namespace, key)?;
+            (
+                entry.and_then(|entry| to_config_value(&entry.meta)),
+                to_config_value(meta),
+            )
+        }
+        GovernanceChange::Identity(identity) => (
+            cluster.and_then(|cluster| to_config_value(&cluster.identity)),
+            to_config_value(identity),
+        ),
+        GovernanceChange::Erasure(erasure) => (None, to_config_value(&erasure.targets)),
+        GovernanceChange::StampKey(key) => (None, to_config_value(key)),
+        GovernanceChange::Cluster(change) => {
+            let root = view.namespace(&request.namespace)?;
+            let current = cluster.zip(root.as_deref());
+            let before = current.map(|(cluster, root)| ClusterGovernance::in_force(cluster, root));
+            (
+                before.as_ref().and_then(to_config_value),
+                to_config_value(&change.governance),
+            )
+        }
+    };
+    let diff_to = |after: ConfigValue| DiffView::from_diff(diff(before.as_ref(), Some(&after), false), false);
+    Ok(after.map(diff_to))
+}
+
+fn to_config_value(settings: &impl Serialize) -> Option<ConfigValue> {
+    let text = serde_json::to_string(settings).ok()?;
+    ConfigValue::from_json_text(&text).ok()
 }
