@@ -110,6 +110,11 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[garde(adapt(byte_limit), length(bytes, max = 2048))]
         pub reason: Option<String>,
+        /// ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it is
+        /// withdrawn. `kubectl confman amend` sets it. Needs cluster version 4.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[garde(length(chars, min = 1, max = 64))]
+        pub amends: Option<String>,
         /// User names of the people on whose behalf the request is submitted. They cannot approve it.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(extend("x-kubernetes-list-type" = "set"))]

@@ -19,6 +19,7 @@ pub mod cli;
 mod compat;
 pub mod egress;
 pub mod http;
+mod merge;
 pub mod net;
 pub mod node;
 pub mod raft;

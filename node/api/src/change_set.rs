@@ -46,6 +46,10 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>)]
         pub resubmits: Option<RequestId>,
+        /// ID of the unpublished request of which this is the next revision. If it is open, it is withdrawn.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub amends: Option<RequestId>,
         /// Subjects on whose behalf the request is submitted. They cannot approve it.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         pub on_behalf_of: BTreeSet<String>,
@@ -63,6 +67,7 @@ impl ChangeSetBody {
             expected_revision: None,
             reason: None,
             resubmits: None,
+            amends: None,
             on_behalf_of: BTreeSet::new(),
             undo_window: None,
             auto_undo: false,

@@ -49,6 +49,7 @@ pub mod limits;
 #[cfg(feature = "listen")]
 pub mod listen;
 pub mod listing;
+pub mod merge;
 pub mod namespaces;
 pub mod openapi;
 pub mod parse;
@@ -57,6 +58,7 @@ pub mod projection;
 pub mod publish_request;
 pub mod readers;
 pub mod reading;
+pub mod revision;
 pub mod rollout;
 pub mod routes;
 pub mod schema;

@@ -114,10 +114,14 @@ with_terms! {
         pub approvers: Vec<Principal>,
         /// The version of the key that the request published.
         pub published_version: Option<u64>,
-        /// ID of the earlier request that this one resubmits.
+        /// ID of the previous revision: the request that this one amends or resubmits.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>)]
         pub resubmits: Option<RequestId>,
+        /// ID of the next revision: the request that amends or resubmits this one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub revised_by: Option<RequestId>,
         /// True if the value is a secret and so is not shown.
         #[serde(default)]
         pub sensitive: bool,
@@ -551,6 +555,10 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>)]
         pub resubmits: Option<RequestId>,
+        /// ID of the unpublished request of which this is the next revision. If it is open, it is withdrawn.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schema(value_type = Option<String>)]
+        pub amends: Option<RequestId>,
         /// Subjects on whose behalf the request is submitted, such as `user:corp/ada`. They cannot approve it.
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         pub on_behalf_of: BTreeSet<String>,
@@ -573,6 +581,7 @@ impl OpenRequestBody {
             expected_version: None,
             reason: None,
             resubmits: None,
+            amends: None,
             on_behalf_of: BTreeSet::new(),
             undo_window: None,
             auto_undo: false,
@@ -713,6 +722,7 @@ impl PublishRequestView {
             steps,
             published_version,
             resubmits,
+            revised_by,
             is_sensitive: _,
             waits_for_publisher: _,
             key_states: _,
@@ -757,6 +767,7 @@ impl PublishRequestView {
             approvers,
             published_version,
             resubmits,
+            revised_by,
             sensitive,
             undo_window: terms.undo_window,
             auto_undo: terms.auto_undo,
@@ -776,6 +787,24 @@ impl PublishRequestView {
         })
     }
 
+    /// Returns the change of each key, also if there is only one. Empty for a governance change.
+    pub fn key_changes(&self) -> Vec<KeyChangeView> {
+        let key = self.key.clone().filter(|_| self.operation != Operation::Govern);
+        let single = key.map(|key| KeyChangeView {
+            key,
+            operation: self.operation,
+            value: self.value.clone(),
+            value_type: self.value_type,
+            to_version: self.to_version,
+            expected_version: self.expected_version,
+            base_version: self.base_version,
+            published_version: self.published_version,
+            sensitive: self.sensitive,
+            unchanged: false,
+        });
+        single.into_iter().chain(self.changes.iter().cloned()).collect()
+    }
+
     /// Returns `true` if the request is superseded because its Kubernetes object has already published the same spec.
     pub fn is_already_applied(&self) -> bool {
         let has_version = |change: &KeyChangeView| change.published_version.is_some();
@@ -785,7 +814,7 @@ impl PublishRequestView {
 }
 
 impl StepView {
-    fn from_step(step: Step) -> Self {
+    pub(crate) fn from_step(step: Step) -> Self {
         let Step {
             kind,
             actor,

@@ -346,8 +346,13 @@ routes! {
         "Activates a standby change, or ends its activation", NONE, headers: IDEMPOTENCY_HEADERS,
         body: BodyKind::Json(&["ActivationBody"]), success: Success::Json("the activation", &["PublishRequestView"]);
     ListComments: Public Get "/api/v1/publish-requests/{id}/comments", Known,
-        "Lists the comments on a publish request, oldest first", PAGED_READ_PARAMS,
+        "Lists the comments on a publish request, oldest first", parameters::COMMENTS_PARAMS,
         headers: LISTING_HEADERS, success: Success::Listing("a page of comments", &["CommentPage"]);
+    ListRevisions: Public Get "/api/v1/publish-requests/{id}/revisions", Known,
+        "Lists the revisions of a publish request, and compares it with an earlier one", parameters::REVISIONS_PARAMS,
+        success: Success::Json("the revisions", &["RevisionsView"]);
+    Merge: Public Post "/api/v1/merge", Known, "Merges an edit of an earlier version with the live one, and stores nothing",
+        NONE, body: BodyKind::Json(&["MergeBody"]), success: Success::Json("the result, or the conflicts", &["MergeView"]);
     ActivityRoot: Public Get "/api/v1/activity", Known, "Lists the published changes of all namespaces, newest first",
         parameters::ACTIVITY_PARAMS, headers: LISTING_HEADERS, success: Success::Listing("a page of changes", &["ActivityPage"]);
     Activity: Public Get "/api/v1/activity/{*path}", Known, "Lists the published changes of a subtree, newest first",

@@ -25,3 +25,5 @@ pub(crate) const SWEEPS_VERSION: u16 = 4;
 /// From this cluster version on, the contributors of a pull request are those who wrote its change, forges have bots
 /// and teams, and the files can be Helm values files.
 pub const CONTRIBUTION_VERSION: u16 = 4;
+/// From this cluster version on, a request can be amended, and the revisions of a request are linked both ways.
+pub(crate) const REVISIONS_VERSION: u16 = 4;

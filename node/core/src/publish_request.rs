@@ -73,6 +73,9 @@ pub struct RequestSpec {
     /// sets it, because a restore also depends on the keys that it does not list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_revision: Option<u64>,
+    /// The unpublished request of which this is the next revision. It is withdrawn if it is open.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub amends: Option<RequestId>,
 }
 
 impl RequestSpec {
@@ -181,7 +184,7 @@ pub enum StepKind {
     Submitted,
     Approved,
     Rejected,
-    /// Withdrawn by the requester, or because its object was deleted.
+    /// Withdrawn by the requester, by an amendment, or because its object was deleted.
     Withdrawn,
     /// Published as [`PublishRequest::published_version`].
     Published,
@@ -241,9 +244,12 @@ pub struct PublishRequest {
     /// had that value. For a request superseded because its spec was already applied, the version published then.
     #[serde(default)]
     pub published_version: Option<u64>,
-    /// The closed request that this one replaces.
+    /// The previous revision: the closed request that this one replaces.
     #[serde(default)]
     pub resubmits: Option<RequestId>,
+    /// The next revision: the first request that replaced this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revised_by: Option<RequestId>,
     /// True if the schema marks the key as sensitive or encrypted. Diffs then hide the value.
     #[serde(default)]
     pub is_sensitive: bool,

@@ -168,7 +168,8 @@ pub enum Change {
         nonce: String,
         request_id: RequestId,
     },
-    /// Marks an object's spec as published by the given request.
+    /// Marks an object's spec as published by the given request. With a digest of zeros, names the last request of a
+    /// `ConfigSet`.
     PutAppliedSpec {
         kubernetes_namespace: String,
         name: String,

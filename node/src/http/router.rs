@@ -34,7 +34,7 @@ use super::middleware::observe::RequestObserver;
 use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
-    encryption_keys, erasures, health, history, identity, internal, keys, namespaces, parse, poll, projection,
+    encryption_keys, erasures, health, history, identity, internal, keys, merge, namespaces, parse, poll, projection,
     publications, publish_requests, readers, rollback, rollouts, schemas, search, spring, stamp_keys, unversioned,
     watch, whoami,
 };
@@ -256,6 +256,8 @@ async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).await,
         RouteId::AddComment => comments::add(app, ctx, body).await,
         RouteId::ListComments => comments::list(app, ctx).await,
+        RouteId::ListRevisions => publish_requests::revisions::read(app, ctx).await,
+        RouteId::Merge => merge::merge(app, ctx, body).await,
         RouteId::History => history::read(app, ctx).await,
         RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).await,
         RouteId::WriteDraft => drafts::write(app, ctx, body).await,

@@ -21,6 +21,7 @@ pub mod history;
 pub mod identity;
 pub mod internal;
 pub mod keys;
+pub(super) mod merge;
 pub mod namespaces;
 pub mod parse;
 pub mod poll;

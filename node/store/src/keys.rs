@@ -43,7 +43,7 @@
 //! | `state` | 16 | request ID | `PublishRequest` |
 //! | `state` | 17 | request state u8, request ID | index: requests by state |
 //! | `state` | 18 | subtree, 00, submit index u64, request ID | index: requests of a subtree, by age |
-//! | `state` | 19 | Kubernetes namespace, 00, name, 00, spec digest | `AppliedSpec` |
+//! | `state` | 19 | Kubernetes namespace, 00, name, 00, spec digest | `AppliedSpec`; with a digest of zeros, the last request of a `ConfigSet` |
 //! | `state` | 1a | path, 00, request ID | index: open requests of a namespace |
 //! | `state` | 1b | path | `Revision`: the namespace's content revision |
 //! | `state` | 1c | path, 00, key | `Draft` |

@@ -56,6 +56,7 @@ mod recovery;
 mod released;
 mod renewal;
 mod retention_setting;
+mod revisions;
 mod rollouts;
 mod room;
 mod routes;

@@ -113,6 +113,7 @@ impl Stamper {
             more: Vec::new(),
             terms: confman_core::publish_request::Terms::default(),
             expected_revision: None,
+            amends: None,
         };
         let requester = self.sign(RequesterStatement {
             cluster_id: self.cluster_id.clone(),

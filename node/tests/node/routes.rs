@@ -35,6 +35,7 @@ fn example_path(route: &Route) -> String {
         RouteId::AzureList => "apps/kv",
         RouteId::AzureKey => "apps/kv/colour",
         RouteId::AddComment | RouteId::ListComments => "request-1/comments",
+        RouteId::ListRevisions => "request-1/revisions",
         RouteId::DismissApproval => "request-1/dismiss",
         RouteId::ActivateStandby => "request-1/activate",
         RouteId::Search => "apps?q=colour",
@@ -113,6 +114,7 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::DescribeConfig | RouteId::WriteSchema | RouteId::WriteIdentity => "{}",
         RouteId::AddComment => r#"{"comment":"why?"}"#,
         RouteId::Erase => r#"{"namespace":"/apps","targets":[{"kind":"event","id":"evt_1_0"}]}"#,
+        RouteId::Merge => r#"{"namespace":"/apps","key":"colour","baseVersion":1}"#,
         RouteId::Reencrypt => r#"{"namespace":"/apps"}"#,
         RouteId::ActivateStandby => r#"{"for":"1m"}"#,
         RouteId::DismissApproval => r#"{"approver":"user:bob"}"#,
@@ -156,6 +158,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ActivateStandby
         | RouteId::Erase
         | RouteId::Reencrypt
+        | RouteId::Merge
         | RouteId::DecideRollout
         | RouteId::IssueKey => 403,
         // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema or rollout exists.
@@ -214,6 +217,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::AzureKey
         | RouteId::Readers
         | RouteId::ListComments
+        | RouteId::ListRevisions
         | RouteId::Activity
         | RouteId::ActivityRoot
         | RouteId::Search

@@ -2,6 +2,7 @@
 
 pub(crate) mod draft;
 mod infer;
+pub(crate) mod merge;
 pub(crate) mod terms;
 pub(crate) mod value;
 pub(crate) mod view;

@@ -2,6 +2,7 @@
 //! `backend`.
 
 mod activate;
+mod amend;
 mod audit;
 mod comment;
 mod compare;
@@ -71,6 +72,8 @@ pub(crate) enum Command {
     Promote(promote::Promote),
     /// Submit the spec of a `ConfigSet` again, after it was rejected or has drifted.
     Resubmit(resubmit::Resubmit),
+    /// Submit the next revision of a request, merged with what was published since. It keeps the conversation.
+    Amend(amend::Amend),
     /// List the requests that await your review, or show one.
     Review(review::Review),
     /// Ask or answer a question on a request, without deciding it.
@@ -164,6 +167,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::EncryptionKeys(args) => Box::pin(encryption_keys::run(&options, &args)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,
         Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,
+        Command::Amend(args) => Box::pin(amend::run(&options, &args)).await,
         Command::Review(args) => Box::pin(review::run(&options, &args)).await,
         Command::Approve(args) => decide::run(&options, args.to_input(Decision::Approve)).await,
         Command::Reject(args) => decide::run(&options, args.to_input(Decision::Reject)).await,

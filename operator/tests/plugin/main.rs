@@ -1,5 +1,6 @@
 //! Tests that run `kubectl confman` from a shell, against a real API server with admission, an operator and a node.
 
+mod amend;
 mod audit;
 mod change_sets;
 mod cluster;

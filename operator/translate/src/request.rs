@@ -2,7 +2,7 @@
 //! fields it needs.
 
 use confman_api::digest::Digest;
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, RequestId};
 use confman_api::internal::{Operation, RequestSpec};
 use confman_api::publish_request::KeyChange;
 use confman_api::value::ConfigValue;
@@ -44,6 +44,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
         on_behalf_of: spec.on_behalf_of.iter().cloned().collect(),
         terms: super::terms::from_request(spec)?,
         expected_revision: convert_version("spec.expectedRevision", spec.expected_revision)?,
+        amends: in_field("spec.amends", spec.amends.as_deref().map(RequestId::parse).transpose())?,
         ..changes
     })
 }

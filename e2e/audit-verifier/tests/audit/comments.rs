@@ -2,7 +2,7 @@
 
 use confman_core::proposal::{AddComment, Command, RaiseClusterVersion};
 use confman_testing::alter::rechained;
-use confman_testing::builders::{caller, request_id, workflow};
+use confman_testing::builders::{caller, request_id, spec, workflow};
 use confman_testing::world::World;
 
 use crate::{assert_valid, export, verify_lines};
@@ -28,4 +28,16 @@ fn comment_is_valid_but_is_no_approval() {
         .map(|line| line.replace("request.approved", "request.commented"))
         .collect();
     assert!(!verify_lines(&rechained(&forged), None).objections.is_empty());
+}
+
+#[test]
+fn request_amended_by_another_person_is_valid() {
+    let mut world = World::with_request(workflow(1));
+    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
+    world.apply(raise).expect("a supported version");
+    let mut amendment = spec("payments", "rate", "2");
+    amendment.amends = Some(request_id("r1"));
+    world.submit_spec("eve", "r2", amendment).expect("an amendment");
+    world.approve("bob", "r2").expect("an approval");
+    assert_valid(&verify_lines(&export(&world, |_| true), None));
 }

@@ -167,6 +167,8 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
             drop(client.add_comment(&request, &CommentBody { comment, key }).await);
         }
         RouteId::ListComments => drop(client.list_comments(&request, &first_page).await),
+        RouteId::ListRevisions => drop(client.list_revisions(&request).await),
+        RouteId::Merge => drop(client.merge(&merge_body()).await),
         RouteId::ReadersRoot => drop(client.readers(&root, ReaderScope::Namespace).await),
         RouteId::Readers => drop(client.readers(&namespace, ReaderScope::Namespace).await),
         RouteId::RolloutRoot => drop(client.rollout(&root).await),
@@ -216,6 +218,10 @@ fn json(text: &str) -> Box<RawValue> {
 
 fn abort_body() -> crate::rollout::RolloutDecisionBody {
     serde_json::from_value(serde_json::json!({"action": "abort"})).expect("a body")
+}
+
+fn merge_body() -> crate::merge::MergeBody {
+    serde_json::from_str(r#"{"namespace":"/a","key":"k","baseVersion":1}"#).expect("a body")
 }
 
 fn dismissal_body() -> crate::publish_request::DismissalBody {

@@ -10,8 +10,10 @@ use super::{Client, ClientError};
 use crate::change_set::ChangeSetBody;
 use crate::comment::{CommentBody, CommentView};
 use crate::listing::{Page, Paging};
+use crate::merge::{MergeBody, MergeView};
 use crate::parse::ParsedView;
 use crate::publish_request::{DecisionBody, DismissalBody, OpenRequestBody, PublishRequestView};
+use crate::revision::RevisionsView;
 use crate::temporary::ActivationBody;
 
 impl Client {
@@ -123,6 +125,25 @@ impl Client {
     pub async fn list_comments(&self, id: &RequestId, paging: &Paging) -> Result<Page<CommentView>, ClientError> {
         let path = format!("/api/v1/publish-requests/{id}/comments");
         self.get(self.read_query().with_paging(paging).into_path(&path)).await
+    }
+
+    /// Returns one page of the comments on every revision of a request.
+    pub async fn list_conversation(&self, id: &RequestId, paging: &Paging) -> Result<Page<CommentView>, ClientError> {
+        let query = self.read_query().with_flag("allRevisions", true).with_paging(paging);
+        self.get(query.into_path(&format!("/api/v1/publish-requests/{id}/comments")))
+            .await
+    }
+
+    /// Returns the revisions of a request, and what changed since the last one that the caller has seen.
+    pub async fn list_revisions(&self, id: &RequestId) -> Result<RevisionsView, ClientError> {
+        let path = format!("/api/v1/publish-requests/{id}/revisions");
+        self.get(self.read_query().into_path(&path)).await
+    }
+
+    /// Merges an edit of an earlier version with the live one. Stores nothing.
+    pub async fn merge(&self, body: &MergeBody) -> Result<MergeView, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/merge".to_owned(), body)?;
+        self.send_write(&request).await
     }
 
     async fn decide(

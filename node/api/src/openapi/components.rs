@@ -31,6 +31,7 @@ use crate::erasure::{CopyView, ErasureBody, ErasureView, RequestErasureView};
 use crate::history::{VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
+use crate::merge::{MergeBody, MergeOutcome, MergeView};
 use crate::namespaces::settings::{
     ApproverRuleSchema, ChannelsSchema, FreezeSchema, GovernanceSchema, HistoryRetentionSchema,
     NamespaceSettingsSchema, PullRequestSourceSchema, RolesSchema, SchemaBindingSchema, SchemaReferenceSchema,
@@ -49,6 +50,7 @@ use crate::publish_request::{
     WarningSchema,
 };
 use crate::readers::{Protocol, ReaderView, ReadersView};
+use crate::revision::{KeyDiffView, RevisionDiffView, RevisionView, RevisionsView};
 use crate::rollout::{
     AttemptView, RolloutAction, RolloutChangeState, RolloutChangeView, RolloutDecisionBody, RolloutPodView,
     RolloutReaderView, RolloutView,
@@ -209,6 +211,13 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<OwnApprovalView>()
         .schema_from::<CommentBody>()
         .schema_from::<CommentView>()
+        .schema_from::<MergeBody>()
+        .schema_from::<MergeOutcome>()
+        .schema_from::<MergeView>()
+        .schema_from::<RevisionsView>()
+        .schema_from::<RevisionView>()
+        .schema_from::<RevisionDiffView>()
+        .schema_from::<KeyDiffView>()
         .schema_from::<ActivityView>()
         .schema_from::<ActivityRequest>()
         .schema_from::<ActivityKey>()

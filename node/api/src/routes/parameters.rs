@@ -76,6 +76,24 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
 ];
 pub(super) const SINGLE_READ_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE];
 pub(super) const PAGED_READ_PARAMS: &[Parameter] = &[CONSISTENCY, MAX_AGE, LIMIT, CURSOR];
+pub(super) const COMMENTS_PARAMS: &[Parameter] = &[
+    CONSISTENCY,
+    MAX_AGE,
+    LIMIT,
+    CURSOR,
+    parameter(
+        "allRevisions",
+        "true: the comments on every revision of the request, revision by revision",
+    ),
+];
+pub(super) const REVISIONS_PARAMS: &[Parameter] = &[
+    CONSISTENCY,
+    MAX_AGE,
+    parameter(
+        "since",
+        "the ID of an earlier revision; default: the last that the caller reviewed or commented on, or else the previous one",
+    ),
+];
 const SECRETS: Parameter = parameter(
     "secrets",
     "masked: leave out the value of every key that is, or was stored as, sensitive or encrypted",

@@ -9,6 +9,7 @@ pub(super) mod publication;
 pub(super) mod publish;
 pub(super) mod reopening;
 pub(super) mod review;
+pub(super) mod revision;
 pub(super) mod spec;
 pub(super) mod teams;
 pub(super) mod terms;

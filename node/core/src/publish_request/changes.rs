@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{KeyChangeContent, Operation, PublishRequest, RequestSpec, Terms, content_digest};
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use crate::cluster_version::{EFFECTIVE_VIEWS_VERSION, REVISIONS_VERSION};
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
@@ -148,6 +148,7 @@ impl RequestSpec {
             more: changes.collect(),
             terms: Terms::default(),
             expected_revision: None,
+            amends: None,
         })
     }
 
@@ -173,12 +174,14 @@ impl RequestSpec {
             more,
             terms,
             expected_revision,
+            amends,
         } = self;
         let key_version = self.keys().map(ConfigKey::min_cluster_version).max();
         let features = [
             key_version.map(|version| (version, "a wider key name")),
             (!more.is_empty()).then_some((2, "a change set")),
             expected_revision.map(|_| (EFFECTIVE_VIEWS_VERSION, "expectedRevision")),
+            amends.as_ref().map(|_| (REVISIONS_VERSION, "amends")),
         ];
         let features = features.into_iter().flatten().chain(terms.features());
         features

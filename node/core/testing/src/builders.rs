@@ -170,6 +170,7 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
         more: Vec::new(),
         terms: Terms::default(),
         expected_revision: None,
+        amends: None,
     }
 }
 

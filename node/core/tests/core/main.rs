@@ -23,6 +23,7 @@ mod permissions;
 mod recovery;
 mod review_rules;
 mod reviewers;
+mod revisions;
 mod safeguards;
 mod scenario;
 mod scenarios;

@@ -136,6 +136,7 @@ pub(super) fn open_request((namespace, key): KeyPath, value: &str) -> Command {
             more: Vec::new(),
             terms: Terms::default(),
             expected_revision: None,
+            amends: None,
         },
         namespace,
         resubmits: None,

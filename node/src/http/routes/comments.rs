@@ -9,7 +9,7 @@ use confman_core::proposal::{AddComment, Command};
 use confman_core::state::StateView as _;
 use http::{Response, StatusCode};
 
-use super::publish_requests::{begin_write, check_comment_length, find_for_read};
+use super::publish_requests::{begin_write, check_comment_length, find_for_read, revisions};
 use super::write;
 use crate::http::App;
 use crate::http::extract::context::RequestContext;
@@ -39,10 +39,27 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     let skipped = cursor::decode(ctx)?.map_or(Ok(0), |text| text.parse::<usize>());
     let skipped = skipped.map_err(|_| cursor::invalid_cursor())?;
     let (request, read_point) = find_for_read(app, ctx).await?;
-    let comments = app.read_blocking(move |view| view.comments(&request.id)).await?;
+    let (has_all_revisions, caller) = (ctx.bool_parameter("allRevisions")?, ctx.authenticated()?.clone());
+    let read = app.read_blocking(move |view| {
+        let ids = if has_all_revisions {
+            let chain = revisions::load_chain(view, &caller, &request)?;
+            chain.into_iter().map(|revision| revision.id).collect()
+        } else {
+            vec![request.id]
+        };
+        let (mut page, mut total) = (Vec::new(), 0_usize);
+        for id in ids {
+            let comments = view.comments(&id)?;
+            let (start, room) = (skipped.saturating_sub(total), limit - page.len());
+            total += comments.len();
+            page.extend(comments.into_iter().skip(start).take(room));
+        }
+        Ok((page, total))
+    });
+    let (comments, total) = read.await?;
     let end = skipped.saturating_add(limit);
-    let next_cursor = (end < comments.len()).then(|| cursor::encode(ctx, &end.to_string()));
-    let items = comments.into_iter().skip(skipped).take(limit).map(CommentView::from);
+    let next_cursor = (end < total).then(|| cursor::encode(ctx, &end.to_string()));
+    let items = comments.into_iter().map(CommentView::from);
     listing::respond(
         ctx.headers(),
         read_point,

@@ -10,6 +10,7 @@ pub mod open;
 mod restore;
 mod review;
 mod settings;
+pub(in crate::http) mod revisions;
 
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;

@@ -194,6 +194,7 @@ fn spec() -> RequestSpec {
         more: Vec::new(),
         terms: Terms::default(),
         expected_revision: None,
+        amends: None,
     }
 }
 
@@ -342,6 +343,7 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         ],
         published_version: Some(5),
         resubmits: Some(request_id("request-0")),
+        revised_by: None,
         is_sensitive: true,
         waits_for_publisher: true,
         key_states: Vec::new(),

@@ -79,6 +79,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             more,
             terms,
             expected_revision,
+            amends,
         } = spec;
         Self {
             namespace_ref: namespace_ref.clone(),
@@ -93,6 +94,7 @@ impl From<&RequestSpec> for RequestSpecBody {
             more: more.iter().map(Into::into).collect(),
             terms: TermsBody::from_terms(*terms),
             expected_revision: *expected_revision,
+            amends: amends.as_ref().map(ToString::to_string),
         }
     }
 }
@@ -113,6 +115,7 @@ impl TryFrom<RequestSpecBody> for RequestSpec {
             more: decode_repeated(body.more)?,
             terms: TermsBody::decode_terms(body.terms)?,
             expected_revision: body.expected_revision,
+            amends: parse_optional_id(body.amends.as_deref(), "spec.amends")?,
         })
     }
 }
@@ -271,6 +274,7 @@ impl Record for PublishRequest {
             steps,
             published_version,
             resubmits,
+            revised_by,
             is_sensitive,
             waits_for_publisher,
             key_states,
@@ -302,6 +306,7 @@ impl Record for PublishRequest {
             governance,
             contributors: contributors.iter().map(Into::into).collect(),
             resubmits: resubmits.as_ref().map(ToString::to_string),
+            revised_by: revised_by.as_ref().map(ToString::to_string),
             is_sensitive: *is_sensitive,
             value: value.as_ref().map(Into::into),
             waits_for_publisher: *waits_for_publisher,
@@ -339,6 +344,7 @@ impl Record for PublishRequest {
             steps: decode_repeated(body.steps)?,
             published_version: body.published_version,
             resubmits: parse_optional_id(body.resubmits.as_deref(), "request.resubmits")?,
+            revised_by: parse_optional_id(body.revised_by.as_deref(), "request.revisedBy")?,
             is_sensitive: body.is_sensitive,
             waits_for_publisher: body.waits_for_publisher,
             key_states: decode_repeated(body.key_states)?,

@@ -44,6 +44,19 @@ impl TermOptions {
         spec["availableFor"] = json!(self.available_for);
     }
 
+    /// Fills in the terms that were not given from `earlier`, except for a time that has passed.
+    pub(crate) fn or(self, earlier: Terms) -> Terms {
+        Terms {
+            undo_window: self.undo_window.or(earlier.undo_window),
+            auto_undo: self.auto_undo || earlier.auto_undo,
+            publish_at: self.publish_at.or(earlier.publish_at.filter(|time| *time > now())),
+            urgent: self.urgent || earlier.urgent,
+            expires_after: self.expires_after.or(earlier.expires_after),
+            standby: self.standby.or(earlier.standby),
+            available_for: self.available_for.or(earlier.available_for),
+        }
+    }
+
     /// Returns whether the change is scheduled or on standby, so that what is live now cannot make it unnecessary.
     pub(crate) const fn is_for_later(self) -> bool {
         self.publish_at.is_some() || self.standby.is_some()

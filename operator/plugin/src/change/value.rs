@@ -110,6 +110,20 @@ impl ChangeArgs {
     }
 }
 
+/// Reads a value as `submit` does without a flag for its type. `file` is where `bytes` came from.
+pub(crate) fn infer_value(bytes: &[u8], file: Option<&str>) -> Result<ConfigValue, Failure> {
+    let mut inference = InputParser {
+        flags: ValueTypeFlags::default(),
+        file,
+        warnings: Vec::new(),
+    };
+    let value = inference.infer(bytes)?;
+    for warning in inference.warnings {
+        print_notice(&sanitize(&warning));
+    }
+    Ok(value)
+}
+
 /// Returns a JSON object with the one spec field that represents `value` without loss.
 pub(crate) fn to_spec_field(value: &ConfigValue) -> Value {
     let json = to_json(value);

@@ -96,6 +96,11 @@ impl EffectiveView {
         self.values.get(key).filter(|live| live.origin == self.path)
     }
 
+    /// The version of the namespace's own value of `key`, or 0.
+    pub(crate) fn own_version(&self, key: &ConfigKey) -> u64 {
+        self.own_value(key).map_or(0, |live| live.version)
+    }
+
     pub(crate) fn own_values(&self) -> impl Iterator<Item = &EffectiveValueView> {
         self.values.values().filter(|value| value.origin == self.path)
     }
@@ -142,12 +147,11 @@ impl EffectiveView {
             }
         }
         let change = |(key, value): (&ConfigKey, &Option<ConfigValue>)| {
-            let live = self.own_value(key);
             let mut change = value
                 .as_ref()
                 .map_or_else(|| json!({"operation": "Delete"}), to_spec_field);
             change["key"] = json!(key);
-            change["expectedVersion"] = json!(live.map_or(0, |live| live.version));
+            change["expectedVersion"] = json!(self.own_version(key));
             change
         };
         let changes: Vec<Value> = changes.iter().map(change).collect();

@@ -6,9 +6,11 @@ use std::process::Command;
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
+use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::submit::{ChangeSetArgs, submit};
+use crate::change::merge;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Connection;
 use crate::client::nodes::parse_value;
@@ -44,13 +46,20 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
         open_editor(&file)?;
         let text =
             std::fs::read_to_string(&file).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
-        let changes =
+        let mut changes =
             parse_changes(&before, &text, &hidden_keys).map_err(|error| FailureKind::Usage.with_message(error))?;
         if changes.is_empty() {
             print_notice("nothing was changed");
             return Ok(());
         }
-        let request = view
+        let live = EffectiveView::read(connection, &args.name).await?;
+        for (key, value) in &mut changes {
+            if let Some(conflict) = merge::onto_live(&live, key, view.own_version(key), value).await? {
+                let message = format!("{}This conflicts with your edit; edit again", conflict.description);
+                return Err(FailureKind::Rejected.with_message(message));
+            }
+        }
+        let request = live
             .build_request(connection, &changes, &args.change_set.to_request_args(None))
             .await?;
         submit(connection, request, args.change_set.wait).await
@@ -67,9 +76,7 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
 fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
     let shown = view.own_values().filter(|value| !hidden_keys.contains(&value.key));
     let shown: BTreeMap<_, &RawValue> = shown.map(|value| (&value.key, &*value.value)).collect();
-    let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
-    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
-    let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
+    let yaml = render_values(&shown)?;
     let temporary = view.own_values().filter_map(|value| {
         let (key, end) = (&value.key, value.expires_at?);
         Some(format!("# Expires at {end}; `submit` the value to keep it: {key}\n"))
@@ -86,8 +93,14 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
     ))
 }
 
+pub(super) fn render_values(shown: &BTreeMap<&ConfigKey, impl Serialize>) -> Result<String, Failure> {
+    let json = serde_json::to_string(shown).ok().filter(|_| !shown.is_empty());
+    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
+    yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))
+}
+
 /// Writes `text` to a new temporary file that only the current user can read, and returns its path.
-fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
+pub(super) fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
     let file = tempfile::Builder::new()
         .prefix("confman-edit-")
         .suffix(".yaml")
@@ -99,7 +112,7 @@ fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
 
 /// Opens `file` in `KUBE_EDITOR` or `EDITOR` and waits for it to exit. As in kubectl, the editor command may have
 /// arguments, such as `code --wait`.
-fn open_editor(file: &Path) -> Result<(), Failure> {
+pub(super) fn open_editor(file: &Path) -> Result<(), Failure> {
     let named = ["KUBE_EDITOR", "EDITOR"]
         .into_iter()
         .filter_map(|name| std::env::var(name).ok());
@@ -133,7 +146,7 @@ fn is_json_compatible(value: &serde_yaml::Value) -> bool {
 }
 
 /// Returns the new value of each key that the edited `text` changes; `None` means a deletion.
-fn parse_changes(
+pub(super) fn parse_changes(
     before: &Values,
     text: &str,
     hidden_keys: &BTreeSet<ConfigKey>,

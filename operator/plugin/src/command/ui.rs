@@ -9,7 +9,7 @@
 mod backend;
 mod delivery;
 mod guard;
-mod kubernetes;
+pub(super) mod kubernetes;
 mod reply;
 
 use std::convert::Infallible;

@@ -7,7 +7,9 @@ use confman_api::ids::RequestId;
 use confman_api::internal::{RequestState, StepKind};
 use confman_api::publish_request::{PublishRequestView, StepView};
 use confman_api::readers::{ReaderScope, ReadersView};
+use confman_api::revision::RevisionsView;
 use confman_crds::ClusterRef;
+use confman_translate::changes::render_full;
 
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
@@ -77,8 +79,42 @@ pub(crate) async fn print(
     if shown == Comments::All {
         write(&format_decisions(&request.steps))?;
     }
-    let comments = collect_pages(async |paging| client.list_comments(id, &paging).await).await;
-    write(&format_comments(&comments.unwrap_or_default(), shown))
+    let has_revisions = request.resubmits.is_some() || request.revised_by.is_some();
+    let comments = if has_revisions && let Ok(revisions) = client.list_revisions(id).await {
+        write(&format_revisions(&revisions, id))?;
+        collect_pages(async |paging| client.list_conversation(id, &paging).await).await
+    } else {
+        collect_pages(async |paging| client.list_comments(id, &paging).await).await
+    };
+    write(&format_comments(&comments.unwrap_or_default(), id, shown))
+}
+
+/// Lists the revisions with the decisions on the others, and what request `id` changes since an earlier one.
+fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
+    let mut lines = Vec::new();
+    for (number, revision) in (1..).zip(&view.revisions) {
+        let is_other = revision.id != *id;
+        let state = if is_other {
+            revision.state.to_string()
+        } else {
+            "this one".to_owned()
+        };
+        lines.push(format!("{number}. {}, {state}", revision.id));
+        for step in revision.steps.iter().filter(|_| is_other) {
+            lines.push(format!("   {:?} by {}, {}", step.kind, step.actor, step.at));
+            let comment = step.comment.iter().flat_map(|comment| comment.lines());
+            lines.extend(comment.map(|line| format!("   > {line}")));
+        }
+    }
+    let mut changes = Vec::new();
+    if let Some(since) = &view.since {
+        let seen = if since.seen { ", your last look" } else { "" };
+        let terms = if since.terms_changed { "other terms, and " } else { "" };
+        changes.push(format!("{}{seen}: {terms}{} of the keys", since.id, since.keys.len()));
+        let diffs = since.keys.iter();
+        changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key, render_full(&it.diff).trim_end())));
+    }
+    format_fields([("Revisions", lines.join("\n")), ("Changed since", changes.join("\n"))])
 }
 
 fn format_own_approval(own: OwnApprovalView) -> String {
@@ -116,7 +152,7 @@ fn format_decisions(steps: &[StepView]) -> String {
     format_fields([("Decisions", lines.join("\n"))])
 }
 
-fn format_comments(comments: &[CommentView], shown: Comments) -> String {
+fn format_comments(comments: &[CommentView], own: &RequestId, shown: Comments) -> String {
     let is_brief = shown == Comments::Latest;
     let omitted = if is_brief {
         comments.len().saturating_sub(LATEST_COMMENTS)
@@ -126,15 +162,20 @@ fn format_comments(comments: &[CommentView], shown: Comments) -> String {
     let mut lines = Vec::from_iter((omitted > 0).then(|| format!("{omitted} earlier; `review` shows all")));
     for CommentView {
         id,
+        request_id,
         author,
         at,
         key,
         comment,
-        ..
     } in &comments[omitted..]
     {
         let subject = key.as_ref().map(|key| format!(" on {key}")).unwrap_or_default();
-        lines.push(format!("#{id} {author}{subject}, {at}"));
+        let revision = if request_id == own {
+            String::new()
+        } else {
+            format!(", in revision {request_id}")
+        };
+        lines.push(format!("#{id} {author}{subject}, {at}{revision}"));
         let text = if is_brief {
             &excerpt(comment.trim(), 200)
         } else {
@@ -157,11 +198,12 @@ mod tests {
         let comment = json!({"id": 1, "requestId": "pr-7", "author": "user:ada", "at": "2026-01-02T03:04:05.000Z",
             "key": "port", "comment": "Why?\u{1b}[2J\nuser:bob"});
         let comments: Vec<CommentView> = serde_json::from_value(json!(vec![comment; 5])).expect("comments");
-        let all = format_comments(&comments, Comments::All);
+        let own = RequestId::parse("pr-7").expect("an ID");
+        let all = format_comments(&comments, &own, Comments::All);
         for part in ["#1 user:ada on port, 2026", "> Why?\\u{1b}[2J\n", "> user:bob\n"] {
             assert_eq!(all.matches(part).count(), 5, "{all}");
         }
-        let latest = format_comments(&comments, Comments::Latest);
+        let latest = format_comments(&comments, &own, Comments::Latest);
         assert!(latest.contains("2 earlier") && latest.lines().count() == 7, "{latest}");
     }
 }

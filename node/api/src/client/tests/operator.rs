@@ -166,6 +166,7 @@ fn submission() -> SubmitRequest {
         more: Vec::new(),
         terms: crate::publish_request::Terms::default(),
         expected_revision: None,
+        amends: None,
     };
     SubmitRequest {
         request_id: sample_request().0,

@@ -83,6 +83,7 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
         steps: Vec::new(),
         published_version: None,
         resubmits: None,
+        revised_by: None,
         is_sensitive: false,
         waits_for_publisher: false,
         key_states: Vec::new(),

@@ -37,6 +37,7 @@ use crate::webhook::WebhookEvent;
 use super::composition::{keys_of_open_requests, permanent_digest};
 use super::decide::{check_rule_count, find_revision_mismatch};
 use super::publish::check_not_final;
+use super::revision;
 use super::spec::check_key_count;
 use super::terms::{self, check_terms};
 
@@ -112,6 +113,7 @@ pub(crate) fn open_request<V: StateView>(
     };
     let Submission { caller, lineage, .. } = submission;
     let mut request = build_request(context, submission, keys, contributors, &initial_state)?;
+    let earlier = revision::link(context, caller, &mut request)?;
     if request.is_standby() {
         let bases = request
             .keys()
@@ -123,7 +125,7 @@ pub(crate) fn open_request<V: StateView>(
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
-    store_request(context, caller, lineage, request)
+    store_request(context, caller, lineage, request, earlier)
 }
 
 /// Corrects which keys count as unchanged, since the value that is live now may not be the one that the request replaces.
@@ -388,6 +390,7 @@ fn build_request<V: StateView>(
         steps: std::iter::once(first).chain(closing_step).collect(),
         published_version: None,
         resubmits,
+        revised_by: None,
         is_sensitive: false,
         waits_for_publisher: effective_workflow(iter_lineage(lineage)).waits_for_publisher(),
         key_states: Vec::new(),
@@ -452,8 +455,12 @@ fn store_request<V: StateView>(
     caller: &Caller,
     lineage: &Lineage,
     request: PublishRequest,
+    earlier: Option<PublishRequest>,
 ) -> ApplyResult<StateUpdate, V> {
     let mut journal = Journal::new(context);
+    if let Some(earlier) = earlier {
+        revision::replace(context, &mut journal, caller, earlier, &request);
+    }
     let groups = granting_groups(&caller.actor, Action::Submit, lineage);
     let event = AuditEventBuilder::new(AuditAction::RequestSubmitted, caller.principal(), &request.namespace);
     journal.record_event(

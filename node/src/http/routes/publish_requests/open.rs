@@ -54,6 +54,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
             on_behalf_of: submission.on_behalf_of,
             terms,
             expected_revision,
+            amends: submission.amends,
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
         namespace: submission.namespace,
@@ -128,6 +129,7 @@ fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
         changes: Some(vec![change]),
         reason: single.reason,
         resubmits: single.resubmits,
+        amends: single.amends,
         on_behalf_of: single.on_behalf_of,
         ..ChangeSetBody::new(single.namespace).with_terms(terms)
     };

@@ -11,7 +11,7 @@ use confman_api::namespace::Claim;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, GovernanceChange, PublishRequestView, RollbackBody};
 use confman_api::target;
-use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
 use confman_translate::config_set::desired_values;
 use http::{Method, Request, StatusCode, Uri};
 use kube::ResourceExt as _;
@@ -112,25 +112,34 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
     let plan = backend
         .call_nodes(async |client| client.plan_change_set(body).await)
         .await?;
-    let changes = match &body.changes {
-        Some(changes) => changes
-            .iter()
-            .map(|change| to_spec_change(change, &plan))
-            .collect::<Result<_, _>>()?,
-        None => restore::planned_changes(&plan),
-    };
-    let spec = json!({"namespaceRef": {"name": claim.name}, "changes": changes, "reason": body.reason,
-        "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision});
-    let request_args = RequestArgs {
-        terms: body.terms().into(),
-        ..RequestArgs::default()
-    };
-    let request = request_args.build_request(spec).map_err(failure_to_problem)?;
+    let request = build_object(&claim.name, body, &plan)?;
     let opened =
         submit::create_and_await_acceptance(&backend.connection_for_namespace(&claim.kubernetes_namespace), request)
             .await;
     let id = target::parse_request_id(&opened.map_err(failure_to_problem)?.object.uid().unwrap_or_default())?;
     get_request(backend, &id).await.map(Some)
+}
+
+/// Builds the `PublishRequest` for `body`, whose dry run returned `plan`.
+pub(in crate::command) fn build_object(
+    config_namespace: &str,
+    body: &ChangeSetBody,
+    plan: &PublishRequestView,
+) -> Result<PublishRequest, Problem> {
+    let changes = match &body.changes {
+        Some(changes) => changes
+            .iter()
+            .map(|change| to_spec_change(change, plan))
+            .collect::<Result<_, _>>()?,
+        None => restore::planned_changes(plan),
+    };
+    let spec = json!({"namespaceRef": {"name": config_namespace}, "changes": changes, "reason": body.reason,
+        "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision, "amends": body.amends});
+    let request_args = RequestArgs {
+        terms: body.terms().into(),
+        ..RequestArgs::default()
+    };
+    request_args.build_request(spec).map_err(failure_to_problem)
 }
 
 /// Builds one entry of `spec.changes`. JSON values are sent as text, which the API server does not alter.

@@ -84,6 +84,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         steps: steps.iter().enumerate().map(step).collect(),
         published_version: (state == RequestState::Published).then_some(1),
         resubmits: None,
+        revised_by: None,
         is_sensitive: false,
         waits_for_publisher: false,
         inheritance: None,

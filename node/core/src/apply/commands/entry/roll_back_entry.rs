@@ -113,5 +113,6 @@ fn rollback_spec(command: &RollBackEntry) -> RequestSpec {
         more: Vec::new(),
         terms: Terms::default(),
         expected_revision: None,
+        amends: None,
     }
 }

@@ -8,6 +8,7 @@ use crate::apply::context::{
     check_stamped_user, invalid_stamp,
 };
 use crate::apply::workflow::opening::{Submission, open_request};
+use crate::apply::workflow::revision::ConfigSetName;
 use crate::apply::workflow::spec::check_spec;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
@@ -31,6 +32,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
     for key in command.spec.keys() {
         check_key_is_not_namespace(context, &path, key)?;
     }
+    let set = ConfigSetName::of_submission(context, statement)?;
+    let last_edit = set.map(|set| set.unpublished_edit(context, &path)).transpose()?;
     let submission = Submission {
         id: command.request_id.clone(),
         object: Some(RequestObject {
@@ -42,7 +45,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
         lineage: &lineage,
         spec: &command.spec,
         caller: &caller,
-        resubmits: None,
+        resubmits: last_edit.flatten(),
         verdict: command.verdict.as_ref(),
     };
     let mut update = open_request(context, submission)?;
@@ -50,6 +53,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
         nonce: statement.nonce.clone(),
         request_id: command.request_id.clone(),
     });
+    update
+        .changes
+        .extend(set.map(|set| set.last_edit_row(&command.request_id)));
     Ok(update)
 }
 

@@ -1,0 +1,192 @@
+//! Links a new request to its previous revision: the one that it amends or resubmits, or the last edit of its `ConfigSet`.
+//! Only the conversation and the contributors carry over. Approvals, rules and freezes apply as to any new request.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::apply::caller::Caller;
+use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
+use crate::apply::journal::Journal;
+use crate::apply::steps::withdraw_open_request;
+use crate::cluster_version::REVISIONS_VERSION;
+use crate::config_set::request_name;
+use crate::digest::Digest;
+use crate::ids::{NamespacePath, RequestId};
+use crate::outcome::Rejection;
+use crate::publish_request::{PublishRequest, RequestState};
+use crate::stamp::RequesterStatement;
+use crate::state::{Change, StateView};
+
+/// Bounds a request's size, since each revision adds its contributors to those of the last.
+const MAX_CONTRIBUTORS: usize = 128;
+
+/// Links `request` to its previous revision, and returns that one if it must be stored again with [`replace`].
+pub(super) fn link<V: StateView>(
+    context: &Context<'_, V>,
+    caller: &Caller,
+    request: &mut PublishRequest,
+) -> ApplyResult<Option<PublishRequest>, V> {
+    let amends = request.spec().and_then(|spec| spec.amends.clone());
+    let Some(id) = amends.as_ref().or(request.resubmits.as_ref()) else {
+        return Ok(None);
+    };
+    if context.cluster()?.version < REVISIONS_VERSION {
+        return Ok(None);
+    }
+    let earlier = context.load_request(id)?;
+    if amends.is_some() {
+        if earlier.namespace != request.namespace {
+            // The caller may not be allowed to know that a request in another namespace exists.
+            Err(Rejection::RequestNotFound { request_id: id.clone() })?;
+        }
+        // A manifest that is applied again has nothing left to amend.
+        if request.state.is_final() && earlier.state.is_final() {
+            return Ok(None);
+        }
+        check_amendable(context, caller, &earlier)?;
+        check_amendment(&earlier, request)?;
+        request.resubmits = amends;
+    } else if request.object.is_some() {
+        // Admission names the contributors of a `ConfigSet`, and the operator withdraws its requests.
+        return Ok(Some(earlier).filter(|it| it.state.is_final()));
+    }
+    request.contributors.extend(earlier.contributors.iter().cloned());
+    if request.contributors.len() > MAX_CONTRIBUTORS {
+        let detail = format!("its revisions would have over {MAX_CONTRIBUTORS} contributors; submit a new request");
+        Err(invalid_field("amends", detail))?;
+    }
+    Ok(Some(earlier).filter(|it| it.revised_by.is_none()))
+}
+
+fn check_amendable<V: StateView>(
+    context: &Context<'_, V>,
+    caller: &Caller,
+    earlier: &PublishRequest,
+) -> ApplyResult<(), V> {
+    let (id, requester) = (&earlier.id, &earlier.requested_by);
+    let is_requester = context.cluster()?.identity.resolve_person(requester) == *caller.principal();
+    let detail = if let Some(next) = &earlier.revised_by {
+        format!("request {id} already has a later revision, {next}; amend that one")
+    } else if earlier.spec().is_none() {
+        format!("request {id} changes governance; change the settings again instead")
+    } else if earlier.state == RequestState::Published {
+        format!("request {id} is published; submit a new request")
+    } else if earlier.state == RequestState::Approved && !is_requester {
+        format!("request {id} is approved, so only {requester} may amend it; ask them, or submit a new request")
+    } else if let Some(set) = ConfigSetName::of_last_edit(context, earlier)? {
+        format!("request {id} belongs to ConfigSet {}; edit that instead", set.name)
+    } else {
+        return Ok(());
+    };
+    Err(invalid_field("amends", detail))?
+}
+
+fn check_amendment(earlier: &PublishRequest, request: &PublishRequest) -> Result<(), Rejection> {
+    let id = &earlier.id;
+    let bases: BTreeMap<_, _> = earlier.changes().map(|it| (it.key, it.base_version)).collect();
+    let keys: BTreeSet<_> = request.keys().collect();
+    let overwritten = request.effective_changes().find(|change| {
+        change.expected_version.is_none() && bases.get(change.key).is_some_and(|base| *base != change.base_version)
+    });
+    let detail = if request.resubmits.is_some() {
+        "give either amends or resubmits".to_owned()
+    } else if request.state.is_final() {
+        format!("this revision changes nothing; withdraw request {id} instead")
+    } else if !bases.keys().any(|key| keys.contains(key)) {
+        format!("request {id} is about other keys; keep one of them, or submit a new request")
+    } else if let Some(change) = overwritten {
+        let (key, version) = (change.key, change.base_version);
+        format!("{key} has changed since request {id}; merge version {version}, and give it as expectedVersion")
+    } else {
+        return Ok(());
+    };
+    Err(invalid_field("amends", detail))
+}
+
+/// Records that `request` follows `earlier`, and withdraws `earlier` in the name of `caller` if it is open.
+pub(super) fn replace<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    caller: &Caller,
+    mut earlier: PublishRequest,
+    request: &PublishRequest,
+) {
+    earlier.revised_by = Some(request.id.clone());
+    if earlier.state.is_final() {
+        journal.put(Change::PutRequest(Box::new(earlier)));
+    } else {
+        let name = request
+            .object
+            .as_ref()
+            .map_or(request.id.as_str(), |it| it.name.as_str());
+        let comment = format!("amended as {name}");
+        withdraw_open_request(context, journal, Some(caller), Some(&comment), &mut earlier);
+    }
+}
+
+/// A `ConfigSet`, as far as the names of its requests tell.
+#[derive(Clone, Copy)]
+pub(crate) struct ConfigSetName<'a> {
+    kubernetes_namespace: &'a str,
+    name: &'a str,
+}
+
+impl<'a> ConfigSetName<'a> {
+    fn from_object(kubernetes_namespace: &'a str, object_name: &'a str) -> Option<Self> {
+        let (name, _) = object_name.rsplit_once('-')?;
+        Some(Self {
+            kubernetes_namespace,
+            name,
+        })
+    }
+
+    /// Only the request of a `ConfigSet` is named after its stamp's nonce: other objects are named before they have one.
+    pub(crate) fn of_submission<V: StateView>(
+        context: &Context<'_, V>,
+        statement: &'a RequesterStatement,
+    ) -> Result<Option<Self>, Rejection> {
+        let has_revisions = context.cluster()?.version >= REVISIONS_VERSION;
+        let set = Self::from_object(&statement.kubernetes_namespace, &statement.name);
+        Ok(set.filter(|set| has_revisions && request_name(set.name, &statement.nonce) == statement.name))
+    }
+
+    fn of_last_edit<V: StateView>(
+        context: &Context<'_, V>,
+        request: &'a PublishRequest,
+    ) -> ApplyResult<Option<Self>, V> {
+        let object = request.object.as_ref();
+        let Some(set) = object.and_then(|it| Self::from_object(&it.kubernetes_namespace, &it.name)) else {
+            return Ok(None);
+        };
+        Ok((set.last_edit(context)?.as_ref() == Some(&request.id)).then_some(set))
+    }
+
+    fn last_edit<V: StateView>(self, context: &Context<'_, V>) -> ApplyResult<Option<RequestId>, V> {
+        let row = context
+            .view
+            .applied_spec(self.kubernetes_namespace, self.name, Digest::ZERO);
+        row.map_err(ApplyError::Storage)
+    }
+
+    /// The request of the set's last edit, if that was for `namespace` and was not published.
+    pub(crate) fn unpublished_edit<V: StateView>(
+        self,
+        context: &Context<'_, V>,
+        namespace: &NamespacePath,
+    ) -> ApplyResult<Option<RequestId>, V> {
+        let last = self
+            .last_edit(context)?
+            .map(|id| context.load_request(&id))
+            .transpose()?;
+        let last = last.filter(|it| it.namespace == *namespace && it.state != RequestState::Published);
+        Ok(last.map(|it| it.id))
+    }
+
+    pub(crate) fn last_edit_row(self, request_id: &RequestId) -> Change {
+        Change::PutAppliedSpec {
+            kubernetes_namespace: self.kubernetes_namespace.to_owned(),
+            name: self.name.to_owned(),
+            spec_digest: Digest::ZERO,
+            request_id: request_id.clone(),
+        }
+    }
+}

@@ -1,0 +1,287 @@
+//! `amend`: submits the next revision of a request, edited and merged with what was published since.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use clap_complete::engine::ArgValueCandidates;
+use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
+use confman_api::ids::ConfigKey;
+use confman_api::internal::Operation;
+use confman_api::publish_request::PublishRequestView;
+use confman_api::value::{ConfigValue, ValueType};
+use confman_formats::export::to_json;
+
+use super::comment::connect_to_request;
+use super::edit::{open_editor, parse_changes, render_values, write_temp_file};
+use super::submit::submit;
+use super::ui::kubernetes::build_object;
+use crate::backend::{self, Target, http_api};
+use crate::change::merge;
+use crate::change::terms::TermOptions;
+use crate::change::value::infer_value;
+use crate::change::view::EffectiveView;
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::parse_value;
+use crate::failure::{Failure, FailureKind};
+use crate::output::print_notice;
+use crate::request::outcome::WaitArgs;
+use crate::text::sanitize;
+use crate::{candidates, files};
+
+/// Arguments of `amend`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Amend {
+    /// Name or ID of the publish request.
+    #[arg(value_name = "REQUEST", add = ArgValueCandidates::new(candidates::review_targets))]
+    name: String,
+    /// Set a key: to JSON if the value can be read as JSON, otherwise to text. Can be repeated.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = parse_pair)]
+    set: Vec<(ConfigKey, String)>,
+    /// Set a key to the content of a file. Can be repeated.
+    #[arg(long, value_name = "KEY=FILE", value_parser = parse_pair)]
+    set_file: Vec<(ConfigKey, String)>,
+    /// Leave a key out of the request. Can be repeated.
+    #[arg(long, value_name = "KEY", value_parser = ConfigKey::parse)]
+    drop: Vec<ConfigKey>,
+    /// Do not open an editor. Implied by --set, --set-file and --drop.
+    #[arg(long)]
+    no_edit: bool,
+    /// On a conflict, replace the live value with yours.
+    #[arg(long)]
+    overwrite: bool,
+    /// Reason for the change. Default: that of the request.
+    #[arg(short, long)]
+    reason: Option<String>,
+    #[command(flatten)]
+    terms: TermOptions,
+    #[command(flatten)]
+    wait: WaitArgs,
+}
+
+fn parse_pair(text: &str) -> Result<(ConfigKey, String), String> {
+    let (key, value) = text.split_once('=').ok_or("it has no =")?;
+    Ok((
+        ConfigKey::parse(key).map_err(|error| error.to_string())?,
+        value.to_owned(),
+    ))
+}
+
+/// The change of one key in the new revision.
+struct Change {
+    base: u64,
+    /// `None` for a deletion, a rollback or a secret.
+    value: Option<ConfigValue>,
+    operation: Operation,
+    to_version: Option<u64>,
+}
+
+impl Change {
+    fn put(base: u64, value: ConfigValue) -> Self {
+        Self {
+            base,
+            value: Some(value),
+            operation: Operation::Put,
+            to_version: None,
+        }
+    }
+}
+
+type Changes = BTreeMap<ConfigKey, Change>;
+
+pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> {
+    let (nodes, id) = connect_to_request(options, &args.name).await?;
+    let request = http_api::get_request(&nodes, id.as_str()).await?;
+    if request.operation == Operation::Govern {
+        return Err(FailureKind::Usage.with_message("a governance change has no revisions; change the settings again"));
+    }
+    let has_object = request.object.is_some() && !backend::is_direct_mode(options, Target::Request(&args.name)).await;
+    let connection = has_object.then(|| Connection::open(options)).transpose()?;
+    let live = if let Some(connection) = &connection {
+        EffectiveView::read(connection, request.namespace.as_str()).await?
+    } else {
+        http_api::check_wait(args.wait)?;
+        EffectiveView::from_nodes(&nodes, request.namespace.clone()).await?
+    };
+    let mut changes = requested_changes(&request, &live, args)?;
+    let has_editor = !args.no_edit && args.set.is_empty() && args.set_file.is_empty() && args.drop.is_empty();
+    let conflicts = merge_all(&live, &mut changes, args.overwrite).await?;
+    if !has_editor && !conflicts.is_empty() {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{conflicts}This conflicts with the request. Run `amend {}` without options to resolve it in an editor, or \
+             add --overwrite to take that change back",
+            args.name
+        )));
+    }
+    let file = has_editor
+        .then(|| write_temp_file(&render_document(&changes, &conflicts)?))
+        .transpose()?;
+    let submitted = Box::pin(async {
+        if let Some(file) = &file {
+            edit(file, &live, &mut changes)?;
+        }
+        let body = ChangeSetBody {
+            changes: Some(to_bodies(&live, changes).await?),
+            reason: args.reason.clone().or_else(|| request.reason.clone()),
+            amends: Some(id.clone()),
+            ..ChangeSetBody::new(live.path.clone()).with_terms(args.terms.or(request.terms()))
+        };
+        let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);
+        let Some(connection) = &connection else {
+            let opened = nodes.client.open_change_set(&body).await.map_err(failed)?;
+            return http_api::report_submission(options, &nodes, opened, args.wait).await;
+        };
+        let plan = nodes.client.plan_change_set(&body).await.map_err(failed)?;
+        let object = build_object(live.require_object_name()?, &body, &plan);
+        let object = object.map_err(|problem| FailureKind::Rejected.with_message(problem.detail))?;
+        submit(connection, object, args.wait).await
+    });
+    let result = submitted.await;
+    match (result, file) {
+        (Err(failure), Some(file)) => {
+            let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());
+            Err(failure.kind.with_message(message))
+        }
+        (result, file) => {
+            // A leftover file in the temporary directory is harmless.
+            let _ = file.map(std::fs::remove_file);
+            result
+        }
+    }
+}
+
+/// Returns the changes of `request`, with those of the command line.
+fn requested_changes(request: &PublishRequestView, live: &EffectiveView, args: &Amend) -> Result<Changes, Failure> {
+    let mut changes = Changes::new();
+    for change in request.key_changes().into_iter().filter(|change| !change.unchanged) {
+        let (operation, to_version) = (change.operation, change.to_version);
+        let shown = change
+            .value
+            .zip(change.value_type)
+            .filter(|_| operation == Operation::Put);
+        let value = shown.map(|(json, kind)| parse_value(json.get(), kind)).transpose()?;
+        let base = change.base_version;
+        changes.insert(
+            change.key,
+            Change {
+                base,
+                value,
+                operation,
+                to_version,
+            },
+        );
+    }
+    let mut given = Vec::new();
+    for (key, text) in &args.set {
+        given.push((key, infer_value(text.as_bytes(), None)?));
+    }
+    for (key, file) in &args.set_file {
+        let bytes = files::read_file_or_stdin(Path::new(file), u64::MAX)?;
+        given.push((key, infer_value(&bytes, Some(file.as_str()))?));
+    }
+    for (key, value) in given {
+        let base = changes.get(key).map_or_else(|| live.own_version(key), |it| it.base);
+        changes.insert(key.clone(), Change::put(base, value));
+    }
+    for key in &args.drop {
+        let unknown = || FailureKind::Usage.with_message(format!("the request does not change {key}"));
+        changes.remove(key).ok_or_else(unknown)?;
+    }
+    Ok(changes)
+}
+
+/// Merges each change with the live value, and describes the conflicts that are left.
+async fn merge_all(live: &EffectiveView, changes: &mut Changes, overwrites: bool) -> Result<String, Failure> {
+    let mut conflicts = String::new();
+    for (key, change) in changes {
+        let Some(conflict) = merge::onto_live(live, key, change.base, &mut change.value).await? else {
+            continue;
+        };
+        if overwrites {
+            print_notice(&format!(
+                "warning: {}The new revision replaces that",
+                conflict.description
+            ));
+        } else {
+            conflicts += &conflict.description;
+            change.value = conflict.partial.or(change.value.take());
+        }
+    }
+    Ok(conflicts)
+}
+
+fn editable_values(changes: &Changes) -> impl Iterator<Item = (&ConfigKey, &ConfigValue)> {
+    let values = changes
+        .iter()
+        .filter_map(|(key, change)| Some((key, change.value.as_ref()?)));
+    values.filter(|(_, value)| value.value_type() != ValueType::Binary)
+}
+
+fn render_document(changes: &Changes, conflicts: &str) -> Result<String, Failure> {
+    let shown: BTreeMap<_, _> = editable_values(changes)
+        .map(|(key, value)| (key, to_json(value)))
+        .collect();
+    let mut notes =
+        vec!["The request's values, as YAML 1.2. Removing a key leaves it out; an empty file cancels.".to_owned()];
+    let hidden = changes.iter().filter(|(key, _)| !shown.contains_key(key));
+    notes.extend(hidden.map(|(key, change)| format!("Kept, and not shown: {:?} {key}", change.operation)));
+    if !conflicts.is_empty() {
+        notes.push("CONFLICT: what you save replaces these changes. Remove any conflict markers.".to_owned());
+        notes.extend(conflicts.lines().map(str::to_owned));
+    }
+    Ok(format!("# {}\n{}", notes.join("\n# "), render_values(&shown)?))
+}
+
+/// Opens `file` in the editor, and applies what was saved to `changes`.
+fn edit(file: &Path, live: &EffectiveView, changes: &mut Changes) -> Result<(), Failure> {
+    let usage = |message: String| FailureKind::Usage.with_message(message);
+    open_editor(file)?;
+    let text = std::fs::read_to_string(file).map_err(|error| usage(error.to_string()))?;
+    if text.lines().all(|line| line.trim().is_empty() || line.starts_with('#')) {
+        return Err(usage(
+            "the file has no values, so nothing was submitted; --no-edit needs none".to_owned(),
+        ));
+    }
+    let before = editable_values(changes).map(|(key, value)| (key.clone(), value.clone()));
+    let edited = parse_changes(&before.collect(), &text, &BTreeSet::new()).map_err(usage)?;
+    for (key, value) in edited {
+        changes.remove(&key);
+        changes.extend(value.map(|value| (key.clone(), Change::put(live.own_version(&key), value))));
+    }
+    let has_marker = |text: &str| {
+        text.lines()
+            .any(|line| line == "<<<<<<< ours" || line == ">>>>>>> theirs")
+    };
+    let marked = editable_values(changes).find(|(_, value)| value.json_string().is_some_and(|text| has_marker(&text)));
+    marked.map_or(Ok(()), |(key, _)| {
+        Err(usage(format!("{key} still has conflict markers")))
+    })
+}
+
+/// A secret, which the nodes do not show, is taken from the key's draft.
+async fn to_bodies(live: &EffectiveView, changes: Changes) -> Result<Vec<KeyChangeBody>, Failure> {
+    let mut bodies = Vec::new();
+    for (key, change) in changes {
+        let mut digest = None;
+        if change.operation == Operation::Put && change.value.is_none() {
+            let draft = live.nodes.client.get_draft(&live.path, &key).await;
+            let draft = draft.map_err(|error| live.nodes.to_failure(&format!("read the draft of {key}"), &error))?;
+            let draft = draft.ok_or_else(|| {
+                let message = format!("{key} is a secret or was erased, and has no draft; give it again, or --drop it");
+                FailureKind::Usage.with_message(message)
+            })?;
+            print_notice(&sanitize(&format!(
+                "{key}: using the draft that {} saved",
+                draft.updated_by
+            )));
+            digest = Some(draft.digest);
+        }
+        bodies.push(KeyChangeBody {
+            operation: change.operation,
+            to_version: change.to_version,
+            draft: digest,
+            expected_version: Some(live.own_version(&key)),
+            ..KeyChangeBody::put_or_delete(key.clone(), change.value.as_ref())
+        });
+    }
+    Ok(bodies)
+}
