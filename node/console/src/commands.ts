@@ -67,6 +67,7 @@ export function kubectlSubmit(
   reason: string,
   terms: Terms,
   expectedRevision?: number | null,
+  amends?: string | null,
 ): string {
   return [
     "kubectl create -f - <<'EOF'",
@@ -78,6 +79,7 @@ export function kubectlSubmit(
     ...(reason ? [`  reason: ${quoted(reason)}`] : []),
     ...termLines(terms),
     ...(expectedRevision == null ? [] : [`  expectedRevision: ${expectedRevision}`]),
+    ...(amends ? [`  amends: ${quoted(amends)}`] : []),
     "  changes:",
     ...changes.map((change) => `    - {${members(change)}}`),
     "EOF",

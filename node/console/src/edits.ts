@@ -5,7 +5,7 @@ import { useMemo, useSyncExternalStore } from "react";
 
 import { cachedDrafts, useDrafts } from "./api/drafts";
 import { useValues } from "./api/queries";
-import type { Draft, KeyChange } from "./api/types";
+import type { Draft, EffectiveValue, KeyChange } from "./api/types";
 import { jsonError } from "./api/writes";
 import { useLogin } from "./auth/login";
 import { load, save } from "./storage";
@@ -29,15 +29,18 @@ export interface Edit {
   draft?: string;
   /** True while it equals that draft. */
   isSaved?: boolean;
+  /** Set once a later version has been merged into it. `replaced` are the members in which it overrules that version. */
+  merged?: { by?: string | null; request?: string | null; replaced: string[] };
 }
 
 export interface Unsent {
   edits: Edit[];
-  /** Keys whose drafts are not to be part of this request. */
+  /** Keys whose drafts are not to be part of any request until they are included again. */
   leftOut?: string[];
   reason: string;
   terms?: TermsInput;
-  resubmits?: string;
+  /** The request of which this is the next revision. */
+  amends?: string;
   /** Of a resubmitted restore, which is valid only while no other key has changed. */
   expectedRevision?: number;
   /** True if the browser's storage had no room. */
@@ -64,9 +67,14 @@ export function editOf(key: string, stored: Stored | undefined, expectedVersion:
   return { key, format, text: "", expectedVersion, isSecret: stored?.sensitive };
 }
 
-/** `liveVersion` is for a draft that was saved without an expected version. */
-export function editOfDraft(draft: Draft, liveVersion: number): Edit {
-  const edit = editOf(draft.key, draft.deleted ? undefined : draft, draft.expectedVersion ?? liveVersion);
+/** A draft may not say which version it edits. If it is older than the live one, it conflicts with all of that. */
+export function editOfDraft(draft: Draft, live: EffectiveValue | undefined): Edit {
+  const isKnown = live?.origin === draft.namespace && Date.parse(live.publishedAt) <= Date.parse(draft.updatedAt);
+  const edit = editOf(
+    draft.key,
+    draft.deleted ? undefined : draft,
+    draft.expectedVersion ?? (isKnown ? live.version : 0),
+  );
   return { ...edit, isSecret: draft.sensitive, isDeleted: draft.deleted === true, draft: draft.digest, isSaved: true };
 }
 
@@ -79,7 +87,9 @@ export function patched(edit: Edit, patch: Partial<Edit>): Edit {
 }
 
 /** What keeps an edit from being sent at all. Everything else is for the node to judge. */
-export function incompleteness({ format, text, isDeleted, isSecret, isSaved }: Edit): string | undefined {
+export function incompleteness({ format, text, isDeleted, isSecret, isSaved, merged }: Edit): string | undefined {
+  if (merged && !isDeleted && /^(<{7} ours|>{7} theirs)$/m.test(text))
+    return "Choose between your lines (ours) and the live ones (theirs), and remove the conflict markers.";
   if (isDeleted || isSaved) return undefined;
   if (isSecret && text === "") return "Enter the new secret.";
   const error = format === "json" ? jsonError(text) : undefined;
@@ -103,31 +113,37 @@ function subscribe(listener: () => void): () => void {
 }
 
 function read(name: string): Unsent {
-  const found = unsent.get(name) ?? (load("sessionStorage", name) as Unsent | undefined) ?? NOTHING_UNSENT;
+  const found = unsent.get(name) ?? {
+    ...((load("sessionStorage", name) as Unsent | undefined) ?? NOTHING_UNSENT),
+    leftOut: load("localStorage", `left out of ${name}`) as string[] | undefined,
+  };
   unsent.set(name, found);
   return found;
 }
 
 function write(name: string, next: Unsent): void {
   const edits = next.edits.map((edit) => (edit.isSecret ? { ...edit, text: "" } : edit));
-  const isSaved = save("sessionStorage", name, next === NOTHING_UNSENT ? undefined : { ...next, edits });
+  const isSaved = save("sessionStorage", name, { ...next, edits });
+  // A draft outlives the tab, and so must the choice to leave it out.
+  save("localStorage", `left out of ${name}`, next.leftOut?.length ? next.leftOut : undefined);
   unsent.set(name, { ...next, isUnsaved: !isSaved });
   for (const listener of listeners) listener();
 }
 
 /** Saved edits follow their drafts, and the drafts of `me` are added. Unsaved edits are never touched. */
-function mergeDrafts(local: Unsent, drafts: Map<string, Draft>, me: string, versions: Map<string, number>): Unsent {
-  const fromDraft = (draft: Draft): Edit => editOfDraft(draft, versions.get(draft.key) ?? 0);
+function mergeDrafts(local: Unsent, drafts: Map<string, Draft>, me: string, own: Map<string, EffectiveValue>): Unsent {
+  const fromDraft = (draft: Draft): Edit => editOfDraft(draft, own.get(draft.key));
   const edits = local.edits.flatMap((edit) => {
     const draft = drafts.get(edit.key);
     if (!draft) return edit.isSaved ? [] : { ...edit, draft: undefined };
     if (!edit.isSaved) return edit;
-    if (draft.submittedIn) return [];
+    if (draft.submittedIn && draft.submittedIn !== local.amends) return [];
     return draft.digest === edit.draft ? edit : fromDraft(draft);
   });
-  const known = new Set([...edits.map(({ key }) => key), ...(local.leftOut ?? [])]);
-  const own = [...drafts.values()].filter((it) => it.updatedBy === me && !it.submittedIn && !known.has(it.key));
-  return { ...local, edits: [...edits, ...own.map(fromDraft)] };
+  const leftOut = (local.leftOut ?? []).filter((key) => drafts.has(key));
+  const known = new Set([...edits.map(({ key }) => key), ...leftOut]);
+  const mine = [...drafts.values()].filter((it) => it.updatedBy === me && !it.submittedIn && !known.has(it.key));
+  return { ...local, leftOut, edits: [...edits, ...mine.map(fromDraft)] };
 }
 
 export interface UnsentState {
@@ -145,22 +161,22 @@ export function useUnsent(namespace: string): UnsentState {
   const local = useSyncExternalStore(subscribe, () => read(name));
   const drafts = useDrafts(namespace);
   const values = useValues(namespace).data;
-  const versions = useMemo(
-    () => new Map(values?.items.filter(({ origin }) => origin === namespace).map((it) => [it.key, it.version])),
+  const own = useMemo(
+    () => new Map(values?.items.filter(({ origin }) => origin === namespace).map((it) => [it.key, it])),
     [values, namespace],
   );
   return {
     unsent: useMemo(
-      () => (drafts.data ? mergeDrafts(local, drafts.data, me, versions) : local),
-      [local, drafts.data, me, versions],
+      () => (drafts.data ? mergeDrafts(local, drafts.data, me, own) : local),
+      [local, drafts.data, me, own],
     ),
     update: (change) => {
       // A caller that has awaited a write holds an older `drafts`.
       const newest = cachedDrafts(namespace);
-      write(name, change(newest ? mergeDrafts(read(name), newest, me, versions) : read(name)));
+      write(name, change(newest ? mergeDrafts(read(name), newest, me, own) : read(name)));
     },
     drafts,
-    versionOf: (key) => versions.get(key) ?? 0,
+    versionOf: (key) => own.get(key)?.version ?? 0,
     isLoaded: values?.complete === true && drafts.data !== undefined,
   };
 }
@@ -170,7 +186,8 @@ export function withEdits(current: Unsent, added: Edit[]): Unsent {
   const keys = new Set(added.map(({ key }) => key));
   const drafts = new Map(current.edits.map(({ key, draft }) => [key, draft]));
   const first = added.map((edit) => ({ draft: drafts.get(edit.key), ...edit }));
-  return { ...current, edits: [...first, ...current.edits.filter(({ key }) => !keys.has(key))] };
+  const leftOut = current.leftOut?.filter((key) => !keys.has(key));
+  return { ...current, leftOut, edits: [...first, ...current.edits.filter(({ key }) => !keys.has(key))] };
 }
 
 const MAX_NAMED_KEYS = 10;
@@ -191,5 +208,5 @@ export function confirmReplacing(edits: Edit[], added: Edit[]): boolean {
 export function withoutSent(current: Unsent, sent: KeyChange[]): Unsent {
   const done = new Set(sent.map((change) => JSON.stringify(change)));
   const edits = current.edits.filter((edit) => !done.has(JSON.stringify(changeOf(edit))));
-  return edits.length > 0 ? { edits, reason: "" } : NOTHING_UNSENT;
+  return { edits, reason: "", leftOut: current.leftOut };
 }

@@ -2,6 +2,7 @@ import "./styles/mantine.css";
 import "./styles/theme.css";
 import "./styles/layout.css";
 import "./styles/diff.css";
+import "./styles/merge.css";
 import "./styles/admin.css";
 
 import { setNonce } from "get-nonce";

@@ -8,10 +8,11 @@ import { once } from "./writes";
 const ROUTE = "/api/v1/publish-requests/{id}/comments";
 
 /** Oldest first. */
-export function useComments(id: string): UseQueryResult<Comment[]> {
+export function useComments(id: string, ofAllRevisions = false): UseQueryResult<Comment[]> {
+  const allRevisions = ofAllRevisions ? "true" : undefined;
   const read = (cursor?: string): Promise<Schemas["CommentPage"]> =>
-    dataOf(api.GET(ROUTE, { params: { path: { id }, query: { ...fresh(), limit: MAX_PAGE, cursor } } }));
-  return useQuery({ queryKey: ["workflow", "comments", id], queryFn: () => allPages(read) });
+    dataOf(api.GET(ROUTE, { params: { path: { id }, query: { ...fresh(), limit: MAX_PAGE, cursor, allRevisions } } }));
+  return useQuery({ queryKey: ["workflow", "comments", id, allRevisions], queryFn: () => allPages(read) });
 }
 
 export function useAddComment(

@@ -129,6 +129,7 @@ function ClosedChannel(props: Props & { owner: Namespace; checked: PublishReques
           reason.trim(),
           termsOf(props.terms),
           submission.expectedRevision,
+          submission.amends,
         )
       : undefined;
   const command = props.command ?? manifest;

@@ -82,9 +82,14 @@ test("another editor's draft is neither overwritten nor submitted unasked", asyn
   expect(await node.values("/shared")).toEqual({ pool: "large" });
 
   await visit(page, "/edit/shared");
+  // A draft that was left out stays out.
+  await page.evaluate(() => sessionStorage.clear());
+  await page.reload();
+  await button(page, "Include host").click();
   await expect(page.getByLabel("Value of host")).toHaveText("db-1");
-  page.once("dialog", (dialog) => void dialog.accept());
   await button(page, "Discard all").click();
+  await inspect(page, "discard-all");
+  await button(page, "Discard").click();
   await expect(page.getByText("drop a file here")).toBeVisible();
   expect(await node.call("dan", "GET", "/drafts/shared")).toMatchObject({ items: [{ key: "zone" }] });
 });

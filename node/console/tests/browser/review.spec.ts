@@ -29,7 +29,7 @@ test("a request is rejected, resubmitted, approved, published and reverted on a 
   await button(page, "Edit and resubmit").click();
   await page.getByLabel("Value of size").fill("3");
   await button(page, "Submit for review").click();
-  await expect(page.getByRole("link", { name: id, exact: true })).toBeVisible();
+  await expect(page.getByRole("region", { name: "Timeline" })).toContainText(/rejected revision 1.*Too large/);
 
   await switchTo("bob");
   await button(page, "Approve").click();

@@ -31,10 +31,11 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   const withdrawn = new URL(page.url()).pathname.replace("/ui", "");
   await visit(page, "/edit/terms");
   await (await addKey(page, "limit")).fill("9");
-  await visit(page, withdrawn);
   for (const answer of ["dismiss", "accept"] as const) {
+    await visit(page, withdrawn);
     page.once("dialog", (dialog) => void dialog[answer]());
     await button(page, "Edit and resubmit").click();
+    await expect(page.getByLabel("Value of limit")).toHaveText(answer === "dismiss" ? "9" : "6");
   }
   await expect(page.getByLabel("Undo window")).toHaveValue("1h");
   await page.getByLabel("Publish at").fill("");

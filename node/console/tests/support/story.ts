@@ -27,16 +27,17 @@ export async function reviewStory(ada: Page, bob: Page, namespace: string): Prom
   await submit(ada, namespace, { [HOST]: "db-1", [POOL]: "small" }, "Add the database");
 
   // Ada cannot approve her own request.
-  await expect(region(ada, "Your review")).toContainText("contributed to this change");
-  await expect(button(ada, "Approve")).toBeDisabled();
+  await expect(region(ada, "Your request")).toContainText("contributed to this change");
+  await expect(button(ada, "Approve")).toBeHidden();
   await expect(region(ada, "Reviewers")).toContainText("bob");
 
   // It reaches Bob's inbox, and his approval Ada's page, without a reload.
   await bob.getByRole("link", { name: "Add the database" }).click();
   await expect(diffOf(bob, HOST).getByRole("insertion")).toHaveText("db-1");
   await expect(diffOf(bob, POOL).getByRole("insertion")).toHaveText("small");
-  await bob.getByLabel("Add a comment").fill("Why small?");
-  await button(bob, "Comment").click();
+  await bob.getByLabel("Comment", { exact: true }).fill("Why small?");
+  await button(bob, "Comment only").click();
+  await expect(bob.getByLabel("Comment", { exact: true })).toBeEmpty();
   await expect(region(ada, "Timeline")).toContainText("Why small?");
   await bob.getByLabel("Comment", { exact: true }).fill("Looks right");
   await button(bob, "Approve").click();

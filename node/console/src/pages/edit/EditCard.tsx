@@ -10,11 +10,12 @@ import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Notice, Violations } from "../../components/states";
 import { Time } from "../../components/Time";
-import { Name, Visible } from "../../components/Visible";
+import { Visible } from "../../components/Visible";
 import { type Edit, editOf, editOfDraft, type Format, incompleteness } from "../../edits";
-import { contentOf, MASK, summaryOf, textOf } from "../../values";
+import { contentOf, MASK, textOf } from "../../values";
 import { CodeEditor } from "./CodeEditor";
 import { allowedChoices, type Choice, type Hint } from "./hints";
+import { MergeNotice } from "./merging";
 import { DraftSummary } from "./OtherDrafts";
 
 const FORMATS: { value: Format; label: string }[] = [
@@ -116,7 +117,11 @@ export function EditCard(props: Props): ReactNode {
               <DraftSummary draft={draft} />
             </p>
             <div className="row">
-              <Button size="xs" variant="default" onClick={() => onChange(editOfDraft(draft, ownVersion))}>
+              <Button
+                size="xs"
+                variant="default"
+                onClick={() => onChange({ ...editOfDraft(draft, live), merged: undefined })}
+              >
                 Use that draft
               </Button>
               <Button size="xs" variant="default" onClick={() => onChange({ draft: draft.digest })}>
@@ -126,22 +131,7 @@ export function EditCard(props: Props): ReactNode {
           </Notice>
         )}
         <OpenRequestsNotice requests={props.openRequests} />
-        {ownVersion !== edit.expectedVersion && (
-          <Notice tone="warning" title="This key changed after you began to edit it">
-            <p>
-              {live && ownVersion > 0 ? (
-                <>
-                  Version {ownVersion} is <Name text={summaryOf(live).slice(0, 200)} />
-                </>
-              ) : (
-                "It was deleted."
-              )}
-            </p>
-            <Button size="xs" variant="default" onClick={() => onChange({ expectedVersion: ownVersion })}>
-              Replace it with my edit
-            </Button>
-          </Notice>
-        )}
+        <MergeNotice namespace={namespace} edit={edit} version={ownVersion} onChange={onChange} />
       </div>
     </section>
   );

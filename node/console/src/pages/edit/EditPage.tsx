@@ -17,7 +17,7 @@ import { onDemand } from "../../components/onDemand";
 import { useOpenRequests } from "../../components/OpenRequests";
 import { NamespaceLink, PageHeader, SearchInput, TabLinks } from "../../components/page";
 import { ShowMore } from "../../components/ShowMore";
-import { Empty, ErrorAlert, Notice, Pending } from "../../components/states";
+import { Empty, ErrorAlert, Loading, Notice, Pending } from "../../components/states";
 import { secretKeys, SubmitForm } from "../../components/SubmitForm";
 import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
@@ -40,6 +40,8 @@ import { pointerTokens } from "../../paths";
 import { NO_TERMS, type Terms, termsOf } from "../../terms";
 import { count, includesIgnoringCase } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
+import { AmendNotice, useAmendLink } from "./amending";
+import { DiscardAll } from "./DiscardAll";
 import { EditCard } from "./EditCard";
 import { type Hint, hintsOf, withKnownType } from "./hints";
 import { OtherDrafts } from "./OtherDrafts";
@@ -78,10 +80,13 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
   const { config, me } = useLogin();
   const parameters = useQueryParameters();
   const { unsent, update, versionOf } = state;
-  const { edits, reason, terms = NO_TERMS, resubmits, expectedRevision, isUnsaved } = unsent;
-  const drafts = new Map([...(state.drafts.data ?? [])].filter(([, draft]) => !draft.submittedIn));
+  const { edits, reason, terms = NO_TERMS, amends, expectedRevision, isUnsaved } = unsent;
+  const drafts = new Map(
+    [...(state.drafts.data ?? [])].filter(([, { submittedIn }]) => !submittedIn || submittedIn === amends),
+  );
+  const amending = useAmendLink(namespace, state);
   const { save, remove, prepare } = useDraftWrites(namespace, state);
-  const openRequests = useOpenRequests(namespace);
+  const openRequests = useOpenRequests(namespace, amends);
   const configSets = useConfigSets(namespace, config.mode === "kubectl");
   const [focused, setFocused] = useState<string>();
   const [file, setFile] = useState<File | null>(null);
@@ -91,8 +96,8 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
 
   const submission = useMemo((): Submission | undefined => {
     const changes = edits.filter((edit) => !incompleteness(edit)).map(changeOf);
-    return changes.length > 0 ? { namespace, changes, resubmits, expectedRevision, ...termsOf(terms) } : undefined;
-  }, [namespace, edits, resubmits, expectedRevision, terms]);
+    return changes.length > 0 ? { namespace, changes, amends, expectedRevision, ...termsOf(terms) } : undefined;
+  }, [namespace, edits, amends, expectedRevision, terms]);
   const [settled] = useDebouncedValue(submission, TYPING_PAUSE_MS);
   const dryRun = useDryRun(settled);
   const preview = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
@@ -118,7 +123,7 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
   const setEdits = (change: (current: Edit[]) => Edit[]): void =>
     update((current) => ({ ...current, edits: change(current.edits) }));
   const include = (chosen: Draft[]): void => {
-    const added = chosen.map((draft) => editOfDraft(draft, versionOf(draft.key)));
+    const added = chosen.map((draft) => editOfDraft(draft, live.get(draft.key)));
     update((current) => withEdits(current, added));
   };
   const leaveOut = (key: string): void =>
@@ -127,11 +132,11 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
       edits: current.edits.filter((edit) => edit.key !== key),
       leftOut: drafts.has(key) ? [...(current.leftOut ?? []), key] : current.leftOut,
     }));
+  const ownDrafts = edits
+    .flatMap(({ key }) => drafts.get(key) ?? [])
+    .filter(({ updatedBy, submittedIn }) => updatedBy === me.principal && !submittedIn);
   const discardAll = (): void => {
-    const own = edits.flatMap(({ key }) => drafts.get(key) ?? []).filter((it) => it.updatedBy === me.principal);
-    const andDrafts = own.length > 0 ? `, and delete ${count(own.length, "draft")}` : "";
-    if (!confirm(`Discard the edits of ${count(edits.length, "key")}${andDrafts}?`)) return;
-    remove.mutate(own);
+    remove.mutate(ownDrafts);
     update(({ leftOut }) => ({ ...NOTHING_UNSENT, leftOut }));
   };
   const clearSubmitted = ({ changes = [] }: Submission, request: PublishRequest): void => {
@@ -164,6 +169,7 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
   const unsaved = edits.filter(({ isSaved }) => !isSaved);
   const savable = unsaved.filter((edit) => !incompleteness(edit));
   const edited = new Set(edits.map(({ key }) => key));
+  if (amending.isPending || parameters.has("amend")) return <Loading />;
   return (
     <div className="stack" data-dragging={isDragging || undefined}>
       <PageHeader
@@ -182,9 +188,12 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
               >
                 Save draft
               </Button>
-              <Button variant="default" className="danger" disabled={save.isPending} onClick={discardAll}>
-                Discard all
-              </Button>
+              <DiscardAll
+                keys={edits.length}
+                drafts={ownDrafts.length}
+                disabled={save.isPending}
+                onDiscard={discardAll}
+              />
             </>
           )
         }
@@ -204,6 +213,10 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
           />
           {unsaved.length > 0 && <ErrorAlert error={save.error} />}
           <ErrorAlert error={remove.error} />
+          <ErrorAlert error={amending.error} />
+          {amends && (
+            <AmendNotice id={amends} onDetach={() => update((current) => ({ ...current, amends: undefined }))} />
+          )}
           <FreezeNotice namespace={namespace} />
           {isUnsaved && <Notice tone="warning">The browser cannot store these edits. Reloading loses them.</Notice>}
           {expectedRevision !== undefined && (

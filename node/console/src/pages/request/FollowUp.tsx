@@ -5,31 +5,30 @@ import type { ReactNode } from "react";
 import { useLocation } from "wouter";
 
 import type { PublishRequest } from "../../api/types";
+import { useLogin } from "../../auth/login";
 import { kubectlRevert } from "../../commands";
-import { requestedChanges } from "../../diff/changes";
+import { isOpen } from "../../components/RequestState";
 import { ProposeDialog } from "../../diff/ProposeDialog";
-import { confirmReplacing, editOf, useUnsent, withEdits } from "../../edits";
-import { inputOf } from "../../terms";
 import { urls } from "../../urls";
 
-/** What can be done about a closed request. */
+/** What can follow a request: its next revision, or its revert. */
 export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
-  if (request.operation === "Govern") return null;
+  if (request.operation === "Govern" || request.revisedBy) return null;
   // Resubmitting an activation would replace its standby change.
   if (request.temporary?.activates) return null;
   if (request.state === "Published" && !request.undone) return <Revert request={request} />;
-  return request.erasure?.erasedKeys?.length ? null : <Resubmit request={request} />;
+  return request.erasure?.erasedKeys?.length ? null : <Amend request={request} />;
 }
 
 function Revert({ request }: { request: PublishRequest }): ReactNode {
-  const [isOpen, { open, close }] = useDisclosure();
+  const [isShown, { open, close }] = useDisclosure();
   const title = `Revert ${request.object?.name ?? request.id}`;
   return (
     <>
       <Button variant="default" leftSection={<UndoIcon />} onClick={open}>
         Revert
       </Button>
-      {isOpen && (
+      {isShown && (
         <ProposeDialog
           title={title}
           submission={{ namespace: request.namespace, reverts: request.id, reason: title }}
@@ -41,29 +40,17 @@ function Revert({ request }: { request: PublishRequest }): ReactNode {
   );
 }
 
-function Resubmit({ request }: { request: PublishRequest }): ReactNode {
-  const { id, namespace, reason } = request;
-  const { unsent, update, versionOf, isLoaded } = useUnsent(namespace);
+function Amend({ request: { id, namespace, state, requestedBy } }: { request: PublishRequest }): ReactNode {
+  const { me } = useLogin();
   const [, navigate] = useLocation();
-  const edit = (): void => {
-    // A request does not show its secrets, so keep those that are already typed or saved.
-    const edited = new Set(unsent.edits.map(({ key }) => key));
-    const edits = requestedChanges(request)
-      .filter(({ key, type, sensitive }) => !(sensitive && type && edited.has(key)))
-      .map((change) => ({ ...editOf(change.key, change, versionOf(change.key)), isDeleted: !change.type }));
-    if (!confirmReplacing(unsent.edits, edits)) return;
-    update((current) => ({
-      ...withEdits(current, edits),
-      reason: current.reason || (reason ?? ""),
-      terms: current.terms ?? inputOf(request),
-      resubmits: request.undone ? undefined : id,
-      expectedRevision: request.expectedRevision ?? current.expectedRevision,
-    }));
-    navigate(urls.edit(namespace));
-  };
+  if (state === "Approved" && requestedBy !== me.principal) return null;
   return (
-    <Button variant="default" leftSection={<PencilIcon />} disabled={!isLoaded} onClick={edit}>
-      Edit and resubmit
+    <Button
+      variant="default"
+      leftSection={<PencilIcon />}
+      onClick={() => navigate(`${urls.edit(namespace)}?amend=${id}`)}
+    >
+      {isOpen(state) ? "Amend" : "Edit and resubmit"}
     </Button>
   );
 }

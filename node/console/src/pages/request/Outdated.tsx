@@ -34,8 +34,10 @@ export function Outdated({ request: { namespace, review, operation } }: { reques
       </ul>
       {outdated && (
         <p>
-          It cannot be approved or published. Withdraw or reject it, then{" "}
-          {operation === "Govern" ? "make the change again" : "edit and resubmit it"} if it is still needed.
+          It cannot be approved or published.{" "}
+          {operation === "Govern"
+            ? "Withdraw or reject it, then make the change again if it is still needed."
+            : "Amend it to merge it with the live values."}
         </p>
       )}
     </Notice>

@@ -6,6 +6,7 @@ import { Link } from "wouter";
 
 import { useComments } from "../../api/comments";
 import { useIsUnreadable, useValues } from "../../api/queries";
+import { hasRevisions } from "../../api/revisions";
 import type { PublishRequest } from "../../api/types";
 import { OpenRequestsLabel, OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { isOpen } from "../../components/RequestState";
@@ -18,7 +19,7 @@ import { Conflict } from "./Outdated";
 
 export function RequestDiff({ request, changes }: { request: PublishRequest; changes: Change[] }): ReactNode {
   const { id, namespace, review, state } = request;
-  const comments = useComments(id).data ?? [];
+  const comments = useComments(id, hasRevisions(request)).data ?? [];
   const isUnreadable = useIsUnreadable(namespace);
   const others = useOpenRequests(isOpen(state) ? namespace : undefined, id);
   const live = useValues(review?.diff?.truncated ? namespace : undefined).data;
@@ -49,7 +50,7 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
           </p>
         )}
         {hasThread && (
-          <Thread comments={thread}>
+          <Thread comments={thread} id={id}>
             {commenting === key ? (
               <CommentForm id={id} name={key} onClose={closeForm} />
             ) : (
@@ -70,7 +71,7 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
       />
       <ChangeList
         changes={resolved}
-        heading={count(changes.length, "changed key")}
+        heading={`${request.resubmits ? "The whole request: " : ""}${count(changes.length, "changed key")}`}
         labels={({ key }) => <OpenRequestsLabel requests={others.get(key)} noun="other request" />}
         footer={footer}
         actions={({ key }) => (

@@ -7,6 +7,7 @@ import { hasStatus } from "../../api/client";
 import { useComments } from "../../api/comments";
 import { useWorkflowPolling } from "../../api/live";
 import { useIsUnreadable, useRequest } from "../../api/queries";
+import { hasRevisions, useRevisions } from "../../api/revisions";
 import type { PublishRequest, Warning } from "../../api/types";
 import { Consequences, Impact, Warnings } from "../../components/consequences";
 import { FreezeNotice } from "../../components/FreezeNotice";
@@ -38,6 +39,7 @@ import { PullRequests } from "./PullRequests";
 import { RequestDiff } from "./RequestDiff";
 import { Reviewers } from "./Reviewers";
 import { ReviewForm } from "./ReviewForm";
+import { ChangesSince, LaterRevision } from "./Revisions";
 import { TermsPanel } from "./TermsPanel";
 import { Timeline } from "./Timeline";
 import { Undo } from "./Undo";
@@ -60,14 +62,13 @@ export function RequestPage({ id }: { id: string }): ReactNode {
   return (
     <div className="stack">
       <ErrorAlert error={query.error} retry={query.refetch} />
-      <Request request={query.data} />
+      <Request key={id} request={query.data} />
     </div>
   );
 }
 
 function Request({ request }: { request: PublishRequest }): ReactNode {
-  const { id, namespace, reason, review, governance, object, resubmits, state, deletesNamespace, recoversAdmins } =
-    request;
+  const { id, namespace, reason, review, governance, object, state, deletesNamespace, recoversAdmins } = request;
   // A descendant's approver rule shows the request to people who can read nothing else of its namespace.
   const isUnreadable = useIsUnreadable(namespace);
   useWorkflowPolling(isUnreadable && isOpen(state));
@@ -75,7 +76,8 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
   const [cuts, addCuts] = useReducer((sum: number, by: number) => sum + by, 0);
   const [showsAll, setShowsAll] = useState(false);
   const cutContext = useMemo(() => ({ add: addCuts, showsAll }), [showsAll]);
-  const comments = useComments(id).data?.length ?? 0;
+  const comments = useComments(id, hasRevisions(request)).data?.length ?? 0;
+  const revisions = useRevisions(request).data?.revisions.map((revision) => revision.id) ?? [];
   const owner = object ?? governance?.settings?.claim;
   const title = titleOf({ ...request, keys: changes.length }, MAX_HEADING);
   const unchanged = request.changes?.filter((change) => change.unchanged).length ?? 0;
@@ -96,16 +98,22 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
         title={title}
         suffix={object?.name ?? id}
         actions={
-          isOpen(state) ? (
-            <Button className="go single-column" onClick={() => document.getElementById("review")?.scrollIntoView()}>
-              Review
-            </Button>
-          ) : (
-            !isUnreadable && <FollowUp request={request} />
-          )
+          <>
+            {!isUnreadable && <FollowUp request={request} />}
+            {isOpen(state) && (
+              <Button className="go single-column" onClick={() => document.getElementById("review")?.scrollIntoView()}>
+                Review
+              </Button>
+            )}
+          </>
         }
       >
         <StateBadge state={displayState({ ...request, ...review })} />
+        {revisions.length > 1 && (
+          <Label>
+            Revision {revisions.indexOf(id) + 1} of {revisions.length}
+          </Label>
+        )}
         {request.urgent && <Label tone="danger">Urgent</Label>}
         <span>
           <Principal name={request.requestedBy} /> {isOpen(state) ? "wants" : "asked"} to {action}{" "}
@@ -121,6 +129,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
       </PageHeader>
       <div className="with-sidebar">
         <div className="stack">
+          <LaterRevision request={request} />
           {reason && !deletesNamespace && !erases && (reason.trim() !== title || splitLinks(reason).length > 1) && (
             <section className="panel" aria-label="Reason">
               <div className="panel-header">
@@ -136,6 +145,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
           {request.delivery && <Delivery delivery={request.delivery} />}
           <PullRequests request={request} />
           {!recoversAdmins && <TermsPanel request={request} />}
+          <ChangesSince request={request} />
           <CutContext value={cutContext}>
             {erases ? (
               <ErasureReview request={request} />
@@ -177,7 +187,22 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
                   "Activates",
                   temporary?.activates && <Link href={urls.request(temporary.activates)}>{temporary.standby}</Link>,
                 ],
-                ["Resubmits", resubmits && <Link href={urls.request(resubmits)}>{resubmits}</Link>],
+                [
+                  "Revisions",
+                  revisions.length > 1 && (
+                    <span className="row">
+                      {revisions.map((each, index) =>
+                        each === id ? (
+                          <strong key={each}>{index + 1}</strong>
+                        ) : (
+                          <Link key={each} href={urls.request(each)} aria-label={`Revision ${index + 1}`}>
+                            {index + 1}
+                          </Link>
+                        ),
+                      )}
+                    </span>
+                  ),
+                ],
                 [
                   "Audit",
                   (!isUnreadable || deletesNamespace) && (

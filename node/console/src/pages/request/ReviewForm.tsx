@@ -37,12 +37,18 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 
   const refusalOf = (action: ReviewAction): Refusal | undefined => refusalFor(request, action, config.mode);
-  const hasMain = !recoversAdmins && !(main === "publish" && isOnStandby(request));
+  const isAuthor =
+    main === "approve" &&
+    (request.contributors.includes(me.principal) || review?.refusals?.approve?.code === "selfApproval");
+  const hasMain = !recoversAdmins && !isAuthor && !(main === "publish" && isOnStandby(request));
   const refusal = refusalOf(main);
   const own = main === "approve" ? review?.ownApproval : undefined;
   const isRepeated = own?.given === true && !own.wouldCount;
   const [canReject, canWithdraw] = [!refusalOf("reject"), !refusalOf("withdraw")];
   const canDecide = !refusal || canReject || canWithdraw;
+  const sendComment = (): void => {
+    if (comment.trim() && !addComment.isPending) addComment.mutate({ comment: comment.trim() });
+  };
   const button = (action: ReviewAction, disabled = false): object => ({
     loading: decision.isPending && decision.variables === action,
     disabled: disabled || decision.isPending,
@@ -50,8 +56,9 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   });
 
   return (
-    <section className="stack side-section" aria-label="Your review">
-      <h2>Your review</h2>
+    <section className="stack side-section" aria-label={isAuthor ? "Your request" : "Your review"}>
+      <h2>{isAuthor ? "Your request" : "Your review"}</h2>
+      {isAuthor && !review?.outdated && <p className="muted">You contributed to this change, so others review it.</p>}
       {refusal && hasMain && <Refused request={request} action={main} refusal={refusal} />}
       {isCut && !refusal && (
         <Notice tone="warning" title="Part of the diff is not shown">
@@ -66,18 +73,19 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
       {own && (own.given || review?.approvalsCounted.includes(me.principal)) && (
         <Notice tone="success">You have approved {own.given ? "this" : "its pull request"}.</Notice>
       )}
-      {canDecide && (
-        <Textarea
-          id="review-comment"
-          aria-label="Comment"
-          placeholder={canReject ? "Leave a comment (required to reject)" : "Leave a comment"}
-          rows={3}
-          resize="vertical"
-          readOnly={addComment.isPending}
-          value={comment}
-          onChange={(event) => setComment(event.target.value)}
-        />
-      )}
+      <Textarea
+        id="review-comment"
+        aria-label="Comment"
+        placeholder={`Leave a comment${canReject ? " (required to reject)" : ""}. It cannot be edited, so keep secrets out.`}
+        rows={3}
+        resize="vertical"
+        readOnly={addComment.isPending}
+        value={comment}
+        onChange={(event) => setComment(event.target.value)}
+        onKeyDown={(event) => {
+          if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) sendComment();
+        }}
+      />
       <ErrorAlert error={decision.error} />
       <ErrorAlert error={addComment.error} />
       <div className="row fill">
@@ -100,16 +108,14 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
             Withdraw
           </Button>
         )}
-        {canDecide && (
-          <Button
-            variant="default"
-            disabled={comment.trim() === "" || decision.isPending}
-            loading={addComment.isPending}
-            onClick={() => addComment.mutate({ comment: comment.trim() })}
-          >
-            Comment only
-          </Button>
-        )}
+        <Button
+          variant="default"
+          disabled={comment.trim() === "" || decision.isPending}
+          loading={addComment.isPending}
+          onClick={sendComment}
+        >
+          {canDecide && !isAuthor ? "Comment only" : "Comment"}
+        </Button>
       </div>
       {own && own.missingAfter > 0 && !refusal && !isRepeated && (
         <p className="muted small">

@@ -1,19 +1,23 @@
 import { CommentIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
+import { Link } from "wouter";
 
 import { useComments } from "../../api/comments";
+import { hasRevisions, useRevisions } from "../../api/revisions";
 import type { ErasureTarget, PublishRequest } from "../../api/types";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
-import { lookOf } from "../../components/RequestState";
+import { isOpen, lookOf } from "../../components/RequestState";
 import { ErrorAlert } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Name } from "../../components/Visible";
 import { isErasableText } from "../../erasure";
+import { urls } from "../../urls";
 import { EraseButton } from "../erasure/EraseButton";
 import { CommentForm } from "./comments";
 
 interface Entry {
+  requestId: string;
   kind: string;
   actor: string;
   at: string;
@@ -28,29 +32,44 @@ const VERBS: Record<string, string> = { Undone: "undid", Withdrawn: "withdrew", 
 const COMMENT_LOOK = { icon: CommentIcon, tone: "neutral" };
 
 export function Timeline({ request }: { request: PublishRequest }): ReactNode {
-  const version = request.key && request.publishedVersion ? `version ${request.publishedVersion}` : "this";
-  const { id: requestId, steps, undone } = request;
-  const comments = useComments(request.id);
+  const version = request.key && request.publishedVersion ? `version ${request.publishedVersion}` : undefined;
+  const { id, undone } = request;
+  const comments = useComments(id, hasRevisions(request));
+  const revisions = useRevisions(request).data?.revisions ?? [request];
+  const nameOf = (requestId: string): ReactNode => {
+    const name = `revision ${revisions.findIndex((revision) => revision.id === requestId) + 1}`;
+    if (revisions.length === 1) return "this";
+    return requestId === id ? name : <Link href={urls.request(requestId)}>{name}</Link>;
+  };
   const all: Entry[] = [
-    ...steps.map((step, index): Entry => ({ ...step, target: { kind: "step", requestId, index } })),
-    ...(undone ? [{ ...undone, kind: "Undone", actor: undone.by }] : []),
+    ...revisions.flatMap(({ id: requestId, steps }, number) => {
+      // An amendment withdraws one revision and submits the next in one step.
+      const next = revisions[number + 1]?.steps[0]?.position.index;
+      return (requestId === id ? request.steps : steps)
+        .map((step, index) => ({ ...step, requestId, target: { kind: "step" as const, requestId, index } }))
+        .filter(({ position }) => position.index !== next);
+    }),
+    ...(undone ? [{ ...undone, requestId: id, kind: "Undone", actor: undone.by }] : []),
     ...(comments.data ?? []).map((comment): Entry => ({
       ...comment,
       kind: "Commented",
       actor: comment.author,
-      target: { kind: "comment", requestId, number: comment.id },
+      target: { kind: "comment", requestId: comment.requestId, number: comment.id },
     })),
   ].sort((first, second) => Date.parse(first.at) - Date.parse(second.at));
   return (
     <section className="stack" id="timeline" aria-label="Timeline">
       <h2>Timeline</h2>
       <ol className="timeline">
-        {all.map(({ kind, actor, at, comment, key, dismissedAt, target }, index) => {
+        {all.map(({ requestId, kind, actor, at, comment, key, dismissedAt, target }, index) => {
           const { icon: Picture, tone } =
             kind === "Commented" ? COMMENT_LOOK : lookOf(kind === "Submitted" ? "PendingReview" : kind);
           return (
             <li key={index}>
-              <span className="bullet" data-tone={dismissedAt ? "neutral" : tone}>
+              <span
+                className="bullet"
+                data-tone={Boolean(dismissedAt) || (kind === "Approved" && requestId !== id) ? "neutral" : tone}
+              >
                 <Picture />
               </span>
               <div className="grow stack tight">
@@ -60,7 +79,15 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                   ) : (
                     <>
                       <Principal name={actor} avatar /> {VERBS[kind] ?? kind.toLowerCase()}{" "}
-                      {kind === "Published" ? version : key ? <Name text={key} /> : "this"}
+                      {key && (
+                        <>
+                          <Name text={key} />
+                          {revisions.length > 1 && " in "}
+                        </>
+                      )}
+                      {kind === "Published" && requestId === id && version
+                        ? version
+                        : (!key || revisions.length > 1) && nameOf(requestId)}
                     </>
                   )}{" "}
                   <Time at={at} />
@@ -84,7 +111,7 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
         })}
       </ol>
       <ErrorAlert error={comments.error} retry={comments.refetch} />
-      <CommentForm id={request.id} />
+      {!isOpen(request.state) && <CommentForm id={id} />}
     </section>
   );
 }

@@ -1,5 +1,5 @@
 import { Button, Textarea } from "@mantine/core";
-import { type ReactNode, useState } from "react";
+import { type ReactNode, useSyncExternalStore } from "react";
 
 import { useAddComment } from "../../api/comments";
 import type { Comment } from "../../api/types";
@@ -10,15 +10,24 @@ import { ErrorAlert } from "../../components/states";
 import { Time } from "../../components/Time";
 import { load, save } from "../../storage";
 
-/** The text of a comment field, which survives a reload and an expired login. */
-export function useUnsentComment(field: string): [string, (text: string) => void] {
-  const name = `comment ${useLogin().me.principal} ${field}`;
-  const [text, setText] = useState(() => (load("sessionStorage", name) as string | undefined) ?? "");
+const unsent = new Map<string, string>();
+const listeners = new Set<() => void>();
+
+function subscribe(listener: () => void): () => void {
+  listeners.add(listener);
+  return () => listeners.delete(listener);
+}
+
+/** The unsent comment on a request or one of its keys. It survives a reload, an expired login and the request's end. */
+export function useUnsentComment(id: string, key = ""): [string, (text: string) => void] {
+  const name = `comment ${useLogin().me.principal} ${id}/${key}`;
+  const read = (): string => unsent.get(name) ?? (load("sessionStorage", name) as string | undefined) ?? "";
   const change = (next: string): void => {
     save("sessionStorage", name, next || undefined);
-    setText(next);
+    unsent.set(name, next);
+    for (const listener of listeners) listener();
   };
-  return [text, change];
+  return [useSyncExternalStore(subscribe, read), change];
 }
 
 interface FormProps {
@@ -29,7 +38,7 @@ interface FormProps {
 }
 
 export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
-  const [text, setText] = useUnsentComment(`${id}/${name ?? ""}`);
+  const [text, setText] = useUnsentComment(id, name);
   const add = useAddComment(id, () => {
     setText("");
     onClose?.();
@@ -68,14 +77,23 @@ export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
   );
 }
 
-/** The comments on one key. `children` is the way to reply. */
-export function Thread({ comments = [], children }: { comments?: Comment[]; children: ReactNode }): ReactNode {
+/** The comments on one key, as revision `id` shows them. `children` is the way to reply. */
+export function Thread({
+  comments,
+  id,
+  children,
+}: {
+  comments: Comment[];
+  id: string;
+  children: ReactNode;
+}): ReactNode {
   return (
     <div className="thread stack tight padded">
-      {comments.map(({ id, author, at, comment }) => (
-        <div key={id}>
+      {comments.map(({ requestId, author, at, comment }, index) => (
+        <div key={index}>
           <p className="muted">
             <Principal name={author} avatar /> <Time at={at} />
+            {requestId !== id && " · on another revision"}
           </p>
           <Prose text={comment} />
         </div>

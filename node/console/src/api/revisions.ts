@@ -1,0 +1,33 @@
+// The revisions of a request, and the node's three-way merge.
+import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
+
+import { api, dataOf, fresh } from "./client";
+import type { KeyChange, PublishRequest, Schemas } from "./types";
+
+export type Merge = Schemas["MergeView"];
+
+export function hasRevisions({ resubmits, revisedBy }: PublishRequest): boolean {
+  return Boolean(resubmits ?? revisedBy);
+}
+
+/** Without `since`, the node compares with the last revision that this login reviewed or commented on. */
+export function useRevisions(request: PublishRequest, since?: string): UseQueryResult<Schemas["RevisionsView"]> {
+  const params = { path: { id: request.id } };
+  return useQuery({
+    queryKey: ["workflow", "revisions", request.id, since],
+    enabled: hasRevisions(request),
+    placeholderData: since === undefined ? undefined : keepPreviousData,
+    queryFn: () =>
+      dataOf(
+        api.GET("/api/v1/publish-requests/{id}/revisions", { params: { ...params, query: { ...fresh(), since } } }),
+      ),
+  });
+}
+
+/** Merges `change` with what was published after its `expectedVersion`. JSON is sent as it was typed. */
+export function merge(namespace: string, { key, expectedVersion, json, text }: KeyChange): Promise<Merge> {
+  const body = { namespace, key, baseVersion: expectedVersion ?? 0 };
+  const value = json ?? (text == null ? undefined : JSON.stringify(text));
+  const members = JSON.stringify(body).slice(0, -1) + (value === undefined ? "" : `,"value":${value}`);
+  return dataOf(api.POST("/api/v1/merge", { body, bodySerializer: () => `${members}}` }));
+}
