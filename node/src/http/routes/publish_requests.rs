@@ -9,8 +9,8 @@ pub mod list;
 pub mod open;
 mod restore;
 mod review;
-mod settings;
 pub(in crate::http) mod revisions;
+mod settings;
 
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;
