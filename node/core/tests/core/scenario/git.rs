@@ -99,8 +99,8 @@ impl Step<'_> {
                 }
                 let mut command = branch.to_verification(world, self.target);
                 command.verdict = self.request_verdict(world);
-                command.directory = self.has("members").then(|| {
-                    let members = self.list("members").into_iter().map(|name| account(name).id).collect();
+                command.directory = self.option("members").map(|names| {
+                    let members = names.split(',').map(|name| account(name).id).collect();
                     let id = self.number("team-id").unwrap_or(1);
                     Directory {
                         repository_id: self.number("repository-id").unwrap_or(7),
@@ -116,9 +116,9 @@ impl Step<'_> {
             }
             "reports" => Command::ReportPullRequestCheck(ReportPullRequestCheck {
                 request_id: request_id(self.target),
-                writers: self.has("writers").then(|| Writers {
+                writers: self.option("writers").map(|names| Writers {
                     is_complete: !self.has("partly"),
-                    ..writers(&self.list("writers"))
+                    ..writers(&Vec::from_iter(names.split(',')))
                 }),
                 check: match self.option("saying") {
                     Some("why") => PullRequestCheck::NotCovered(branch.explain(world, self.target)),
