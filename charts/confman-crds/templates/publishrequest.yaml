@@ -57,6 +57,14 @@ spec:
           spec:
             description: The requested change. Immutable.
             properties:
+              amends:
+                description: |-
+                  ID of the unpublished request of which this is the next revision: the UID of its object. If it is open, it is
+                  withdrawn. `kubectl confman amend` sets it. Needs cluster version 4.
+                maxLength: 64
+                minLength: 1
+                nullable: true
+                type: string
               autoUndo:
                 description: 'Undo the change automatically if its rollout or watch fails within the undo window. Default: `workflow.autoUndo`.'
                 type: boolean
