@@ -99,9 +99,11 @@ async fn schema_and_draft_events_gain_only_actor_type() {
     dev.api.put("/schemas/shop", json!({})).await.assert_status(200);
     dev.api.put("/drafts/shop/rate", 1).await.assert_status(200);
     dev.api.delete("/drafts/shop/rate").await.assert_status(204);
-    let plain = dev.api.get("/audit/shop").await;
-    assert_eq!(plain.item_fields("action").len(), 4);
-    let with_values = dev.api.get("/audit/shop?values=true").await;
+    // The namespace's creation, which is older, gains its settings.
+    let query = "/audit/shop?order=oldest&after=evt_3_0";
+    let plain = dev.api.get(query).await;
+    assert_eq!(plain.item_fields("action").len(), 3);
+    let with_values = dev.api.get(&format!("{query}&values=true")).await;
     assert_eq!(with_values.text.replace("\"type\":\"service\",", ""), plain.text);
     assert_ne!(with_values.text, plain.text);
 }

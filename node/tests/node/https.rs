@@ -83,10 +83,9 @@ async fn both_ports_share_the_connection_limit() {
     let cluster = start(Settings::nodes(1).with_env("CONFMAN_MAX_CONNECTIONS", "8")).await;
     wait_readable(&cluster, SECURE).await;
     let mut idle = Vec::new();
-    for _ in 0..8 {
-        idle.push(TcpStream::connect(cluster.http_address(0)).await.expect("a connection"));
-    }
     eventually("the second port is full too", async || {
+        // The connection of an earlier read may have held a slot, so add one each time.
+        idle.push(TcpStream::connect(cluster.http_address(0)).await.expect("a connection"));
         let status = read(&cluster, SECURE).await;
         ensure(matches!(status, Ok(status) if status != StatusCode::OK), status)
     })

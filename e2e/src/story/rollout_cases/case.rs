@@ -105,6 +105,9 @@ impl<'a> Case<'a> {
     }
 
     pub(super) fn apply(&self, objects: &[Value]) -> anyhow::Result<()> {
+        if objects.is_empty() {
+            return Ok(());
+        }
         apply(self.demo, None, objects)
     }
 
