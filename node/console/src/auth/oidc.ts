@@ -1,5 +1,5 @@
 // The authorization code flow with PKCE, and its refresh tokens. Loaded only to sign in.
-import { ErrorResponse, OidcClient, type RefreshState, WebStorageStateStore } from "oidc-client-ts";
+import { ErrorResponse, type IdTokenClaims, OidcClient, type RefreshState, WebStorageStateStore } from "oidc-client-ts";
 import { navigate } from "wouter/use-browser-location";
 
 import { load, save } from "../storage";
@@ -8,6 +8,8 @@ import { BASE } from "../urls";
 const TIMEOUT_SECONDS = 10;
 /** The part of its lifetime after which an ID token is renewed. */
 const RENEW_AFTER = 0.75;
+/** Entra ID sets `iat` this far in the past. */
+const MAX_BACKDATING_MS = 300_000;
 
 export interface Provider {
   name: string;
@@ -67,18 +69,28 @@ export async function finishLogin(providers: Provider[]): Promise<Tokens> {
   const client = clientOf(provider);
   const { id_token, refresh_token = "", scope, profile, session_state } = await client.processSigninResponse(callback);
   if (!id_token) throw new Error(`${provider.name} returned no ID token.`);
-  return tokensOf(client, id_token, { id_token, refresh_token, scope, profile, session_state });
+  return tokensOf(client, id_token, { refresh_token, scope, profile, session_state });
 }
 
-/** `state` keeps the first ID token, since the library checks each new one against it. */
-function tokensOf(client: OidcClient, idToken: string, state: Readonly<RefreshState>): Tokens {
+/** Of a token that has just arrived. The browser's clock may be wrong, so it can take off only so much. */
+function timeLeft({ iat, exp }: IdTokenClaims): number {
+  const lifetime = (exp - iat) * 1000;
+  return lifetime - Math.min(Math.max(Date.now() - iat * 1000, 0), MAX_BACKDATING_MS, lifetime / 2);
+}
+
+/**
+ * Given the earlier ID token, the library throws away a renewal whose `auth_time` differs, as Keycloak's does after a
+ * login in another tab, and the new refresh token with it. So it gets none, and the user is compared here.
+ */
+export function tokensOf(client: OidcClient, idToken: string, given: Readonly<RefreshState>): Tokens {
+  const state: Readonly<RefreshState> = { ...given, id_token: undefined };
   const renew = async (): Promise<Tokens | undefined> => {
     try {
       const response = await client.useRefreshToken({ state, timeoutInSeconds: TIMEOUT_SECONDS });
       const { id_token: next, refresh_token = state.refresh_token, profile } = response;
-      const { id_token, scope, session_state } = state;
-      if (!next || next === id_token) return undefined;
-      return tokensOf(client, next, { id_token, refresh_token, scope, profile, session_state });
+      const { scope, session_state, profile: before } = state;
+      if (!next || next === idToken || profile.sub !== before.sub || profile.iss !== before.iss) return undefined;
+      return tokensOf(client, next, { refresh_token, scope, profile, session_state });
     } catch (error) {
       const isRefusal =
         error instanceof ErrorResponse && !["server_error", "temporarily_unavailable"].includes(error.error ?? "");
@@ -86,7 +98,7 @@ function tokensOf(client: OidcClient, idToken: string, state: Readonly<RefreshSt
       throw error;
     }
   };
-  const lifetime = (state.profile.exp - state.profile.iat) * 1000;
+  const lifetime = timeLeft(state.profile);
   return {
     issuer: client.settings.authority,
     idToken,

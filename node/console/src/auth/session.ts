@@ -4,10 +4,13 @@ import { useSyncExternalStore } from "react";
 import { load, save } from "../storage";
 import { BASE } from "../urls";
 import type { Provider, Tokens } from "./oidc";
+import { hasMissedSignOut, joinTabs, noteSignIn, type Tabs } from "./tabs";
 
 const RENEWAL_CHECK_MS = 15_000;
 /** A token that lasts a working day is not worth a redirect to get a refresh token. */
 const LONG_LIVED_MS = 8 * 3_600_000;
+/** How long the sign-in page waits for the login of another tab. A later answer still counts. */
+const OTHER_TABS_MS = 300;
 
 /** The answer of /ui/config.json. */
 export interface Config {
@@ -37,6 +40,7 @@ let session: Session = {};
 /** The newest tokens of an OIDC login. They are outside `session`, so that a renewal resets nothing on the screen. */
 let tokens: Tokens | undefined;
 let renewal: Promise<void> | undefined;
+let tabs: Tabs<Credential> | undefined;
 const listeners = new Set<() => void>();
 
 function update(next: Session): void {
@@ -86,10 +90,11 @@ export async function renewIfDue(): Promise<void> {
   if (Date.now() >= due.expiresAt) await renewal;
 }
 
-/** Real credentials stay in this tab. Those of a local process are shared, so that a link opens in a new one. */
+/** Real credentials last as long as a tab has them. Only those of a local process are stored for longer. */
 function setCredential(credential: Credential | undefined, error?: unknown): void {
   if (credential?.secret !== tokens?.idToken) tokens = undefined;
   save("sessionStorage", "credential", credential);
+  if (credential) noteSignIn();
   if (credential && (credential.sampleUser || session.config?.mode === "kubectl")) {
     save("localStorage", "credential", credential);
   }
@@ -104,10 +109,17 @@ export function signInAsSampleUser({ name, token }: { name: string; token: strin
   signIn({ kind: "token", secret: token, sampleUser: name });
 }
 
-/** Also forgets unsent edits and comments, which an expired login does not. */
+/** In every tab. Also forgets unsent edits and comments, which an expired login does not. */
 export function signOut(): void {
-  tokens = undefined;
   save("localStorage", "credential", undefined);
+  tabs?.signOutOthers();
+  leave();
+}
+
+function leave(): void {
+  tokens = undefined;
+  // Until the page has gone, another tab may ask for the credential.
+  session = { config: session.config };
   sessionStorage.clear();
   location.assign(`${BASE}/`);
 }
@@ -137,6 +149,22 @@ async function resumeLogin({ providers }: Config, { renewable, ...credential }: 
   }
 }
 
+/** Tabs never share a refresh token, which works once, so each gets its own. */
+async function withRenewal(config: Config, credential: Credential): Promise<Credential> {
+  const { renewable } = credential;
+  return renewable && renewable.expiresAt - Date.now() < LONG_LIVED_MS ? resumeLogin(config, credential) : credential;
+}
+
+async function askOtherTabs(config: Config): Promise<Credential | undefined> {
+  const offer = tabs?.ask();
+  const prompt = await Promise.race([offer, new Promise<undefined>((resolve) => setTimeout(resolve, OTHER_TABS_MS))]);
+  if (prompt) return withRenewal(config, prompt);
+  void offer?.then(async (late) => {
+    if (!session.credential) signIn(await withRenewal(config, late));
+  });
+  return undefined;
+}
+
 async function findCredential(config: Config, linkSecret: string | null): Promise<Credential | undefined> {
   if (config.mode === "kubectl") {
     // Never from a node's link, which would let its author choose whom the reader acts as.
@@ -154,14 +182,18 @@ async function findCredential(config: Config, linkSecret: string | null): Promis
       return stored;
     }
   }
-  if (stored?.renewable && stored.renewable.expiresAt - Date.now() < LONG_LIVED_MS) return resumeLogin(config, stored);
-  if (!stored?.sampleUser) return stored;
+  if (!stored) return askOtherTabs(config);
+  if (!stored.sampleUser) return withRenewal(config, stored);
   const user = config.users?.find(({ name }) => name === stored.sampleUser);
   return user && { ...stored, secret: user.token };
 }
 
 export async function start(): Promise<void> {
   const linkSecret = takeLinkSecret();
+  if (hasMissedSignOut()) sessionStorage.clear();
+  // A page that the browser kept for its Back button does not start again.
+  addEventListener("pageshow", () => hasMissedSignOut() && leave());
+  tabs = joinTabs(() => (tokens ? credentialOf(tokens) : session.credential), leave);
   let config: Config | undefined;
   try {
     const response = await fetch(`${BASE}/config.json`, { cache: "no-store" });

@@ -60,6 +60,13 @@ test("an OIDC login renews itself, names a missing claim, and returns to unsent 
     expect(provider.refreshTokens).toHaveLength(5);
     await value.fill("hello");
 
+    // A new tab gets a refresh token of its own without asking.
+    const tab = await page.context().newPage();
+    await tab.goto(`${node.url}/ui/browse/sso`, { waitUntil: "commit" });
+    await expect(button(tab, "Account: user:corp/cleo")).toBeVisible();
+    expect(provider.refreshTokens).toHaveLength(6);
+    await tab.close();
+
     // Tokens have a minute of clock tolerance, so this ends the login sooner than expiry could.
     await setUsernameClaim("oid");
     // Submits, unless the page has already noticed by itself.
