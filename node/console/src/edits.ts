@@ -92,6 +92,7 @@ export function incompleteness({ format, text, isDeleted, isSecret, isSaved, mer
     return "Choose between your lines (ours) and the live ones (theirs), and remove the conflict markers.";
   if (isDeleted || isSaved) return undefined;
   if (isSecret && text === "") return "Enter the new secret.";
+  if (format === "json" && text.trim() === "") return "Enter a value.";
   const error = format === "json" ? jsonError(text) : undefined;
   // The parser's message quotes the text.
   return error && (isSecret ? "This is not JSON." : `This is not JSON: ${error}`);

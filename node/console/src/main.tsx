@@ -4,6 +4,7 @@ import "./styles/layout.css";
 import "./styles/diff.css";
 import "./styles/merge.css";
 import "./styles/admin.css";
+import "./styles/keys.css";
 
 import { setNonce } from "get-nonce";
 import { StrictMode } from "react";

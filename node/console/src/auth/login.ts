@@ -1,6 +1,8 @@
 import { createContext, use } from "react";
 
+import { useNamespace } from "../api/queries";
 import type { Namespace, Schemas } from "../api/types";
+import { isWithin } from "../paths";
 import type { Config } from "./session";
 
 export interface Login {
@@ -16,9 +18,37 @@ export function useLogin(): Login {
   return login;
 }
 
+const ROLES = ["viewer", "editor", "publisher", "admin"] as const;
+type Role = (typeof ROLES)[number];
+
 /** Also looks at the namespaces above, since `whoami` lists at most 1,000 roles. */
+function hasRole({ roles }: Login["me"], { path, effective }: Namespace, needed: Role): boolean {
+  const paths = [path, ...(effective?.inheritsFrom ?? [])];
+  const enough: string[] = ROLES.slice(ROLES.indexOf(needed));
+  return roles.some(
+    ({ role, namespace }) =>
+      enough.includes(role) && (paths.includes(namespace) || (role === "admin" && namespace === "/")),
+  );
+}
+
 export function useIsAdmin(namespace: Namespace | undefined): boolean {
-  const { roles } = useLogin().me;
-  const paths = namespace ? [namespace.path, ...(namespace.effective?.inheritsFrom ?? []), "/"] : [];
-  return roles.some((each) => each.role === "admin" && paths.includes(each.namespace));
+  const { me } = useLogin();
+  return namespace !== undefined && hasRole(me, namespace, "admin");
+}
+
+/** Why this login cannot make the changes that need a role. Undefined if it can, or if only the node can tell. */
+export function useRefusal(path: string, needed: Role): string | undefined {
+  const { me } = useLogin();
+  const namespace = useNamespace(path);
+  const scope = (me.scope ?? {}) as { namespace?: string | null; readOnly?: boolean };
+  if (scope.readOnly) return "This login can only read. Sign in with another to make changes.";
+  if (scope.namespace && !isWithin(path, scope.namespace)) return `This login is limited to ${scope.namespace}.`;
+  if (!namespace || hasRole(me, namespace, needed)) return undefined;
+  return `You need the role ${needed} in ${path} to change its ${needed === "admin" ? "settings" : "values"}.`;
+}
+
+/** Anyone may use the forms of a namespace that Kubernetes manages, since they only produce YAML. */
+export function useSettingsRefusal(path: string): string | undefined {
+  const refusal = useRefusal(path, "admin");
+  return useNamespace(path)?.managedBy ? undefined : refusal;
 }

@@ -6,6 +6,19 @@ import { Visible } from "./Visible";
 
 const MAX_SHOWN = 50_000;
 
+export function Copy({ text }: { text: string }): ReactNode {
+  if (!isSecureContext) return null;
+  return (
+    <CopyButton value={text}>
+      {({ copied, copy }) => (
+        <ActionIcon variant="default" aria-label={copied ? "Copied" : "Copy"} onClick={copy}>
+          {copied ? <CheckIcon /> : <CopyIcon />}
+        </ActionIcon>
+      )}
+    </CopyButton>
+  );
+}
+
 export function CodeBlock({ text }: { text: string }): ReactNode {
   return (
     <div className="code-block">
@@ -13,15 +26,7 @@ export function CodeBlock({ text }: { text: string }): ReactNode {
         <Visible text={text.slice(0, MAX_SHOWN)} />
         {text.length > MAX_SHOWN && <em className="muted">{"\n"}Shortened here. Copy it to get the rest.</em>}
       </pre>
-      {isSecureContext && (
-        <CopyButton value={text}>
-          {({ copied, copy }) => (
-            <ActionIcon variant="default" aria-label={copied ? "Copied" : "Copy"} onClick={copy}>
-              {copied ? <CheckIcon /> : <CopyIcon />}
-            </ActionIcon>
-          )}
-        </CopyButton>
-      )}
+      <Copy text={text} />
     </div>
   );
 }

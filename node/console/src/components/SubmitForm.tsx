@@ -107,11 +107,15 @@ export function SubmitForm(props: Props): ReactNode {
         {changesNothing && "These values are live already."}
         {checked?.review &&
           !changesNothing &&
-          `Valid. It needs ${checked.review.unmetRules?.length ? "at least " : ""}${count(checked.review.approvalsMissing ?? checked.review.approvalsNeeded, "approval")}.`}
+          `${verdictOf(checked)} It needs ${checked.review.unmetRules?.length ? "at least " : ""}${count(checked.review.approvalsMissing ?? checked.review.approvalsNeeded, "approval")}.`}
       </p>
       {shown?.review?.impact && <Impact namespace={props.namespace} impact={shown.review.impact} />}
     </form>
   );
+}
+
+function verdictOf({ warnings }: PublishRequest): string {
+  return warnings?.length ? `You can submit it despite ${count(warnings.length, "warning")}.` : "Valid.";
 }
 
 function ClosedChannel(props: Props & { owner: Namespace; checked: PublishRequest | undefined }): ReactNode {

@@ -68,6 +68,16 @@ export function Violations({ violations }: { violations: Pick<Violation, "pointe
   );
 }
 
+/** Input that the console refuses without asking the node. */
+export class InputError extends Error {
+  constructor(
+    readonly title: string,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
 /** Nothing if there is no error. */
 export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unknown }): ReactNode {
   const hasRecovered = useHasRecovered(error);
@@ -78,7 +88,10 @@ export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unk
   }
   const problem = error instanceof ApiError ? error.problem : undefined;
   return (
-    <Notice tone="danger" title={problem?.title ?? "Something went wrong"}>
+    <Notice
+      tone="danger"
+      title={error instanceof InputError ? error.title : (problem?.title ?? "Something went wrong")}
+    >
       {problem?.violations?.length ? (
         <Violations violations={problem.violations} />
       ) : (

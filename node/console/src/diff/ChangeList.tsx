@@ -78,7 +78,7 @@ function afterOf({ after, patch }: Change, before: Content | undefined): Content
 }
 
 function ChangeCard(props: Slots & { change: Change; isSplit: boolean }): ReactNode {
-  const { change, isSplit, labels, actions, footer } = props;
+  const { change, isSplit, labels, about, actions, footer } = props;
   const [isOpen, setOpen] = useState(true);
   const base = useVersion(change.base);
   const before = change.before ?? base.data;
@@ -109,6 +109,7 @@ function ChangeCard(props: Slots & { change: Change; isSplit: boolean }): ReactN
         {labels?.(change)}
         <span className="push row">{actions?.(change)}</span>
       </div>
+      {isOpen && about?.(change)}
       {isOpen && effective && (
         <p className="diff-summary">
           <span className="muted">Effective value</span> <EffectiveSummary change={effective} />

@@ -31,7 +31,7 @@ interface Props extends Slots {
   columns: [before: string, after: string];
 }
 
-export function ScalarTable({ changes, columns, labels, actions, footer }: Props): ReactNode {
+export function ScalarTable({ changes, columns, labels, about, actions, footer }: Props): ReactNode {
   const painted = useDeferredValue(Infinity, FIRST_PAINT_ROWS);
   if (changes.length === 0) return null;
   return (
@@ -62,6 +62,7 @@ export function ScalarTable({ changes, columns, labels, actions, footer }: Props
                     <ChangeLabels change={change} texts={textsOf(change)} />
                     {labels?.(change)}
                   </div>
+                  {about?.(change)}
                 </th>
                 <ValueCells change={change} />
                 {actions && (

@@ -9,6 +9,8 @@ import { type Change, isOverride, typeChange } from "./changes";
 /** What a page adds to each key. */
 export interface Slots {
   labels?: (change: Change) => ReactNode;
+  /** What the key is for. */
+  about?: (change: Change) => ReactNode;
   actions?: (change: Change) => ReactNode;
   footer?: (change: Change) => ReactNode;
 }

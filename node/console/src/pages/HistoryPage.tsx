@@ -8,8 +8,9 @@ import { api, dataOf, fresh, hasStatus } from "../api/client";
 import { queryClient, useNamespace, usePages } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { rollBack } from "../api/writes";
-import { useLogin } from "../auth/login";
+import { useLogin, useRefusal } from "../auth/login";
 import { Expiry } from "../components/Expiry";
+import { GuardedButton, RefusalNote } from "../components/GuardedButton";
 import { Label, NamespaceLink, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
@@ -36,6 +37,7 @@ export function HistoryPage({ namespace }: { namespace: string }): ReactNode {
 
 function KeyHistory({ namespace, name: key }: { namespace: string; name: string }): ReactNode {
   const parameters = useQueryParameters();
+  const refusal = useRefusal(namespace, "editor");
   const [rollback, setRollback] = useState<{ to: number; live: number }>();
   const versions = usePages(["values", namespace, "history", key], async (cursor) => {
     const params = {
@@ -58,14 +60,20 @@ function KeyHistory({ namespace, name: key }: { namespace: string; name: string 
       title={key}
       suffix="History"
       actions={
-        <Button component={Link} href={urls.edit(namespace, key)} variant="default" leftSection={<PencilIcon />}>
+        <GuardedButton
+          refusal={refusal}
+          href={urls.edit(namespace, key)}
+          variant="default"
+          leftSection={<PencilIcon />}
+        >
           Edit
-        </Button>
+        </GuardedButton>
       }
     >
       <span>
         in <NamespaceLink path={namespace} />
       </span>
+      <RefusalNote refusal={refusal} namespace={namespace} />
     </PageHeader>
   );
   if (hasStatus(error, 400, 404) || data?.length === 0) {
@@ -106,6 +114,7 @@ function KeyHistory({ namespace, name: key }: { namespace: string; name: string 
           <VersionRow
             key={version.version}
             version={version}
+            refusal={refusal}
             onRollBack={
               version === newest || version.deleted || version.erased
                 ? undefined
@@ -142,12 +151,13 @@ function Difference(props: { name: string; versions: Version[]; from: number; to
 
 interface RowProps {
   version: Version;
+  refusal: string | undefined;
   onRollBack?: () => void;
   /** Further buttons. */
   children: ReactNode;
 }
 
-function VersionRow({ version, onRollBack, children }: RowProps): ReactNode {
+function VersionRow({ version, refusal, onRollBack, children }: RowProps): ReactNode {
   const { version: number, requestId, approvers } = version;
   return (
     <li>
@@ -184,9 +194,15 @@ function VersionRow({ version, onRollBack, children }: RowProps): ReactNode {
           Show changes
         </Button>
         {onRollBack && (
-          <Button variant="default" size="xs" aria-label={`Roll back to version ${number}`} onClick={onRollBack}>
+          <GuardedButton
+            refusal={refusal}
+            variant="default"
+            size="xs"
+            aria-label={`Roll back to version ${number}`}
+            onClick={onRollBack}
+          >
             Roll back
-          </Button>
+          </GuardedButton>
         )}
         {children}
       </div>
@@ -215,7 +231,8 @@ function Rollback({ namespace, name: key, to, live, onClose }: RollbackProps): R
     },
   });
   const title = `Roll back ${key} to version ${to}`;
-  const offersInstant = workflow?.rollback === "instant" && me.credential !== "kubernetesLogin";
+  const isPublisher = !useRefusal(namespace, "publisher");
+  const offersInstant = isPublisher && workflow?.rollback === "instant" && me.credential !== "kubernetesLogin";
   return (
     <ProposeDialog
       title={title}

@@ -8,7 +8,7 @@ import type { Namespace } from "../../api/types";
 import { useIsAdmin, useLogin } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
 import { PageHeader } from "../../components/page";
-import { ErrorAlert, Pending } from "../../components/states";
+import { ErrorAlert, InputError, Pending } from "../../components/states";
 import { ancestorsOf, joinPath } from "../../paths";
 import { urls, useQueryParameters } from "../../urls";
 import { createNamespace } from "./api";
@@ -50,9 +50,13 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
 
   const create = useMutation({
     mutationFn: async (): Promise<string | undefined> => {
-      if (find(path)) throw new Error(`${path} already exists. Add the new namespace's name to the path.`);
+      if (find(path))
+        throw new InputError("This path is taken", `${path} already exists. Add the new namespace's name to the path.`);
       if (!/^(\/[a-z0-9]([a-z0-9._-]*[a-z0-9])?)+$/.test(path)) {
-        throw new Error("Each part of a path has lower-case letters and digits, with . _ or - only between them.");
+        throw new InputError(
+          "This path is not valid",
+          "Each part of a path has lower-case letters and digits, with . _ or - only between them.",
+        );
       }
       const [description, owner] = [input.description || undefined, input.owner || undefined];
       const isStricter = input.requireApproval && !inherited?.requireApproval;
@@ -62,7 +66,8 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
         const clusterRef = { name: input.cluster, namespace: input.clusterNamespace || undefined };
         return configNamespaceYaml(object, { clusterRef, path, description, owner, workflow });
       }
-      if (!isAdmin) throw new Error(`To create ${path}, you must be an admin of the namespace above it.`);
+      if (!isAdmin)
+        throw new InputError("Permission denied", `To create ${path}, you must be an admin of the namespace above it.`);
       const written = await createNamespace({ path, settings: { description, governance: { owner, workflow } } });
       navigate("requestId" in written ? urls.request(written.requestId) : urls.settings(path, "roles"), {
         state: written,

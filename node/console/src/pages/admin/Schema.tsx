@@ -7,15 +7,13 @@ import { Link } from "wouter";
 import type { Namespace, Schemas, Violation } from "../../api/types";
 import { jsonError, TYPING_PAUSE_MS } from "../../api/writes";
 import { useIsAdmin } from "../../auth/login";
-import { onDemand } from "../../components/onDemand";
+import { CodeEditor } from "../../components/LazyEditor";
 import { Notice, Pending, Violations } from "../../components/states";
 import { count } from "../../text";
 import { urls } from "../../urls";
 import { dryRunSchema } from "./api";
 import { options } from "./fields";
 import { SettingsForm } from "./SettingsForm";
-
-const CodeEditor = onDemand("editor", async () => (await import("../edit/CodeEditor")).CodeEditor);
 
 const SOURCES = { none: "No schema of its own", inline: "Written here", stored: "A stored schema" };
 const TEMPLATE = '{"type": "object", "properties": {}}';

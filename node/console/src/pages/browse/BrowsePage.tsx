@@ -1,12 +1,13 @@
-import { Button } from "@mantine/core";
 import { GearIcon, GitCompareIcon, LogIcon, PencilIcon, PulseIcon, RepoIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
-import { Link, Redirect } from "wouter";
+import { Redirect } from "wouter";
 
 import { useAncestors, useNamespaces } from "../../api/queries";
 import { useRollout } from "../../api/rollouts";
 import type { Namespace } from "../../api/types";
+import { useRefusal, useSettingsRefusal } from "../../auth/login";
 import { FreezeNotice } from "../../components/FreezeNotice";
+import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
 import { HeldNotice } from "../../components/HeldNotice";
 import { Label, NamespaceLink, PageHeader, TabLinks } from "../../components/page";
 import { Empty, Pending } from "../../components/states";
@@ -60,6 +61,8 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
   const { edits } = useUnsent(path).unsent;
   const ancestors = useAncestors(namespace);
   const rollout = useRollout(path).data;
+  const editRefusal = useRefusal(path, "editor");
+  const settingsRefusal = useSettingsRefusal(path);
   const rolloutTab = {
     label: "Rollout",
     href: urls.browse(path, { tab: "rollout" }),
@@ -81,21 +84,21 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
         actions={
           <>
             {links.map(([label, href, Icon]) => (
-              <Button
+              <GuardedButton
                 key={label}
                 className="icon-on-phone"
                 aria-label={label}
-                component={Link}
+                refusal={label === "Settings" ? settingsRefusal : undefined}
                 href={href}
                 variant="default"
                 leftSection={<Icon />}
               >
                 {label}
-              </Button>
+              </GuardedButton>
             ))}
-            <Button component={Link} href={urls.edit(path)} className="go" leftSection={<PencilIcon />}>
+            <GuardedButton refusal={editRefusal} href={urls.edit(path)} className="go" leftSection={<PencilIcon />}>
               {edits.length > 0 ? `Edit (${edits.length} unsent)` : "Edit"}
-            </Button>
+            </GuardedButton>
           </>
         }
       >
@@ -106,6 +109,7 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
         )}
         {managedBy && <Label tone="info">Managed in Kubernetes</Label>}
       </PageHeader>
+      <RefusalNote refusal={editRefusal ?? (tab === "policy" ? settingsRefusal : undefined)} namespace={path} />
       <FreezeNotice namespace={path} />
       <FreezesBelow path={path} />
       {showsValues && <HeldNotice namespace={path} />}

@@ -7,16 +7,20 @@ import { Link } from "wouter";
 import { api, dataOf } from "../../api/client";
 import { useConfigSets, useKeysBelow, useNamespace } from "../../api/queries";
 import type { EffectiveValue, KeyMeta } from "../../api/types";
-import { useLogin } from "../../auth/login";
+import { useLogin, useRefusal } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Expiry } from "../../components/Expiry";
+import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
 import { HeldNotice } from "../../components/HeldNotice";
+import { CodeEditor } from "../../components/LazyEditor";
 import { OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { Facts, Label, NamespaceLink } from "../../components/page";
+import { SchemaHint, useHints } from "../../components/SchemaHint";
 import { Notice } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
 import { keyTarget } from "../../paths";
+import { isLarge, syntaxOf } from "../../syntax";
 import { urls } from "../../urls";
 import { contentOf, textOf } from "../../values";
 
@@ -31,6 +35,8 @@ interface Props {
 export function KeyDrawer({ namespace, value, overridden, onClose }: Props): ReactNode {
   const { key, origin } = value;
   const { config } = useLogin();
+  const refusal = useRefusal(namespace, "editor");
+  const { hints } = useHints(namespace);
   const canReadOrigin = useNamespace(origin) !== undefined;
   const { data: meta } = useQuery({
     queryKey: ["values", origin, "meta", key],
@@ -52,6 +58,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
             <Visible text={meta.description} />
           </p>
         )}
+        <SchemaHint hint={hints.get(key)} />
         {value.deprecated && (
           <Notice tone="warning" title="Deprecated">
             <Visible text={value.deprecated} />
@@ -59,17 +66,18 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
         )}
         <OpenRequestsNotice requests={open} />
         <HeldNotice namespace={namespace} onlyKey={key} />
-        <Value value={value} />
+        <Value value={value} label={`Value of ${key}`} />
         <div className="row">
-          <Button component={Link} href={urls.edit(namespace, key)} className="go" leftSection={<PencilIcon />}>
+          <GuardedButton refusal={refusal} href={urls.edit(namespace, key)} className="go" leftSection={<PencilIcon />}>
             {origin === namespace ? "Edit" : "Override here"}
-          </Button>
+          </GuardedButton>
           {canReadOrigin && (
             <Button component={Link} href={urls.history(origin, key)} variant="default" leftSection={<HistoryIcon />}>
               History
             </Button>
           )}
         </div>
+        <RefusalNote refusal={refusal} namespace={namespace} />
         <Facts
           facts={[
             ["Type", value.type],
@@ -104,7 +112,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
             <h3>
               Overrides the value of <NamespaceLink path={overridden.origin} /> <Expiry at={overridden.expiresAt} />
             </h3>
-            <Value value={overridden} />
+            <Value value={overridden} label={`Overridden value of ${key}`} />
           </>
         )}
       </div>
@@ -112,9 +120,18 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
   );
 }
 
-function Value({ value }: { value: EffectiveValue }): ReactNode {
+function Value({ value, label }: { value: EffectiveValue; label: string }): ReactNode {
   const content = contentOf(value);
-  if (content.kind === "value") return <CodeBlock text={textOf(content, content.value === "") ?? ""} />;
+  if (content.kind === "value") {
+    const text = textOf(content, content.value === "") ?? "";
+    const isJson = content.type === "json";
+    const isFile = isLarge(text) || (text.includes("\n") && (isJson || syntaxOf(value.key, text) !== undefined));
+    return isFile ? (
+      <CodeEditor label={label} name={value.key} value={text} isJson={isJson} />
+    ) : (
+      <CodeBlock text={text} />
+    );
+  }
   return (
     <p className="panel padded muted">
       {content.kind === "masked" ? "This value is secret, so it is not shown." : textOf(content)}

@@ -3,7 +3,7 @@ import { Link } from "wouter";
 
 import { useSchemas } from "../../api/schemas";
 import type { Namespace, Schemas } from "../../api/types";
-import { useLogin } from "../../auth/login";
+import { useLogin, useSettingsRefusal } from "../../auth/login";
 import { ApproverRule } from "../../components/ApproverRule";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Warnings } from "../../components/consequences";
@@ -41,7 +41,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
       <section className="panel">
         <div className="panel-header spread">
           <h2>Policy in force</h2>
-          <Link href={urls.settings(path, "workflow")}>Change the workflow</Link>
+          <SettingsLink path={path} tab="workflow" label="Change the workflow" />
         </div>
         <div className="padded">
           <Facts
@@ -99,7 +99,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
       {source && <PullRequestSource source={source} />}
       <div className="row spread">
         <h2>Roles</h2>
-        <Link href={urls.settings(path, "roles")}>Change roles</Link>
+        <SettingsLink path={path} tab="roles" label="Change roles" />
       </div>
       {grants.length > 0 && (
         <DataTable label="Roles" head={["Subject", "Role", "Granted in"]}>
@@ -127,7 +127,7 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
             <h2>
               Schema of <NamespaceLink path={from} />
             </h2>
-            <Link href={urls.settings(from, "schema")}>Change the schema</Link>
+            <SettingsLink path={from} tab="schema" label="Change the schema" />
           </div>
           {schema === undefined ? (
             <p className="muted">It is stored where you cannot read it.</p>
@@ -138,6 +138,11 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
       ))}
     </>
   );
+}
+
+function SettingsLink({ path, tab, label }: { path: string; tab: string; label: string }): ReactNode {
+  if (useSettingsRefusal(path)) return <span className="muted small">Only admins can change this</span>;
+  return <Link href={urls.settings(path, tab)}>{label}</Link>;
 }
 
 function PullRequestSource({ source }: { source: Schemas["PullRequestSource"] }): ReactNode {

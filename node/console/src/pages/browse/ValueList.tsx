@@ -1,13 +1,16 @@
-import { KeyIcon, LockIcon } from "@primer/octicons-react";
+import { VisuallyHidden } from "@mantine/core";
+import { KeyIcon, LockIcon, PencilIcon } from "@primer/octicons-react";
 import { useWindowVirtualizer } from "@tanstack/react-virtual";
-import { type ReactNode, useDeferredValue, useMemo, useState } from "react";
+import { type ReactNode, useDeferredValue, useLayoutEffect, useMemo, useState } from "react";
 import { Link } from "wouter";
 
 import { useValues } from "../../api/queries";
 import type { EffectiveValue } from "../../api/types";
+import { useRefusal } from "../../auth/login";
 import { Expiry } from "../../components/Expiry";
 import { OpenRequestsLabel, useOpenRequests } from "../../components/OpenRequests";
 import { Label, NamespaceLink, SearchInput } from "../../components/page";
+import { hasText, SchemaHint, useHints } from "../../components/SchemaHint";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { count } from "../../text";
@@ -16,6 +19,7 @@ import { summaryOf } from "../../values";
 import { KeyDrawer } from "./KeyDrawer";
 
 const ROW_HEIGHT = 41;
+const HINT_HEIGHT = 18;
 const MAX_SUMMARY = 200;
 
 /** `parent` is the nearest readable namespace that this one inherits from. */
@@ -24,6 +28,7 @@ export function ValueList({ namespace, parent }: { namespace: string; parent?: s
   const search = parameters.get("q") ?? "";
   const needle = useDeferredValue(search.toLowerCase());
   const query = useValues(namespace);
+  const mayEdit = !useRefusal(namespace, "editor");
   const above = useValues(parent).data;
   const inherited = useMemo(() => new Map(above?.items.map((value) => [value.key, value])), [above]);
   const matching = useMemo(() => {
@@ -51,12 +56,18 @@ export function ValueList({ namespace, parent }: { namespace: string; parent?: s
       <ErrorAlert error={query.error} retry={query.refetch} />
       <div className="panel">
         {matching.length > 0 ? (
-          <Rows namespace={namespace} values={matching} search={search} overridden={overridden} />
+          <Rows namespace={namespace} values={matching} search={search} mayEdit={mayEdit} overridden={overridden} />
         ) : search ? (
           <Empty title="No key or value in this namespace matches" />
         ) : (
           <Empty icon={KeyIcon} title="This namespace has no values">
-            Choose a namespace below it, or <Link href={urls.edit(namespace)}>add keys or import a file</Link>.
+            Choose a namespace below it
+            {mayEdit && (
+              <>
+                , or <Link href={urls.edit(namespace)}>add keys or import a file</Link>
+              </>
+            )}
+            .
           </Empty>
         )}
       </div>
@@ -76,31 +87,44 @@ interface RowsProps {
   namespace: string;
   values: EffectiveValue[];
   search: string;
+  mayEdit: boolean;
   overridden: (value: EffectiveValue) => EffectiveValue | undefined;
 }
 
 /** Renders only the rows near the screen. */
-function Rows({ namespace, values, search, overridden }: RowsProps): ReactNode {
+function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): ReactNode {
   const [body, setBody] = useState<HTMLElement | null>(null);
   const open = useOpenRequests(namespace);
+  const { hints } = useHints(namespace);
   const scrollMargin = body?.offsetTop ?? 0;
   const rows = useWindowVirtualizer({
     count: values.length,
-    estimateSize: () => ROW_HEIGHT,
+    estimateSize: (index) => ROW_HEIGHT + (hasText(hints.get(values[index]?.key ?? "")) ? HINT_HEIGHT : 0),
     overscan: 10,
     scrollMargin,
   });
+  useLayoutEffect(() => rows.measure(), [rows, values, hints]);
   return (
-    <div className="values" role="table" aria-label="Effective values" aria-rowcount={values.length + 1}>
+    <div
+      className={mayEdit ? "values editable" : "values"}
+      role="table"
+      aria-label="Effective values"
+      aria-rowcount={values.length + 1}
+    >
       <div role="row" aria-rowindex={1} className="head">
         {["Key", "Value", "Origin", "Version"].map((name) => (
           <span key={name} role="columnheader">
             {name}
           </span>
         ))}
+        {mayEdit && (
+          <span role="columnheader">
+            <VisuallyHidden>Actions</VisuallyHidden>
+          </span>
+        )}
       </div>
       <div role="rowgroup" ref={setBody} style={{ height: rows.getTotalSize() }}>
-        {rows.getVirtualItems().map(({ index, start }) => {
+        {rows.getVirtualItems().map(({ index, start, size }) => {
           const value = values[index];
           if (!value) return null;
           const hidden = overridden(value);
@@ -109,7 +133,7 @@ function Rows({ namespace, values, search, overridden }: RowsProps): ReactNode {
               key={value.key}
               role="row"
               aria-rowindex={index + 2}
-              style={{ height: ROW_HEIGHT, top: start - scrollMargin }}
+              style={{ height: size, top: start - scrollMargin }}
             >
               <span role="cell">
                 <Link className="key" href={urls.browse(namespace, { q: search, key: value.key })} data-item>
@@ -117,6 +141,7 @@ function Rows({ namespace, values, search, overridden }: RowsProps): ReactNode {
                 </Link>{" "}
                 <OpenRequestsLabel requests={open.get(value.key)} />{" "}
                 {value.deprecated && <Label tone="warning">Deprecated</Label>}
+                <SchemaHint hint={hints.get(value.key)} />
               </span>
               <span role="cell" className={value.expiresAt ? "mono expiring" : "mono"}>
                 {value.sensitive && <LockIcon size={12} aria-label="Secret" />}
@@ -141,6 +166,17 @@ function Rows({ namespace, values, search, overridden }: RowsProps): ReactNode {
               <span role="cell" className="muted">
                 {value.version}
               </span>
+              {mayEdit && (
+                <span role="cell">
+                  <Link
+                    className="icon-action"
+                    href={urls.edit(namespace, value.key)}
+                    title={value.origin === namespace ? "Edit this key" : "Override this key"}
+                  >
+                    <PencilIcon />
+                  </Link>
+                </span>
+              )}
             </div>
           );
         })}

@@ -1,11 +1,13 @@
 import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
-import { json } from "@codemirror/lang-json";
-import { bracketMatching, indentOnInput, syntaxHighlighting } from "@codemirror/language";
-import { EditorState } from "@codemirror/state";
+import { Compartment, EditorState } from "@codemirror/state";
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from "@codemirror/view";
-import { classHighlighter } from "@lezer/highlight";
+import { Button } from "@mantine/core";
+import { SearchIcon } from "@primer/octicons-react";
+import { useQuery } from "@tanstack/react-query";
 import { type ReactNode, useEffect, useEffectEvent, useRef } from "react";
 
+import { Copy } from "../../components/CodeBlock";
+import { isLarge, syntaxOf } from "../../syntax";
 import { hexOf, INVISIBLE } from "../../text";
 import { cspNonce } from "../../theme";
 
@@ -13,9 +15,14 @@ interface Props {
   label: string;
   value: string;
   isJson: boolean;
-  autoFocus: boolean;
-  onChange: (value: string) => void;
+  /** The key, whose extension may tell the syntax of a text. */
+  name?: string;
+  autoFocus?: boolean;
+  /** Without it, the value is read-only. */
+  onChange?: (value: string) => void;
 }
+
+const extras = new Compartment();
 
 const specialCharacters = highlightSpecialChars({
   specialChars: INVISIBLE,
@@ -49,10 +56,19 @@ const replaceSelectedText = EditorView.domEventHandlers({
 });
 
 /** Tab moves the focus on, as in any other field. */
-export function CodeEditor({ label, value, isJson, autoFocus, onChange }: Props): ReactNode {
+export function CodeEditor({ label, value, isJson, name = "", autoFocus, onChange }: Props): ReactNode {
   const parent = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
   const current = useEffectEvent(() => ({ value, autoFocus, onChange }));
+  const isReadOnly = !onChange;
+  const isSearchable = isLarge(value);
+  const syntax = isJson ? "json" : syntaxOf(name, value);
+  const { data: tools } = useQuery({
+    queryKey: ["code", "editor-tools"],
+    queryFn: () => import("./editorTools"),
+    enabled: isSearchable || syntax !== undefined,
+    staleTime: "static",
+  });
 
   useEffect(() => {
     const editor = new EditorView({
@@ -68,17 +84,22 @@ export function CodeEditor({ label, value, isJson, autoFocus, onChange }: Props)
         history(),
         keymap.of([...defaultKeymap, ...historyKeymap]),
         specialCharacters,
-        replaceSelectedText,
-        isJson ? [json(), indentOnInput(), bracketMatching(), syntaxHighlighting(classHighlighter)] : [],
+        isReadOnly ? [EditorState.readOnly.of(true), EditorView.editable.of(false)] : replaceSelectedText,
+        extras.of([]),
         EditorView.updateListener.of(({ docChanged, state }) => {
-          if (docChanged) current().onChange(state.doc.toString());
+          if (docChanged) current().onChange?.(state.doc.toString());
         }),
       ],
     });
     if (current().autoFocus) editor.focus();
     view.current = editor;
     return () => editor.destroy();
-  }, [label, isJson]);
+  }, [label, isJson, isReadOnly]);
+
+  // Also after the effect above has made a new editor.
+  useEffect(() => {
+    if (tools) view.current?.dispatch({ effects: extras.reconfigure(tools.extensionsFor(syntax)) });
+  }, [label, isJson, isReadOnly, syntax, tools]);
 
   useEffect(() => {
     const editor = view.current;
@@ -87,5 +108,25 @@ export function CodeEditor({ label, value, isJson, autoFocus, onChange }: Props)
     }
   }, [value]);
 
-  return <div className="editor" ref={parent} />;
+  return (
+    <div>
+      {(isSearchable || isReadOnly) && (
+        <div className="row end editor-tools">
+          {isSearchable && (
+            <Button
+              size="xs"
+              variant="default"
+              leftSection={<SearchIcon size={14} />}
+              disabled={!tools}
+              onClick={() => view.current && tools?.openSearchPanel(view.current)}
+            >
+              Find
+            </Button>
+          )}
+          {isReadOnly && <Copy text={value} />}
+        </div>
+      )}
+      <div className="editor" ref={parent} />
+    </div>
+  );
 }

@@ -5,15 +5,16 @@ import type { ReactNode } from "react";
 import type { ConfigSet, Draft, EffectiveValue, RequestItem, Violation } from "../../api/types";
 import { jsonError } from "../../api/writes";
 import { Expiry } from "../../components/Expiry";
+import { CodeEditor } from "../../components/LazyEditor";
 import { OpenRequestsNotice } from "../../components/OpenRequests";
 import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
+import { SchemaHint } from "../../components/SchemaHint";
 import { Notice, Violations } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
 import { type Edit, editOf, editOfDraft, type Format, incompleteness } from "../../edits";
 import { contentOf, MASK, textOf } from "../../values";
-import { CodeEditor } from "./CodeEditor";
 import { allowedChoices, type Choice, type Hint } from "./hints";
 import { MergeNotice } from "./merging";
 import { DraftSummary } from "./OtherDrafts";
@@ -97,11 +98,7 @@ export function EditCard(props: Props): ReactNode {
         </span>
       </div>
       <div className="stack tight padded">
-        {hint?.description && (
-          <p className="muted">
-            <Visible text={hint.description} />
-          </p>
-        )}
+        <SchemaHint hint={hint} />
         {isDeleted ? <p className="muted">The request deletes this key.</p> : <ValueInput {...props} />}
         <div className="field-errors" role="status">
           {problem ? <Visible text={problem} /> : violations.length > 0 && <Violations violations={violations} />}
@@ -178,6 +175,7 @@ function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props
     <>
       <CodeEditor
         label={label}
+        name={key}
         value={text}
         isJson={format === "json"}
         autoFocus={autoFocus}

@@ -1,21 +1,22 @@
 import { Button, FileButton, TextInput } from "@mantine/core";
 import { useDebouncedValue, useWindowEvent } from "@mantine/hooks";
-import { PlusIcon, UploadIcon } from "@primer/octicons-react";
+import { LockIcon, PlusIcon, UploadIcon } from "@primer/octicons-react";
 import { type ReactNode, useEffect, useEffectEvent, useMemo, useRef, useState } from "react";
 
 import { ApiError, hasStatus } from "../../api/client";
 import { cachedDrafts } from "../../api/drafts";
-import { useAncestors, useConfigSets, useNamespace, useNamespaces, useValues } from "../../api/queries";
-import { useSchemas } from "../../api/schemas";
+import { useConfigSets, useNamespaces, useValues } from "../../api/queries";
 import type { ConfigSet, Draft, EffectiveValue, KeyChange, PublishRequest, Submission } from "../../api/types";
 import { TYPING_PAUSE_MS, useDryRun } from "../../api/writes";
-import { useLogin } from "../../auth/login";
+import { useLogin, useRefusal } from "../../auth/login";
 import { configSetYaml } from "../../commands";
 import { CodeBlock } from "../../components/CodeBlock";
 import { FreezeNotice } from "../../components/FreezeNotice";
+import { RefusalNote } from "../../components/GuardedButton";
 import { onDemand } from "../../components/onDemand";
 import { useOpenRequests } from "../../components/OpenRequests";
 import { NamespaceLink, PageHeader, SearchInput, TabLinks } from "../../components/page";
+import { useHints } from "../../components/SchemaHint";
 import { ShowMore } from "../../components/ShowMore";
 import { Empty, ErrorAlert, Loading, Notice, Pending } from "../../components/states";
 import { secretKeys, SubmitForm } from "../../components/SubmitForm";
@@ -43,7 +44,8 @@ import { setQuery, urls, useQueryParameters } from "../../urls";
 import { AmendNotice, useAmendLink } from "./amending";
 import { DiscardAll } from "./DiscardAll";
 import { EditCard } from "./EditCard";
-import { type Hint, hintsOf, withKnownType } from "./hints";
+import { type Hint, withKnownType } from "./hints";
+import { KeyPicker } from "./KeyPicker";
 import { OtherDrafts } from "./OtherDrafts";
 import { useDraftWrites } from "./useDraftWrites";
 
@@ -56,17 +58,22 @@ export function EditPage({ namespace }: { namespace: string }): ReactNode {
   const values = useValues(namespace);
   const state = useUnsent(namespace);
   const namespaces = useNamespaces();
-  const own = useNamespace(namespace);
-  const ancestors = useAncestors(own);
-  const schemas = useSchemas(own ? [own, ...ancestors] : []);
+  const schemas = useHints(namespace);
+  const refusal = useRefusal(namespace, "editor");
   const live = useMemo(() => new Map(values.data?.items.map((value) => [value.key, value])), [values.data]);
-  const hints = useMemo(() => hintsOf(schemas.data?.map(({ schema }) => schema) ?? []), [schemas.data]);
   if (hasStatus(values.error, 400, 404)) {
     return <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>;
   }
+  if (refusal) {
+    return (
+      <Empty icon={LockIcon} title="You cannot edit or import here">
+        <RefusalNote refusal={refusal} namespace={namespace} />
+      </Empty>
+    );
+  }
   if (!state.isLoaded || namespaces.isPending || schemas.isPending)
     return <Pending query={values.error ? values : state.drafts} />;
-  return <Editor namespace={namespace} live={live} hints={hints} state={state} />;
+  return <Editor namespace={namespace} live={live} hints={schemas.hints} state={state} />;
 }
 
 interface EditorProps {
@@ -207,7 +214,12 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
           <TabLinks
             label="Edit"
             tabs={[
-              { label: "Keys", badge: String(edits.length), href: urls.edit(namespace), isCurrent: !isPreview },
+              {
+                label: "Keys",
+                badge: edits.length > 0 ? String(edits.length) : undefined,
+                href: urls.edit(namespace),
+                isCurrent: !isPreview,
+              },
               { label: "Preview", href: `${urls.edit(namespace)}?tab=preview`, isCurrent: isPreview },
             ]}
           />
@@ -271,6 +283,7 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
                 onInclude={include}
                 onDelete={(draft) => remove.mutate([draft])}
               />
+              <KeyPicker namespace={namespace} live={live} hints={hints} edited={edited} onPick={add} />
               {edits.length === 0 && (
                 <div className="drop-zone">
                   <Empty icon={UploadIcon} title="Add a key, or drop a file here">

@@ -1,8 +1,9 @@
-// What schemas say about a key, to offer the right input. Only the node validates.
+// What schemas say about a key, to describe it and to offer the right input. Only the node validates.
 import type { KeyChange } from "../../api/types";
 import { jsonError } from "../../api/writes";
 import { pointerTokens } from "../../paths";
-import { contentOf, isObject, typeName } from "../../values";
+import { capitalized } from "../../text";
+import { contentOf, isObject, summaryOf, typeName } from "../../values";
 
 export interface Choice {
   /** The value as JSON text. */
@@ -12,6 +13,8 @@ export interface Choice {
 
 export interface Hint {
   description?: string;
+  /** The allowed values and the default, in words. */
+  rules?: string;
   /** True if the value is not a string. */
   isJson?: boolean;
   isSecret?: boolean;
@@ -54,30 +57,73 @@ function choicesOf(schema: Schema, isJson: boolean): Choice[] | undefined {
   });
 }
 
-/** By key, for the `properties` of `roots`. The first root wins. */
+/** Every schema applies, so the tightest bound counts. */
+function rangeOf(schemas: Schema[], minimum: string, maximum: string, unit = ""): string | undefined {
+  const numbers = (keyword: string): number[] =>
+    schemas.map((each) => each[keyword]).filter((value) => typeof value === "number");
+  const exclusive = (keyword: string, bound: string): number[] =>
+    // In draft 4 it is a flag on the bound.
+    unit
+      ? []
+      : schemas
+          .map((each) => (each[keyword] === true ? each[bound] : each[keyword]))
+          .filter((value) => typeof value === "number");
+  const [above, below] = [exclusive("exclusiveMinimum", minimum), exclusive("exclusiveMaximum", maximum)];
+  const [low, high] = [Math.max(...numbers(minimum), ...above), Math.min(...numbers(maximum), ...below)];
+  const parts = [
+    isFinite(low) && `${above.includes(low) ? "more than" : "at least"} ${low}`,
+    isFinite(high) && `${below.includes(high) ? "less than" : "at most"} ${high}`,
+  ].filter(Boolean);
+  const isClosed = parts.length === 2 && !above.includes(low) && !below.includes(high);
+  const range = isClosed ? `${low} to ${high}` : parts.join(" and ");
+  return range ? capitalized(unit ? `${unit}: ${range}` : range) : undefined;
+}
+
+const MAX_NAMED_CHOICES = 12;
+const MAX_DEFAULT = 100;
+
+function rulesOf(schemas: Schema[], merged: Schema, choices: Choice[] | undefined): string {
+  const names = merged.type === "boolean" ? [] : (choices ?? []).map(({ json }) => json.replace(/^"(.+)"$/s, "$1"));
+  const more = names.length > MAX_NAMED_CHOICES ? ` and ${names.length - MAX_NAMED_CHOICES} more` : "";
+  const preset = "default" in merged ? summaryOf({ value: merged.default }) : undefined;
+  const rules = [
+    names.length > 0 && `One of: ${names.slice(0, MAX_NAMED_CHOICES).join(", ")}${more}`,
+    rangeOf(schemas, "minimum", "maximum"),
+    rangeOf(schemas, "minLength", "maxLength", "length"),
+    rangeOf(schemas, "minItems", "maxItems", "items"),
+    ...schemas.map(({ pattern }) => typeof pattern === "string" && `Matches ${pattern}`),
+    preset && `Default: ${preset.slice(0, MAX_DEFAULT)}${preset.length > MAX_DEFAULT ? "…" : ""}`,
+  ];
+  return [...new Set(rules.filter(Boolean))].join(" · ");
+}
+
+/** By key, for the `properties` of `roots`. Limits add up; otherwise the first root wins. */
 export function hintsOf(roots: unknown[]): Map<string, Hint> {
-  const byKey = new Map<string, Schema>();
+  const byKey = new Map<string, Schema[]>();
   for (const root of roots) {
     for (const { properties } of included(root, root)) {
       for (const [key, schema] of Object.entries(isObject(properties) ? properties : {})) {
-        byKey.set(
-          key,
-          included(schema, root).reduce((merged, each) => ({ ...each, ...merged }), byKey.get(key) ?? {}),
-        );
+        byKey.set(key, [...(byKey.get(key) ?? []), ...included(schema, root)]);
       }
     }
   }
-  const hint = (schema: Schema): Hint => {
+  const hint = (schemas: Schema[]): Hint => {
+    const schema = schemas.reduce((merged, each) => ({ ...each, ...merged }), {});
     const isJson = schema.type !== undefined && ![schema.type].flat().includes("string");
+    const lists = schemas.flatMap(({ enum: listed }) =>
+      Array.isArray(listed) ? [listed.map((it) => JSON.stringify(it))] : [],
+    );
+    const choices = choicesOf(schema, isJson)?.filter(({ json }) => lists.every((list) => list.includes(json)));
     return {
       description: typeof schema.description === "string" ? schema.description : undefined,
+      rules: rulesOf(schemas, schema, choices),
       isJson,
       isSecret: schema["x-confman-encrypted"] === true || schema["x-confman-sensitive"] === true,
       isSecretRef: schema["x-confman-secret-ref"] === true,
-      choices: choicesOf(schema, isJson),
+      choices,
     };
   };
-  return new Map([...byKey].map(([key, schema]) => [key, hint(schema)]));
+  return new Map([...byKey].map(([key, schemas]) => [key, hint(schemas)]));
 }
 
 /** For files that have only text: a value becomes JSON if the schema needs that, or if it has the live value's type. */

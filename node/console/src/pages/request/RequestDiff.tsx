@@ -10,6 +10,7 @@ import { hasRevisions } from "../../api/revisions";
 import type { PublishRequest } from "../../api/types";
 import { OpenRequestsLabel, OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { isOpen } from "../../components/RequestState";
+import { SchemaHint, useHints } from "../../components/SchemaHint";
 import { ChangeList } from "../../diff/ChangeList";
 import { type Change, withLiveBases } from "../../diff/changes";
 import { count } from "../../text";
@@ -21,6 +22,7 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
   const { id, namespace, review, state } = request;
   const comments = useComments(id, hasRevisions(request)).data ?? [];
   const isUnreadable = useIsUnreadable(namespace);
+  const { hints } = useHints(namespace);
   const others = useOpenRequests(isOpen(state) ? namespace : undefined, id);
   const live = useValues(review?.diff?.truncated ? namespace : undefined).data;
   const resolved = useMemo(() => (live ? withLiveBases(changes, live.items) : changes), [changes, live]);
@@ -73,6 +75,7 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
         changes={resolved}
         heading={`${request.resubmits ? "The whole request: " : ""}${count(changes.length, "changed key")}`}
         labels={({ key }) => <OpenRequestsLabel requests={others.get(key)} noun="other request" />}
+        about={({ key }) => <SchemaHint hint={hints.get(key)} />}
         footer={footer}
         actions={({ key }) => (
           <>
