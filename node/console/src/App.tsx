@@ -19,7 +19,7 @@ import { BASE } from "./urls";
 // A reviewer needs only the inbox and the request page.
 const BrowsePage = onDemand("browse", async () => (await import("./pages/browse/BrowsePage")).BrowsePage);
 const HistoryPage = onDemand("history", async () => (await import("./pages/HistoryPage")).HistoryPage);
-const ComparePage = onDemand("compare", async () => (await import("./pages/ComparePage")).ComparePage);
+const ComparePage = onDemand("compare", async () => (await import("./pages/compare/ComparePage")).ComparePage);
 const AuditPage = onDemand("audit", async () => (await import("./pages/AuditPage")).AuditPage);
 const ClusterPage = onDemand("cluster", async () => (await import("./pages/ClusterPage")).ClusterPage);
 const EditPage = onDemand("edit", async () => (await import("./pages/edit/EditPage")).EditPage);

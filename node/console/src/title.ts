@@ -19,11 +19,22 @@ export function subjectOf({ operation, key, keys, reason }: Summary): string {
   return `${VERBS[operation] ?? "Change"} ${key ?? count(keys ?? 0, "key")}`;
 }
 
+/** The nodes' wording for a changed schema is part of a request's digest, so it is put into plain words only here. */
+export function plainLoosening(text: string): string {
+  return text
+    .replace("schema is another one", "the schema changes")
+    .replace("schema is taken away", "the schema is removed");
+}
+
+export function reasonOf({ operation, reason }: Summary): string | undefined {
+  return (reason && operation === "Govern" ? plainLoosening(reason) : reason) ?? undefined;
+}
+
 /** The first line of the reason, like the subject of a commit. */
 export function titleOf(request: Summary, maxLength = MAX_TITLE): string {
   if (request.deletesNamespace) return "Delete this namespace";
   if (request.recoversAdmins) return "Recover root admins";
-  const first = request.reason?.trim().split(/\r?\n/)[0] ?? "";
+  const first = reasonOf(request)?.trim().split(/\r?\n/)[0] ?? "";
   const line = Array.from(isErasure(request) ? capitalized(first) : first);
   if (line.length === 0) return subjectOf(request);
   return line.slice(0, maxLength).join("") + (line.length > maxLength ? "…" : "");

@@ -3,6 +3,7 @@ import {
   QueryClient,
   useInfiniteQuery,
   useQuery,
+  type QueryExecuteOptions,
   type InfiniteData,
   type UseInfiniteQueryResult,
   type UseQueryResult,
@@ -101,15 +102,18 @@ export function useIsUnreadable(path: string): boolean {
   return useNamespaces().data?.every((namespace) => namespace.path !== path) === true;
 }
 
-export function useRequest(id: string): UseQueryResult<PublishRequest> {
-  return useQuery({
+export function requestQuery(id: string): QueryExecuteOptions<PublishRequest> {
+  return {
     queryKey: ["workflow", "request", id],
     queryFn: async () => {
       const params = { path: { id }, query: fresh() };
       return (await dataOf(api.GET("/api/v1/publish-requests/{id}", { params }))) as PublishRequest;
     },
-    refetchInterval: ({ state }) => requestInterval(state.data, Date.now()),
-  });
+  };
+}
+
+export function useRequest(id: string): UseQueryResult<PublishRequest> {
+  return useQuery({ ...requestQuery(id), refetchInterval: ({ state }) => requestInterval(state.data, Date.now()) });
 }
 
 export interface RequestFilter {
@@ -150,6 +154,10 @@ export interface Values {
 
 /** The effective values of a namespace. The first page shows at once. */
 export function useValues(namespace: string | undefined): UseQueryResult<Values> {
+  return useQuery({ ...valuesQuery(namespace), enabled: namespace !== undefined });
+}
+
+export function valuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
   const queryKey = ["values", namespace, "effective"];
   const read = async (cursor?: string): Promise<Page<EffectiveValue>> => {
     const params = {
@@ -164,14 +172,13 @@ export function useValues(namespace: string | undefined): UseQueryResult<Values>
   const showEarly = (items: EffectiveValue[]): void => {
     queryClient.setQueryData<Values>(queryKey, (shown) => (shown ? undefined : { items, complete: false }));
   };
-  return useQuery({
+  return {
     queryKey,
-    enabled: namespace !== undefined,
     structuralSharing: false,
     // A change set between two pages is a conflict, and the listing must start again.
     retry: (failures, error) => failures < 2 && !hasStatus(error, 400, 401, 403, 404),
     queryFn: async () => ({ items: await allPages(read, showEarly), complete: true }),
-  });
+  };
 }
 
 /** The first keys in a namespace and below it that begin with `prefix`. */

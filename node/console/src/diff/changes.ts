@@ -170,6 +170,8 @@ export function requestedChanges(request: PublishRequest): RequestedChange[] {
 
 export function changesOf(request: PublishRequest): Change[] {
   const diff = request.review?.diff;
+  // `review.settings` is shown instead. Older nodes lack it, and so do requests that were closed on them.
+  if (request.review?.settings) return [];
   if (request.governance) return governanceChanges(request.governance, diff);
   const entries = diff?.entries ?? [];
   const byKey = request.key ? new Map([[request.key, entries]]) : entriesByKey(entries);

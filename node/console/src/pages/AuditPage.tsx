@@ -18,6 +18,8 @@ import { PullRequestLink } from "../components/PullRequestLink";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
+import { settingsSummary } from "../diff/settings";
+import { SettingsChanges } from "../diff/SettingsChanges";
 import { download, exportName, toCsv } from "../download";
 import { isWithin, namespaceTarget } from "../paths";
 import { count, localTime } from "../text";
@@ -89,6 +91,7 @@ const CSV_COLUMNS: Record<string, (event: Schemas["AuditEvent"]) => string | num
   Request: ({ workflow }) => workflow?.requestId,
   Comment: ({ comment }) => comment,
   Event: ({ id }) => id,
+  Settings: ({ settings }) => settingsSummary(settings),
 };
 
 export function AuditPage(): ReactNode {
@@ -98,7 +101,7 @@ export function AuditPage(): ReactNode {
   const filter = Object.fromEntries(FILTERS.map(({ name }) => [name, parameters.get(name) ?? undefined]));
   const path = { path: namespaceTarget(namespace) };
   const read = async (limit: string, cursor?: string): Promise<Schemas["AuditPage"]> => {
-    const params = { path, query: { ...fresh(), ...filter, limit, cursor } };
+    const params = { path, query: { ...fresh(), ...filter, values: "true", limit, cursor } };
     return (await dataOf(api.GET("/api/v1/audit/{path}", { params }))) as Schemas["AuditPage"];
   };
   const events = usePages(["workflow", "audit", namespace, filter], (cursor) => read("50", cursor));
@@ -135,11 +138,11 @@ export function AuditPage(): ReactNode {
             <Button
               variant="default"
               leftSection={<DownloadIcon />}
-              title="The hash chain as JSON Lines, for verification"
+              title="As JSON Lines, for verification"
               loading={exporting.isPending}
               onClick={() => exporting.mutate()}
             >
-              Export
+              Export hash chain
             </Button>
             <Button
               variant="default"
@@ -285,6 +288,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
             </span>
           )}
         </div>
+        {event.settings && <SettingsChanges settings={event.settings} isBrief />}
       </td>
     </tr>
   );

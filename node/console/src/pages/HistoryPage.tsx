@@ -13,6 +13,7 @@ import { Expiry } from "../components/Expiry";
 import { GuardedButton, RefusalNote } from "../components/GuardedButton";
 import { Label, NamespaceLink, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
+import { Prose } from "../components/Prose";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
@@ -158,7 +159,8 @@ interface RowProps {
 }
 
 function VersionRow({ version, refusal, onRollBack, children }: RowProps): ReactNode {
-  const { version: number, requestId, approvers } = version;
+  const { version: number, requestId, approvers, author, reason, publishedBy } = version;
+  const hasOtherPublisher = publishedBy !== author && !approvers.includes(publishedBy);
   return (
     <li>
       <div className="grow">
@@ -173,10 +175,24 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
             <Visible text={summaryOf(version).slice(0, 200)} />
           </span>
         </div>
+        {reason && <Prose text={reason} />}
         <div className="muted small">
-          Published by <Principal name={version.publishedBy} /> <Time at={version.publishedAt} />
+          {author ? (
+            <>
+              By <Principal name={author} />
+            </>
+          ) : (
+            "Published"
+          )}{" "}
+          <Time at={version.publishedAt} />
           {approvers.length > 0 && " · approved by "}
           {approvers.map((name, index) => [index > 0 && ", ", <Principal key={name} name={name} />])}
+          {hasOtherPublisher && (
+            <>
+              {" "}
+              · published by <Principal name={publishedBy} />
+            </>
+          )}
           {" · "}
           {requestId ? <Link href={urls.request(requestId)}>request</Link> : "without review"}
         </div>

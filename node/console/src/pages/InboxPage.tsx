@@ -4,6 +4,7 @@ import { CheckIcon, InboxIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
+import { hasStatus } from "../api/client";
 import { useRequests } from "../api/queries";
 import type { RequestItem } from "../api/types";
 import { TYPING_PAUSE_MS } from "../api/writes";
@@ -12,13 +13,14 @@ import { Expiry } from "../components/Expiry";
 import { Label, NamespaceLink, NamespaceSelect, PageHeader, SearchInput, TabLinks } from "../components/page";
 import { Principal } from "../components/Principal";
 import { displayState, isOpen, lookOf, STATES } from "../components/RequestState";
-import { Empty, LoadMore, Pending } from "../components/states";
+import { Empty, ErrorAlert, LoadMore, Pending } from "../components/states";
 import { Moment, Time } from "../components/Time";
 import { Visible } from "../components/Visible";
 import { isOnStandby, pendingEnd } from "../terms";
 import { count, shortId } from "../text";
 import { subjectOf, titleOf } from "../title";
 import { setQuery, urls, useQueryParameters } from "../urls";
+import { Attention } from "./Attention";
 import { StandbyList } from "./standby/StandbyList";
 
 const VIEWS = [
@@ -37,6 +39,8 @@ export function InboxPage(): ReactNode {
   const search = parameters.get("q") ?? "";
   const [q] = useDebouncedValue(search.trim() || undefined, TYPING_PAUSE_MS);
   const waiting = useRequests({ "waiting-for": "me", namespace });
+  const ownWaiting = useRequests({ "waiting-for": "author", namespace });
+  const own = useRequests({ "waiting-for": "author", namespace, q });
   const requests = useRequests({
     "waiting-for": view === "" ? "me" : undefined,
     submitter: view === "mine" ? me.principal : undefined,
@@ -46,7 +50,12 @@ export function InboxPage(): ReactNode {
   });
   const isStandby = view === "standby";
   const shown = view === "" ? requests.data?.filter(needsDecision) : requests.data;
-  const badge = waiting.data && `${waiting.data.filter(needsDecision).length}${waiting.hasNextPage ? "+" : ""}`;
+  const needsMe = (view === "" ? own.data : undefined) ?? [];
+  const ids = new Set([...(waiting.data?.filter(needsDecision) ?? []), ...(ownWaiting.data ?? [])].map(({ id }) => id));
+  const badge = waiting.data && `${ids.size}${waiting.hasNextPage || ownWaiting.hasNextPage ? "+" : ""}`;
+  const toReview = shown?.filter(({ id }) => !needsMe.some((each) => each.id === id));
+  // An older node does not know the query, and refuses it.
+  const ownError = view === "" && !hasStatus(own.error, 400) ? own.error : undefined;
 
   return (
     <div className="stack narrow">
@@ -91,11 +100,11 @@ export function InboxPage(): ReactNode {
         </div>
         {isStandby ? (
           <StandbyList namespace={namespace} search={search} />
-        ) : !shown ? (
+        ) : !toReview || (view === "" && own.isPending) ? (
           <Pending query={requests} />
-        ) : shown.length > 0 ? (
+        ) : needsMe.length + toReview.length > 0 ? (
           <ul className="list">
-            {shown.map((request) => (
+            {[...needsMe, ...toReview].map((request) => (
               <RequestRow key={request.id} request={request} />
             ))}
           </ul>
@@ -111,7 +120,7 @@ export function InboxPage(): ReactNode {
           <Empty icon={CheckIcon} title="Nothing is waiting for you">
             {me.notAPersonBecause
               ? `This login cannot approve: ${me.notAPersonBecause}`
-              : "Requests that you can approve or publish appear here as they arrive."}
+              : "Requests that you can approve or publish appear here, and your own once they need you."}
           </Empty>
         ) : (
           <Empty icon={InboxIcon} title="No requests">
@@ -119,7 +128,8 @@ export function InboxPage(): ReactNode {
           </Empty>
         )}
       </div>
-      {!isStandby && <LoadMore pages={requests} />}
+      <ErrorAlert error={ownError} retry={own.refetch} />
+      {!isStandby && <LoadMore pages={view === "" && own.hasNextPage ? own : requests} />}
     </div>
   );
 }
@@ -149,6 +159,9 @@ function RequestRow({ request }: { request: RequestItem }): ReactNode {
           {shortId(request.id)} · <Visible text={subjectOf(request)} /> in <NamespaceLink path={request.namespace} /> ·{" "}
           <Principal name={request.requestedBy} /> {request.submittedAt && <Time at={request.submittedAt} />}
         </div>
+        {request.attention?.map((each) => (
+          <Attention key={each.kind} attention={each} />
+        ))}
         {isPublishable && waiting?.until && (
           <p className="muted small">
             {waiting.reason === "Frozen" ? "Frozen until" : "Scheduled for"} <Moment at={waiting.until} />

@@ -114,7 +114,7 @@ test("a dropped file is imported, promoted and found in the audit log", async ({
   await expect(region(page, "Events").locator("tbody tr")).toHaveCount(2);
   await button(page, "Verify").click();
   await expect(page.getByText("The hash chain is intact")).toBeVisible();
-  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export").click()]);
+  const [download] = await Promise.all([page.waitForEvent("download"), button(page, "Export hash chain").click()]);
   const head = await page.locator(".notice pre").innerText();
   execFileSync(nodeBinary(), ["audit", "verify", await download.path(), "--head", head]);
 });

@@ -102,7 +102,7 @@ test("an editor who may not undo reverts changes, and restores a namespace to a 
   expect(await node.values("/night")).toEqual({ rate: 20 });
 
   await page.getByLabel("Time range").selectOption("Custom");
-  await page.getByLabel("From", { exact: true }).fill("2099-01-01T00:00");
+  await page.getByLabel("From (Asia/Tokyo)").fill("2099-01-01T00:00");
   await expect(page.getByText("No changes in this time range")).toBeVisible();
   await button(page, "Restore to a time").click();
   await inspect(page, "activity-restore");

@@ -119,8 +119,7 @@ test("a governance change is found and approved with the keyboard", async ({ nod
   await expect(page.getByRole("link", { name: "dan becomes editor" }).first()).toBeVisible();
   await page.keyboard.press("j");
   await page.keyboard.press("Enter");
-  await expect(region(page, "Namespace settings").getByRole("insertion")).toContainText(["user:dev/dan"]);
-  await expect(region(page, "Inline schema").getByRole("insertion")).toHaveText(["{", '"type": "object"', "}"]);
+  await expect(region(page, "Changes").getByRole("insertion")).toContainText(["user:dev/dan", '"type": "object"']);
   await page.keyboard.type("rFine");
   await page.keyboard.press("Tab");
   await page.keyboard.press("Enter");

@@ -1,14 +1,16 @@
 import "../../styles/activity.css";
 
 import { Button, NativeSelect, TextInput } from "@mantine/core";
+import { useDebouncedCallback } from "@mantine/hooks";
 import { DownloadIcon, HistoryIcon, PulseIcon } from "@primer/octicons-react";
 import { useMutation } from "@tanstack/react-query";
-import { type ReactNode, useMemo, useState } from "react";
+import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { useLocation } from "wouter";
 
 import { api, dataOf, fresh, hasStatus } from "../../api/client";
 import { allPages, MAX_PAGE, usePages } from "../../api/queries";
 import type { Schemas } from "../../api/types";
+import { TYPING_PAUSE_MS } from "../../api/writes";
 import { useLogin } from "../../auth/login";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { NamespaceSelect, PageHeader } from "../../components/page";
@@ -34,12 +36,14 @@ interface Filter {
   range: string;
   from?: string;
   to?: string;
+  key?: string;
+  author?: string;
 }
 
 function filterOf(parameters: URLSearchParams): Filter {
-  const [from, to] = ["from", "to"].map((name) => parameters.get(name) ?? undefined);
+  const [from, to, key, author] = ["from", "to", "key", "author"].map((name) => parameters.get(name) ?? undefined);
   const named = RANGES.find(({ value }) => value === parameters.get("range"));
-  return { range: (from ?? to) ? "custom" : (named?.value ?? "1h"), from, to };
+  return { range: (from ?? to) ? "custom" : (named?.value ?? "1h"), from, to, key, author };
 }
 
 function startOf({ range, from }: Filter): string | undefined {
@@ -58,7 +62,7 @@ async function readPage(
   const from = start ?? startOf(filter);
   const params = {
     path: { path: namespaceTarget(namespace) },
-    query: { ...fresh(), from, to: filter.to, limit, cursor },
+    query: { ...fresh(), from, to: filter.to, key: filter.key, author: filter.author, limit, cursor },
   };
   const page = await dataOf(api.GET("/api/v1/activity/{path}", { params }));
   if (page.pagination.nextCursor && from) page.pagination.nextCursor += `|${from}`;
@@ -110,7 +114,10 @@ export function ActivityPage({ namespace }: { namespace: string }): ReactNode {
       ) : !changes ? (
         <Pending query={pages} />
       ) : changes.length === 0 && !pages.hasNextPage ? (
-        <Empty icon={PulseIcon} title="No changes in this time range">
+        <Empty
+          icon={PulseIcon}
+          title={`No ${(filter.key ?? filter.author) ? "matching " : ""}changes in this time range`}
+        >
           {filter.range !== "all" && (
             <Button variant="default" onClick={() => setQuery({ range: "all", from: null, to: null })}>
               Show all time
@@ -124,7 +131,7 @@ export function ActivityPage({ namespace }: { namespace: string }): ReactNode {
             {count(changes.length, "change")}
           </div>
           {changes.map((change) => (
-            <ActivityRow key={change.index} change={change} scope={namespace} />
+            <ActivityRow key={change.index} change={change} scope={namespace} isPartial={filter.key !== undefined} />
           ))}
         </section>
       )}
@@ -138,7 +145,7 @@ function Filters({ namespace, filter }: { namespace: string; filter: Filter }): 
   const [, navigate] = useLocation();
   const timeField = (label: string, name: "from" | "to"): ReactNode => (
     <TextInput
-      label={label}
+      label={`${label} (${new Intl.DateTimeFormat().resolvedOptions().timeZone})`}
       type="datetime-local"
       defaultValue={localTime(filter[name] ?? "")}
       onChange={(event) => setQuery({ range: "custom", [name]: utcTime(event.target.value) })}
@@ -160,6 +167,8 @@ function Filters({ namespace, filter }: { namespace: string; filter: Filter }): 
           setQuery({ range: value, from: value === "custom" ? startOf(filter) : null, to: null })
         }
       />
+      <TextFilter label="Key" name="key" placeholder="Its whole name" value={filter.key} />
+      <TextFilter label="Author" name="author" placeholder="Name, as shown below" value={filter.author} />
       {filter.range === "custom" && (
         <>
           {timeField("From", "from")}
@@ -168,4 +177,23 @@ function Filters({ namespace, filter }: { namespace: string; filter: Filter }): 
       )}
     </div>
   );
+}
+
+function TextFilter({
+  name,
+  value = "",
+  ...props
+}: {
+  label: string;
+  name: string;
+  placeholder: string;
+  value?: string;
+}): ReactNode {
+  const field = useRef<HTMLInputElement>(null);
+  const apply = useDebouncedCallback((text: string) => setQuery({ [name]: text.trim() }), TYPING_PAUSE_MS);
+  // Follows the address, except while somebody types.
+  useEffect(() => {
+    if (field.current && field.current !== document.activeElement) field.current.value = value;
+  }, [value]);
+  return <TextInput {...props} ref={field} defaultValue={value} onChange={(event) => apply(event.target.value)} />;
 }

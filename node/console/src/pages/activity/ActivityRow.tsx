@@ -8,8 +8,9 @@ import { useLogin } from "../../auth/login";
 import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
-import { Time } from "../../components/Time";
+import { Moment, Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
+import { SettingsChanges } from "../../diff/SettingsChanges";
 import { isWithin, namespaceTarget } from "../../paths";
 import { count } from "../../text";
 import { urls } from "../../urls";
@@ -18,10 +19,17 @@ import { ChangedKeys } from "./ChangedKeys";
 import { type Activity, changesValues, kindOf } from "./changes";
 import { RevertButton } from "./RevertButton";
 
-/** `scope` is the namespace that the page shows. */
-export function ActivityRow({ change, scope }: { change: Activity; scope: string }): ReactNode {
+interface Props {
+  change: Activity;
+  /** The namespace that the page shows. */
+  scope: string;
+  /** A filter may have left out some of the change's keys, which taking it back would restore too. */
+  isPartial: boolean;
+}
+
+export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
   const { config } = useLogin();
-  const { namespace, time, author, approvers, reason, request, keys } = change;
+  const { namespace, time, author, approvers, reason, request, keys, settings } = change;
   const [kind, tone] = kindOf(change);
   const isPublished = change.action === "config.published";
   const replaced = keys.filter((key) => key.replaced).length;
@@ -39,12 +47,21 @@ export function ActivityRow({ change, scope }: { change: Activity; scope: string
         {isPublished && request?.name && config.mode === "kubectl" && <Rollout id={request.id} />}
         {changesValues(change) && replaced < keys.length && <Readers change={change} scope={scope} />}
         <span className="muted small push">
-          <Time at={time} exact />
+          <Moment at={time} />
         </span>
       </div>
-      {reason && <Prose text={reason} />}
+      {reason && !(settings && request) && <Prose text={reason} />}
       {changesValues(change) ? (
         <ChangedKeys namespace={namespace} keys={keys} />
+      ) : settings ? (
+        <>
+          {keys[0] && (
+            <p>
+              Settings of the key <Name text={keys[0].key} />
+            </p>
+          )}
+          <SettingsChanges settings={settings} isBrief />
+        </>
       ) : keys[0] ? (
         <p>
           The description, tags, pins or final flag of <Name text={keys[0].key} /> changed.
@@ -70,7 +87,7 @@ export function ActivityRow({ change, scope }: { change: Activity; scope: string
             </>
           )}
         </p>
-        {changesValues(change) && <RevertButton change={change} />}
+        {changesValues(change) && !isPartial && <RevertButton change={change} />}
       </div>
     </article>
   );

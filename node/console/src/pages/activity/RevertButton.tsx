@@ -1,12 +1,15 @@
 // The quickest way back from a change: an undo, else a reviewed revert, else a restore of the whole namespace.
 import { Button, Modal } from "@mantine/core";
 import { UndoIcon } from "@primer/octicons-react";
+import { useQueries } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
+import { Link } from "wouter";
 
-import { useNamespace, useRequest } from "../../api/queries";
+import { requestQuery, useNamespace, useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { useLogin } from "../../auth/login";
 import { kubectlRevert } from "../../commands";
+import { useOpenRequests } from "../../components/OpenRequests";
 import { Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { requestedChanges } from "../../diff/changes";
@@ -14,6 +17,7 @@ import { ProposeDialog } from "../../diff/ProposeDialog";
 import { isWithin } from "../../paths";
 import { isAhead } from "../../terms";
 import { count } from "../../text";
+import { urls } from "../../urls";
 import { refusalFor, Refused } from "../request/decision";
 import { UndoForm } from "../request/Undo";
 import { ChangedKeys } from "./ChangedKeys";
@@ -32,17 +36,41 @@ function actionFor({ action, request, keys }: Activity): Action {
   return isAhead(request?.undoUntil) ? "Undo" : "Revert";
 }
 
+/** The ID of an open request that would take `change` back. Only one for the same keys needs to be read. */
+function usePendingRevert(change: Activity, isReadable: boolean): string | undefined {
+  const { namespace, keys } = change;
+  const isRevertible = isReadable && actionFor(change) === "Revert";
+  const candidates = useOpenRequests(isRevertible ? namespace : undefined).get(keys[0]?.key ?? "") ?? [];
+  const sameKeys = candidates.filter(({ changedKeys }) => changedKeys?.length === keys.length);
+  const requests = useQueries({ queries: sameKeys.map(({ id }) => requestQuery(id)) });
+  const inverse = new Map(inverseOf(change).map((each) => [each.key, each]));
+  const reverts = (request: PublishRequest): boolean =>
+    requestedChanges(request).every(({ key, operation, toVersion }) => {
+      const wanted = inverse.get(key);
+      return wanted?.operation === operation && (wanted.toVersion ?? 0) === (toVersion ?? 0);
+    });
+  return requests.find(({ data }) => data && reverts(data))?.data?.id;
+}
+
 export function RevertButton({ change }: { change: Activity }): ReactNode {
   const { me } = useLogin();
   const { namespace, request, time } = change;
   const [open, setOpen] = useState<Action>();
   const isReadable = useNamespace(namespace) !== undefined;
+  const pending = usePendingRevert(change, isReadable);
   if (!isReadable || !me.roles.some((held) => held.role !== "viewer" && isWithin(namespace, held.namespace)))
     return null;
   if (change.keys.some(({ before }) => before?.erased)) return null;
   const action = actionFor(change);
   const onClose = (): void => setOpen(undefined);
   const title = `Revert the change to ${change.keys[0]?.key ?? namespace}`;
+  if (pending && action === "Revert" && !open) {
+    return (
+      <Link className="label" data-tone="warning" href={urls.request(pending)}>
+        Revert pending
+      </Link>
+    );
+  }
   return (
     <>
       <Button

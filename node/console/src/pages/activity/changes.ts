@@ -1,5 +1,6 @@
 // The activity feed as rows, diffs and CSV.
 import type { KeyChange, Schemas } from "../../api/types";
+import { settingsSummary } from "../../diff/settings";
 import { toCsv } from "../../download";
 
 export type Activity = Schemas["ActivityView"];
@@ -54,11 +55,11 @@ export function activityCsv(changes: Activity[]): string {
     return (keys.length > 0 ? keys : [undefined]).map((each) => [
       ...[time, kindOf(change)[0], namespace, each?.key ?? ""],
       ...[each?.before, each?.after].flatMap(valueCells),
-      ...[author, approvers.join(", "), request?.id ?? "", reason ?? ""],
+      ...[author, approvers.join(", "), request?.id ?? "", reason ?? "", settingsSummary(change.settings)],
     ]);
   });
   return toCsv([
-    ["Time", "Change", "Namespace", "Key", ...sides, "Author", "Approvers", "Request", "Reason"],
+    ["Time", "Change", "Namespace", "Key", ...sides, "Author", "Approvers", "Request", "Reason", "Settings"],
     ...lines,
   ]);
 }

@@ -9,6 +9,7 @@ import { Name } from "../../components/Visible";
 import { urls } from "../../urls";
 import { type Form, ListEditor, options, subjectOf } from "./fields";
 import { SettingsForm } from "./SettingsForm";
+import { useSubjectHints } from "./subjects";
 
 const ROLES = {
   viewer: "viewer: reads",
@@ -60,6 +61,7 @@ export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
 }
 
 function Grants({ input, set }: Form<Input>): ReactNode {
+  const hintFor = useSubjectHints();
   // From the list of API keys. It is not in the address, so that nobody's link can slip a grant into the form.
   useEffect(() => {
     const subject = (history.state as { grant?: string } | null)?.grant;
@@ -81,6 +83,8 @@ function Grants({ input, set }: Form<Input>): ReactNode {
             placeholder="group:payments"
             required
             autoFocus={!subject}
+            description={hintFor(subject)}
+            inputWrapperOrder={["input", "description"]}
             {...text("subject")}
           />
           <NativeSelect aria-label="Role" data={options(ROLES)} {...text("role")} />

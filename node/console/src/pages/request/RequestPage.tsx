@@ -19,14 +19,13 @@ import { displayState, isOpen, StateBadge } from "../../components/RequestState"
 import { Empty, ErrorAlert, Notice, Pending } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
-import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import { CutContext } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
 import { isErasure } from "../../erasure";
 import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
-import { titleOf } from "../../title";
+import { plainLoosening, reasonOf, titleOf } from "../../title";
 import { urls } from "../../urls";
 import { EraseSection } from "../erasure/EraseSection";
 import { RequestRollout } from "../rollout/RolloutPanel";
@@ -34,6 +33,7 @@ import { Activate, ActiveUntil, Failure } from "../standby/Activation";
 import { AffectedReaders } from "./AffectedReaders";
 import { Delivery } from "./Delivery";
 import { FollowUp } from "./FollowUp";
+import { GovernanceDiff } from "./GovernanceDiff";
 import { Outdated } from "./Outdated";
 import { PullRequests } from "./PullRequests";
 import { RequestDiff } from "./RequestDiff";
@@ -68,7 +68,8 @@ export function RequestPage({ id }: { id: string }): ReactNode {
 }
 
 function Request({ request }: { request: PublishRequest }): ReactNode {
-  const { id, namespace, reason, review, governance, object, state, deletesNamespace, recoversAdmins } = request;
+  const reason = reasonOf(request);
+  const { id, namespace, review, governance, object, state, deletesNamespace, recoversAdmins } = request;
   // A descendant's approver rule shows the request to people who can read nothing else of its namespace.
   const isUnreadable = useIsUnreadable(namespace);
   useWorkflowPolling(isUnreadable && isOpen(state));
@@ -152,7 +153,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             ) : governance ? (
               <>
                 <EffectiveChanges changes={review?.effective ?? []} />
-                {!deletesNamespace && <ChangeList changes={changes} heading="Governance change" />}
+                {!deletesNamespace && <GovernanceDiff request={request} changes={changes} />}
               </>
             ) : (
               <RequestDiff request={request} changes={changes} />
@@ -313,7 +314,7 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
           <ul>
             {(loosening.loosened ?? [{ what: loosening.loosens }]).map(({ what }, index) => (
               <li key={index}>
-                <Visible text={what} />
+                <Visible text={plainLoosening(what)} />
               </li>
             ))}
           </ul>

@@ -1,0 +1,51 @@
+// What has happened to a person's own request, and how to deal with it.
+import type { ReactNode } from "react";
+
+import type { Schemas } from "../api/types";
+import { Principal } from "../components/Principal";
+import { Time } from "../components/Time";
+import { Visible } from "../components/Visible";
+
+const MAX_QUOTE = 200;
+const KINDS: Record<string, { what: string; next: string } | undefined> = {
+  question: { what: "commented", next: "Reply to clear this." },
+  rejected: { what: "rejected it", next: "Resubmit it, or reply to clear this." },
+  outdated: { what: "Another change came first", next: "Update or withdraw it." },
+  superseded: { what: "Closed without publishing", next: "Resubmit it, or comment to clear this." },
+  rolloutFailed: { what: "Its rollout stopped", next: "Retry, undo or fix it, or comment to clear this." },
+  undone: { what: "Undone automatically", next: "Submit a fix, or comment to clear this." },
+};
+
+export function Attention({ attention: { kind, by, at, text } }: { attention: Schemas["AttentionView"] }): ReactNode {
+  const letters = Array.from(text?.replaceAll(/\s+/g, " ") ?? "");
+  const quote = letters.slice(0, MAX_QUOTE).join("") + (letters.length > MAX_QUOTE ? "…" : "");
+  return (
+    <p className="small prose">
+      <strong>
+        {by && (
+          <>
+            <Principal name={by} />{" "}
+          </>
+        )}
+        {KINDS[kind]?.what ?? kind}
+      </strong>
+      {at && (
+        <>
+          {" "}
+          <Time at={at} />
+        </>
+      )}
+      {quote ? (
+        <>
+          :{" "}
+          <q>
+            <Visible text={quote} />
+          </q>
+        </>
+      ) : (
+        "."
+      )}{" "}
+      <span className="muted">{KINDS[kind]?.next}</span>
+    </p>
+  );
+}

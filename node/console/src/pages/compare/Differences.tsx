@@ -1,0 +1,108 @@
+// The differences between one pair of namespaces, and their promotion.
+import { Button, Checkbox } from "@mantine/core";
+import { type ReactNode, useState } from "react";
+
+import type { Submission } from "../../api/types";
+import { Expiry } from "../../components/Expiry";
+import { Label } from "../../components/page";
+import { Notice } from "../../components/states";
+import { Name } from "../../components/Visible";
+import { ChangeList } from "../../diff/ChangeList";
+import type { Change } from "../../diff/changes";
+import { ProposeDialog } from "../../diff/ProposeDialog";
+import { count } from "../../text";
+import { putOf } from "../../values";
+import type { Difference, Pair } from "./pairs";
+
+export function Differences({ from, to, differences }: Pair & { differences: Difference[] }): ReactNode {
+  const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
+  const [promotion, setPromotion] = useState<Submission>();
+  // Promoting copies values: it deletes nothing, and secrets are never read.
+  const promotable = differences.filter((each) => each.source && !each.source.sensitive);
+  const keys = new Set(promotable.map(({ key }) => key));
+  const chosen = promotable.filter(({ key }) => selected.has(key));
+  const temporary = differences.flatMap((each) =>
+    [each.target, each.source].flatMap((value) => (value?.expiresAt ? value : [])),
+  );
+  const promote = (): void => {
+    const changes = chosen.map((each) => ({
+      ...putOf(each.key, each.source ?? {}),
+      expectedVersion: each.target?.origin === to ? each.target.version : 0,
+    }));
+    setPromotion({ namespace: to, changes, reason: `Promote from ${from}` });
+  };
+  const select = (changes: Change[], isSelected: boolean): void => {
+    const next = new Set(selected);
+    for (const { key } of changes) next[isSelected ? "add" : "delete"](key);
+    setSelected(next);
+  };
+  const toolbar = (visible: Change[]): ReactNode => {
+    const shown = visible.filter(({ key }) => keys.has(key));
+    const ticked = shown.filter(({ key }) => selected.has(key)).length;
+    return (
+      <div className="row">
+        <Checkbox
+          label={`Select all shown (${shown.length})`}
+          disabled={shown.length === 0}
+          checked={ticked > 0 && ticked === shown.length}
+          indeterminate={ticked > 0 && ticked < shown.length}
+          onChange={(event) => select(shown, event.target.checked)}
+        />
+        {chosen.length > ticked && <Label tone="warning">{chosen.length - ticked} selected but not shown</Label>}
+        <Button className="go push" disabled={chosen.length === 0} onClick={promote}>
+          Promote {count(chosen.length, "key")}
+        </Button>
+      </div>
+    );
+  };
+
+  return (
+    <>
+      {temporary.length > 0 && (
+        <Notice tone="warning" title="Some of these values are temporary">
+          <ul>
+            {temporary.map(({ key, origin, expiresAt }) => (
+              <li key={`${origin} ${key}`}>
+                <Name text={key} /> in {origin} <Expiry at={expiresAt} />
+              </li>
+            ))}
+          </ul>
+        </Notice>
+      )}
+      <ChangeList
+        changes={differences}
+        columns={["Target", "Source"]}
+        toolbar={toolbar}
+        heading={
+          <>
+            {count(differences.length, "difference")}{" "}
+            <span className="muted small">
+              −&nbsp;{to} &nbsp; +&nbsp;{from}
+            </span>
+          </>
+        }
+        actions={(change) =>
+          keys.has(change.key) && (
+            // Native, since there can be thousands.
+            <label className="row one-line small">
+              <input
+                type="checkbox"
+                aria-label={`Promote ${change.key}`}
+                checked={selected.has(change.key)}
+                onChange={(event) => select([change], event.target.checked)}
+              />
+              Promote
+            </label>
+          )
+        }
+      />
+      {promotion && (
+        <ProposeDialog
+          title={`Promote from ${from} to ${to}`}
+          submission={promotion}
+          onClose={() => setPromotion(undefined)}
+        />
+      )}
+    </>
+  );
+}
