@@ -16,13 +16,14 @@ import { DataTable, Label, NamespaceLink, NamespaceSelect, PageHeader } from "..
 import { Principal } from "../components/Principal";
 import { PullRequestLink } from "../components/PullRequestLink";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
-import { Time } from "../components/Time";
+import { Moment } from "../components/Time";
 import { Visible } from "../components/Visible";
 import { settingsSummary } from "../diff/settings";
 import { SettingsChanges } from "../diff/SettingsChanges";
 import { download, exportName, toCsv } from "../download";
 import { isWithin, namespaceTarget } from "../paths";
 import { count, localTime } from "../text";
+import { plainLoosening } from "../title";
 import { setQuery, urls, useQueryParameters } from "../urls";
 
 const FILTERS = [
@@ -248,7 +249,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
   return (
     <tr>
       <td className="nowrap muted" title={event.id}>
-        <Time at={event.time} exact />
+        <Moment at={event.time} />
       </td>
       <td>
         <Label tone={ACTIONS[action]}>{action}</Label>
@@ -284,11 +285,23 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
           )}
           {comment && (
             <span>
-              <Visible text={comment} />
+              <Visible
+                text={
+                  action === "request.submitted" && workflow?.operation === "Govern" ? plainLoosening(comment) : comment
+                }
+              />
             </span>
           )}
         </div>
-        {event.settings && <SettingsChanges settings={event.settings} isBrief />}
+        {event.settings &&
+          (action === "namespace.updated" || !action.startsWith("namespace.") ? (
+            <SettingsChanges settings={event.settings} isBrief />
+          ) : (
+            <details>
+              <summary>Its settings</summary>
+              <SettingsChanges settings={event.settings} isBrief />
+            </details>
+          ))}
       </td>
     </tr>
   );

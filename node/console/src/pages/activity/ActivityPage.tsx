@@ -168,7 +168,7 @@ function Filters({ namespace, filter }: { namespace: string; filter: Filter }): 
         }
       />
       <TextFilter label="Key" name="key" placeholder="Its whole name" value={filter.key} />
-      <TextFilter label="Author" name="author" placeholder="Name, as shown below" value={filter.author} />
+      <TextFilter label="Author" name="author" placeholder="Name, as shown" value={filter.author} />
       {filter.range === "custom" && (
         <>
           {timeField("From", "from")}

@@ -13,6 +13,7 @@ import { Name, Visible } from "../../components/Visible";
 import { SettingsChanges } from "../../diff/SettingsChanges";
 import { isWithin, namespaceTarget } from "../../paths";
 import { count } from "../../text";
+import { plainLoosening } from "../../title";
 import { urls } from "../../urls";
 import { DeliveryState } from "../request/Delivery";
 import { ChangedKeys } from "./ChangedKeys";
@@ -50,7 +51,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
           <Moment at={time} />
         </span>
       </div>
-      {reason && !(settings && request) && <Prose text={reason} />}
+      {reason && <Prose text={changesValues(change) ? reason : plainLoosening(reason)} />}
       {changesValues(change) ? (
         <ChangedKeys namespace={namespace} keys={keys} />
       ) : settings ? (

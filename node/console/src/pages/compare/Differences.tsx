@@ -1,4 +1,6 @@
 // The differences between one pair of namespaces, and their promotion.
+import "../../styles/compare.css";
+
 import { Button, Checkbox } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
@@ -57,7 +59,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
   };
 
   return (
-    <>
+    <div className="stack compared-pair">
       {temporary.length > 0 && (
         <Notice tone="warning" title="Some of these values are temporary">
           <ul>
@@ -103,6 +105,6 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
           onClose={() => setPromotion(undefined)}
         />
       )}
-    </>
+    </div>
   );
 }
