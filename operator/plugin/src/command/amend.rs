@@ -12,7 +12,7 @@ use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::to_json;
 
 use super::comment::connect_to_request;
-use super::edit::{open_editor, parse_changes, render_values, write_temp_file};
+use super::edit::{open_editor, parse_changes, write_temp_file};
 use super::submit::submit;
 use super::ui::kubernetes::build_object;
 use crate::backend::{self, Target, http_api};
@@ -228,7 +228,9 @@ fn render_document(changes: &Changes, conflicts: &str) -> Result<String, Failure
         notes.push("CONFLICT: what you save replaces these changes. Remove any conflict markers.".to_owned());
         notes.extend(conflicts.lines().map(str::to_owned));
     }
-    Ok(format!("# {}\n{}", notes.join("\n# "), render_values(&shown)?))
+    // This writes text as a block, so that conflict markers get lines of their own.
+    let yaml = serde_yaml::to_string(&shown).map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
+    Ok(format!("# {}\n{yaml}", notes.join("\n# ")))
 }
 
 /// Opens `file` in the editor, and applies what was saved to `changes`.
@@ -237,9 +239,7 @@ fn edit(file: &Path, live: &EffectiveView, changes: &mut Changes) -> Result<(), 
     open_editor(file)?;
     let text = std::fs::read_to_string(file).map_err(|error| usage(error.to_string()))?;
     if text.lines().all(|line| line.trim().is_empty() || line.starts_with('#')) {
-        return Err(usage(
-            "the file has no values, so nothing was submitted; --no-edit needs none".to_owned(),
-        ));
+        return Err(usage("the file has no values, so nothing was submitted".to_owned()));
     }
     let before = editable_values(changes).map(|(key, value)| (key.clone(), value.clone()));
     let edited = parse_changes(&before.collect(), &text, &BTreeSet::new()).map_err(usage)?;
@@ -284,4 +284,26 @@ async fn to_bodies(live: &EffectiveView, changes: Changes) -> Result<Vec<KeyChan
         });
     }
     Ok(bodies)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn text_is_edited_by_line_and_survives_unedited() {
+        let texts = ["<<<<<<< ours\na: 1\n=======\n", " a\r\n\tb \n\n", "no", "1.10", ""];
+        let change = |(index, text): (usize, &str)| {
+            let key = ConfigKey::parse(&index.to_string()).expect("a key");
+            (key, Change::put(1, ConfigValue::from_text(text).expect("text")))
+        };
+        let changes: Changes = texts.into_iter().enumerate().map(change).collect();
+        let document = render_document(&changes, "").expect("a document");
+        assert!(document.contains("\n  <<<<<<< ours\n  a: 1\n"), "{document}");
+        let before = editable_values(&changes).map(|(key, value)| (key.clone(), value.clone()));
+        assert_eq!(
+            parse_changes(&before.collect(), &document, &BTreeSet::new()),
+            Ok(BTreeMap::new())
+        );
+    }
 }

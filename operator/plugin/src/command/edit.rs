@@ -6,7 +6,6 @@ use std::process::Command;
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
-use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::submit::{ChangeSetArgs, submit};
@@ -76,7 +75,9 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
 fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
     let shown = view.own_values().filter(|value| !hidden_keys.contains(&value.key));
     let shown: BTreeMap<_, &RawValue> = shown.map(|value| (&value.key, &*value.value)).collect();
-    let yaml = render_values(&shown)?;
+    let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
+    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
+    let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
     let temporary = view.own_values().filter_map(|value| {
         let (key, end) = (&value.key, value.expires_at?);
         Some(format!("# Expires at {end}; `submit` the value to keep it: {key}\n"))
@@ -91,12 +92,6 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
         view.path,
         notes.concat()
     ))
-}
-
-pub(super) fn render_values(shown: &BTreeMap<&ConfigKey, impl Serialize>) -> Result<String, Failure> {
-    let json = serde_json::to_string(shown).ok().filter(|_| !shown.is_empty());
-    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
-    yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))
 }
 
 /// Writes `text` to a new temporary file that only the current user can read, and returns its path.
