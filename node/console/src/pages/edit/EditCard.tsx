@@ -99,6 +99,7 @@ export function EditCard(props: Props): ReactNode {
       </div>
       <div className="stack tight padded">
         <SchemaHint hint={hint} />
+        <MergeNotice namespace={namespace} edit={edit} version={ownVersion} onChange={onChange} />
         {isDeleted ? <p className="muted">The request deletes this key.</p> : <ValueInput {...props} />}
         <div className="field-errors" role="status">
           {problem ? <Visible text={problem} /> : violations.length > 0 && <Violations violations={violations} />}
@@ -128,7 +129,6 @@ export function EditCard(props: Props): ReactNode {
           </Notice>
         )}
         <OpenRequestsNotice requests={props.openRequests} />
-        <MergeNotice namespace={namespace} edit={edit} version={ownVersion} onChange={onChange} />
       </div>
     </section>
   );

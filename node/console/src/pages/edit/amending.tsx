@@ -85,7 +85,7 @@ export function AmendNotice({ id, onDetach }: { id: string; onDetach: () => void
         <p>It was amended meanwhile. Copy what you need from here, then amend {link(request.revisedBy)} instead.</p>
       ) : (
         <p>
-          It keeps the conversation, and needs new approvals.
+          It keeps the conversation, and needs new approvals from people who wrote none of its revisions.
           {request && isOpen(request.state) && " Submitting it withdraws the current revision."}
         </p>
       )}

@@ -60,7 +60,7 @@ export function MergeNotice(props: Props): ReactNode {
   return (
     <Notice tone={merged.replaced.length > 0 || incompleteness(props.edit) ? "warning" : "success"}>
       <p>
-        Merged with the change by <Origin {...merged} />.
+        {incompleteness(props.edit) ? "Merging" : "Merged"} with the change by <Origin {...merged} />.
       </p>
       {merged.replaced.length > 0 && (
         <p>
@@ -105,7 +105,7 @@ function StaleEdit({ namespace, edit, version, onChange }: Props): ReactNode {
             )}
             :
           </p>
-          <div className="panel their-change">
+          <div className="panel patch">
             <PatchView diff={result.diff} />
           </div>
         </>

@@ -59,7 +59,7 @@ export function ChangesSince({ request }: { request: PublishRequest }): ReactNod
       {termsChanged && <p>The publishing options have changed.</p>}
       {keys.length === 0 && <p className="muted">It makes the same changes to the values.</p>}
       {keys.slice(0, shown).map(({ key, diff }) => (
-        <div className="panel change" key={`${id} ${key}`}>
+        <div className="panel patch" key={`${id} ${key}`}>
           <div className="panel-header">
             <h3 className="key">
               <Visible text={key} />
