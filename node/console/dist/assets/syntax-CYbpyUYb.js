@@ -1,0 +1,3 @@
+function e(e){return e.length>1e3||e.split(`
+`).length>12}function t(e,t){if(/\.json$/i.test(e))return`json`;if(/\.ya?ml$/i.test(e))return`yaml`;if(/\.(properties|env|ini)$/i.test(e))return`properties`;let n=t.slice(0,1e3).split(`
+`),r=n.length>1?n.find(e=>!/^\s*(#|$)/.test(e))??``:``;return/^\s*(\{|\[\s*($|["{]))/.test(r)?`json`:/^(---\s*$|- |[\w.-]+:(\s|$))/.test(r)?`yaml`:/^[\w.-]+\s*=/.test(r)?`properties`:void 0}export{t as n,e as t};
