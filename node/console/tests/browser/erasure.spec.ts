@@ -54,7 +54,7 @@ test("two admins erase a version and a comment", async ({ node, open }) => {
   await dialog.getByLabel("Erase within / instead").check();
   await expect(region(ada, "Copies to erase")).toContainText(`Request ${copied.id} in /other`);
   await requestErasure(ada);
-  await expect(button(ada, "Approve")).toBeDisabled();
+  await expect(button(ada, "Approve")).toBeHidden();
 
   const bob = await open("bob", "/");
   await bob.getByRole("link", { name: "Erase every copy of version 1 of /leak/dsn" }).click();
