@@ -64,7 +64,8 @@ test("two admins erase a version and a comment", async ({ node, open }) => {
   await expect(button(bob, "Revert")).toBeHidden();
   await inspect(bob, "erasure-finished");
 
-  // This page was open all along.
+  // Pat cannot watch /, where the erasure is, so an open page learns nothing of it.
+  await visit(pat, history);
   await expect(pat.getByRole("listitem").filter({ hasText: "Version 1" })).toContainText("Erased");
   await expect(button(pat, "Roll back to version 1")).toBeHidden();
   await inspect(pat, "history-erased");
