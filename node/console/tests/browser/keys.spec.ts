@@ -81,7 +81,10 @@ test("large values are highlighted and can be searched, in the drawer and the ed
 
 test("controls that need a role say so before they are used", async ({ node, open }) => {
   await addShop(node);
-  await node.publish("/shop", { limit: 6 });
+  const published = await node.publish("/shop", { limit: 6 });
+  await node.createNamespace("/shop/eu", {});
+  await node.publish("/shop/eu", { limit: 7 });
+  const pending = await node.submit("/shop", { level: "debug" });
   const page = await open("vera", "/browse/shop");
   const expectRefused = async (name: string, role: string, within = page.getByRole("main")): Promise<void> => {
     await expect(button(within, name)).toBeDisabled();
@@ -97,6 +100,12 @@ test("controls that need a role say so before they are used", async ({ node, ope
   await visit(page, "/history/shop?key=limit");
   await expectRefused("Roll back to version 1", "editor");
   await inspect(page, "keys-viewer-history");
+  await visit(page, `/requests/${published.id}`);
+  await expectRefused("Revert", "editor");
+  await visit(page, `/requests/${pending.id}`);
+  await expectRefused("Amend", "editor");
+  await visit(page, "/compare?from=/shop/eu&to=/shop");
+  await expectRefused("Promote 0 keys", "editor");
   await visit(page, "/browse/shop?tab=policy");
   await expect(page.getByRole("link", { name: /^Change/ })).toHaveCount(0);
   await visit(page, "/edit/shop?key=limit");

@@ -1,11 +1,13 @@
 // The differences between one pair of namespaces, and their promotion.
 import "../../styles/compare.css";
 
-import { Button, Checkbox } from "@mantine/core";
+import { Checkbox } from "@mantine/core";
 import { type ReactNode, useState } from "react";
 
 import type { Submission } from "../../api/types";
+import { useRefusal } from "../../auth/login";
 import { Expiry } from "../../components/Expiry";
+import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
 import { Label } from "../../components/page";
 import { Notice } from "../../components/states";
 import { Name } from "../../components/Visible";
@@ -19,6 +21,7 @@ import type { Difference, Pair } from "./pairs";
 export function Differences({ from, to, differences }: Pair & { differences: Difference[] }): ReactNode {
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
   const [promotion, setPromotion] = useState<Submission>();
+  const refusal = useRefusal(to, "editor");
   // Promoting copies values: it deletes nothing, and secrets are never read.
   const promotable = differences.filter((each) => each.source && !each.source.sensitive);
   const keys = new Set(promotable.map(({ key }) => key));
@@ -51,9 +54,14 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
           onChange={(event) => select(shown, event.target.checked)}
         />
         {chosen.length > ticked && <Label tone="warning">{chosen.length - ticked} selected but not shown</Label>}
-        <Button className="go push" disabled={chosen.length === 0} onClick={promote}>
+        <GuardedButton
+          refusal={refusal}
+          className="go push"
+          disabled={!refusal && chosen.length === 0}
+          onClick={promote}
+        >
           Promote {count(chosen.length, "key")}
-        </Button>
+        </GuardedButton>
       </div>
     );
   };
@@ -71,6 +79,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
           </ul>
         </Notice>
       )}
+      {promotable.length > 0 && <RefusalNote refusal={refusal} namespace={to} />}
       <ChangeList
         changes={differences}
         columns={["Target", "Source"]}

@@ -1,12 +1,12 @@
-import { Button } from "@mantine/core";
 import { useDisclosure } from "@mantine/hooks";
 import { PencilIcon, UndoIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { useLocation } from "wouter";
 
 import type { PublishRequest } from "../../api/types";
-import { useLogin } from "../../auth/login";
+import { useLogin, useRefusal } from "../../auth/login";
 import { kubectlRevert } from "../../commands";
+import { GuardedButton } from "../../components/GuardedButton";
 import { isOpen } from "../../components/RequestState";
 import { ProposeDialog } from "../../diff/ProposeDialog";
 import { urls } from "../../urls";
@@ -22,12 +22,13 @@ export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
 
 function Revert({ request }: { request: PublishRequest }): ReactNode {
   const [isShown, { open, close }] = useDisclosure();
+  const refusal = useRefusal(request.namespace, "editor");
   const title = `Revert ${request.object?.name ?? request.id}`;
   return (
     <>
-      <Button variant="default" leftSection={<UndoIcon />} onClick={open}>
+      <GuardedButton refusal={refusal} variant="default" leftSection={<UndoIcon />} onClick={open}>
         Revert
-      </Button>
+      </GuardedButton>
       {isShown && (
         <ProposeDialog
           title={title}
@@ -43,14 +44,16 @@ function Revert({ request }: { request: PublishRequest }): ReactNode {
 function Amend({ request: { id, namespace, state, requestedBy } }: { request: PublishRequest }): ReactNode {
   const { me } = useLogin();
   const [, navigate] = useLocation();
+  const refusal = useRefusal(namespace, "editor");
   if (state === "Approved" && requestedBy !== me.principal) return null;
   return (
-    <Button
+    <GuardedButton
+      refusal={refusal}
       variant="default"
       leftSection={<PencilIcon />}
       onClick={() => navigate(`${urls.edit(namespace)}?amend=${id}`)}
     >
       {isOpen(state) ? "Amend" : "Edit and resubmit"}
-    </Button>
+    </GuardedButton>
   );
 }
