@@ -13,7 +13,7 @@ use crate::identity::Identity;
 use crate::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, Workflow};
 use crate::principal::Principal;
-use crate::sweep::Sweeps;
+use crate::sweep_record::Sweeps;
 
 /// The cluster's own record. `InitialiseCluster` creates it, so its presence means that the cluster is bootstrapped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,9 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::comment::Comment;
 use crate::digest::Digest;
+use crate::erasure::Erasure;
 use crate::ids::{ClusterId, LogPosition, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
-use crate::sweep::Erasure;
 
 mod rejection;
 

@@ -1,13 +1,14 @@
 //! What a change does to the settings of a namespace, a key or the cluster. Audit events have only digests of settings,
 //! so a [`SettingsRecord`] is stored beside each event that changes them or asks to.
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::Value;
 
 use crate::cluster::ClusterGovernance;
 use crate::digest::Digest;
 use crate::namespace::ConfigNamespace;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
+pub use crate::state::SettingsRecord;
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
@@ -21,20 +22,6 @@ const MAX_SCHEMA_BYTES: usize = 32 * 1024;
 pub struct SettingsDiff {
     pub before: Value,
     pub after: Value,
-}
-
-/// A [`SettingsDiff`] in the form that is kept for good.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct SettingsRecord {
-    /// Log index of the audit event.
-    pub index: u64,
-    /// The event's position within that log entry.
-    pub seq: u32,
-    /// JSON text.
-    pub before: String,
-    /// JSON text.
-    pub after: String,
 }
 
 impl SettingsDiff {

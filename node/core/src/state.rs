@@ -13,7 +13,6 @@ use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
-use crate::settings_diff::SettingsRecord;
 use crate::webhook::{Delivery, TargetHealth};
 
 /// Read access to the replicated state as it was before the entry being applied.
@@ -152,6 +151,20 @@ pub struct StoredSchema {
     pub text: String,
     pub stored_by: crate::principal::Principal,
     pub stored_at: Timestamp,
+}
+
+/// A [`crate::settings_diff::SettingsDiff`] in the form that is kept for good.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SettingsRecord {
+    /// Log index of the audit event.
+    pub index: u64,
+    /// The event's position within that log entry.
+    pub seq: u32,
+    /// JSON text.
+    pub before: String,
+    /// JSON text.
+    pub after: String,
 }
 
 /// A row change that apply returns for the store to write. A put replaces the row with the same key.

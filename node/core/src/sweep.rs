@@ -8,41 +8,15 @@ mod retention;
 mod row;
 mod usage;
 
-use std::collections::BTreeSet;
-
-use serde::{Deserialize, Serialize};
-
-pub use self::erasure::{Erased, Erasure, ErasureTarget};
-pub(crate) use self::erasure::{ErasedText, text_digest};
+pub use self::erasure::Erased;
 pub use self::retention::expire;
 pub(crate) use self::retention::prune_versions;
 pub use self::row::{Row, RowId, Table};
 pub use self::usage::Usage;
-use crate::ids::{NamespacePath, RequestId, Timestamp};
+pub use crate::erasure::{Erasure, ErasureTarget};
+use crate::ids::NamespacePath;
 use crate::state::StateView;
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum Sweep {
-    /// Carries out the approved erasure with this ID.
-    Erasure(RequestId),
-    /// Encrypts the secrets of this subtree with the current key.
-    Reencryption(NamespacePath),
-    /// Applies `historyRetention` where it has `allCopies`. It needs no start.
-    Retention,
-}
-
-/// The replicated progress of sweeps, from which a new leader resumes them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Sweeps {
-    pub pending: BTreeSet<Sweep>,
-    /// Whether a sweep has changed a row since the last purge.
-    pub needs_purge: bool,
-    /// Log index at which the last sweep that needed a purge finished. Each member removes the replaced bytes from its files up to here.
-    pub purge_index: u64,
-    pub purged_at: Option<Timestamp>,
-}
+pub use crate::sweep_record::{Sweep, Sweeps};
 
 /// Whether a sweep that the admins of `scope` have started reaches `namespace`. Like their roles, it ends at
 /// `inherit: false` unless `scope` is the root.
@@ -63,10 +37,4 @@ pub(crate) fn covers<V: StateView>(
         }
     }
     Ok(false)
-}
-
-impl Sweeps {
-    pub fn is_unused(&self) -> bool {
-        *self == Self::default()
-    }
 }

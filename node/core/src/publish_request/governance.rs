@@ -9,11 +9,11 @@ use super::{PublishRequest, Subject};
 use crate::cluster::{ClusterGovernance, StampKey};
 use crate::digest::Digest;
 use crate::entry::EntryMeta;
+use crate::erasure::Erasure;
 use crate::identity::Identity;
 use crate::ids::{ClusterId, ConfigKey, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{Claim, NamespaceSettings, SettingsField};
-use crate::sweep::Erasure;
 
 /// A governance change that needs approval.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,99 +1,13 @@
-//! What an erasure is for, and which stored values and texts are copies of that.
-
-use std::collections::{BTreeMap, BTreeSet};
-
-use serde::{Deserialize, Serialize};
+//! Decides which stored values and texts are copies of what an erasure is for.
 
 use super::{Row, Table, Usage, covers};
-use crate::digest::Digest;
+use crate::erasure::{ErasedText, Erasure, text_digest};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
 /// Anything shorter, such as `true` or `ok`, is a copy only under the same key or in the same request.
 const MIN_DISTINCTIVE_BYTES: usize = 8;
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(
-    tag = "kind",
-    rename_all = "camelCase",
-    rename_all_fields = "camelCase",
-    deny_unknown_fields
-)]
-pub enum ErasureTarget {
-    Version {
-        namespace: NamespacePath,
-        key: ConfigKey,
-        version: u64,
-    },
-    /// The values of a closed request, or that of one of its keys.
-    Values {
-        request_id: RequestId,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        key: Option<ConfigKey>,
-    },
-    Reason {
-        request_id: RequestId,
-    },
-    Comment {
-        request_id: RequestId,
-        number: u64,
-    },
-    /// The comment on a decision. `index` counts the request's steps from 0.
-    Step {
-        request_id: RequestId,
-        index: usize,
-    },
-    /// The comment of an audit event.
-    Event {
-        id: String,
-    },
-}
-
-impl std::fmt::Display for ErasureTarget {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Version {
-                namespace,
-                key,
-                version,
-            } => write!(formatter, "version {version} of {}", namespace.join(key)),
-            Self::Values { request_id, key: None } => write!(formatter, "the values of request {request_id}"),
-            Self::Values {
-                request_id,
-                key: Some(key),
-            } => write!(formatter, "the value of {key} in request {request_id}"),
-            Self::Reason { request_id } => write!(formatter, "the reason of request {request_id}"),
-            Self::Comment { request_id, number } => write!(formatter, "comment {number} on request {request_id}"),
-            Self::Step { request_id, index } => {
-                write!(formatter, "the comment on step {index} of request {request_id}")
-            }
-            Self::Event { id } => write!(formatter, "the comment of audit event {id}"),
-        }
-    }
-}
-
-/// The subject of a request to erase. It names values and texts by digest, so that it is no copy itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub struct Erasure {
-    pub targets: Vec<ErasureTarget>,
-    pub summary: String,
-    /// By digest, where the targets have each value.
-    pub(crate) values: BTreeMap<Digest, BTreeSet<(NamespacePath, ConfigKey)>>,
-    pub(crate) texts: Vec<ErasedText>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields)]
-pub(crate) struct ErasedText {
-    pub(crate) digest: Digest,
-    pub(crate) request_id: Option<RequestId>,
-}
-
-pub(crate) fn text_digest(text: &str) -> Digest {
-    Digest::of(text.as_bytes())
-}
 
 /// What an erasure has found in one row.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -107,10 +21,6 @@ pub struct Erased {
 }
 
 impl Erasure {
-    pub const MAX_TARGETS: usize = 32;
-    /// The audit log's comment, and the node's on the request, once every copy is erased.
-    pub const FINISHED: &str = "the erasure has finished";
-
     /// The tables that may have copies.
     pub fn tables(&self) -> Vec<Table> {
         let mut tables = Vec::new();

@@ -1,3 +1,5 @@
+//! Tests reading Helm values files against what real Helm makes of them.
+
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -9,12 +9,13 @@ use crate::apply::governance::enact::check_erasable;
 use crate::apply::governance::request::open_governance_request;
 use crate::apply::journal::Journal;
 use crate::audit::AuditEvent;
+use crate::erasure::{ErasedText, Erasure, ErasureTarget, text_digest};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RequestErasure;
 use crate::publish_request::{GovernanceChange, PublishRequest, RequestSpec};
 use crate::state::StateView;
-use crate::sweep::{ErasedText, Erasure, ErasureTarget, Row, RowId, covers, text_digest};
+use crate::sweep::{Row, RowId, covers};
 
 const MAX_SUMMARIZED_TARGETS: usize = 2;
 
