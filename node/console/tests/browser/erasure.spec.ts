@@ -65,7 +65,7 @@ test("two admins erase a version and a comment", async ({ node, open }) => {
   await inspect(bob, "erasure-finished");
 
   // Pat cannot watch /, where the erasure is, so an open page learns nothing of it.
-  await visit(pat, history);
+  await pat.reload();
   await expect(pat.getByRole("listitem").filter({ hasText: "Version 1" })).toContainText("Erased");
   await expect(button(pat, "Roll back to version 1")).toBeHidden();
   await inspect(pat, "history-erased");

@@ -67,5 +67,6 @@ export async function reviewStory(ada: Page, bob: Page, namespace: string): Prom
   await approveFromInbox(ada, `Roll back ${HOST} to version 1`);
 
   await visit(ada, `/browse${namespace}`);
-  await expect(ada.getByRole("row", { name: HOST }).getByRole("cell")).toHaveText([HOST, "db-1", "Set here", "3"]);
+  const cells = ada.getByRole("row", { name: HOST }).getByRole("cell");
+  await expect(cells).toHaveText([HOST, "db-1", "Set here", "3", ""]);
 }
