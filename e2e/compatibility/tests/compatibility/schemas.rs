@@ -25,6 +25,11 @@ const INHERITED: [&str; 2] = [
     "/minApprovers/default was 1 and is null",
     "/requireApproval/default was true and is null",
 ];
+/// Input may omit `repositoryId`. Output always has it, and it is 0 only in a namespace whose admins have omitted it.
+const OPTIONAL_REPOSITORY_ID: [&str; 2] = [
+    "/components/schemas/PullRequestSource/properties/repositoryId/minimum was 1 and is 0",
+    r#"/components/schemas/PullRequestSource/required was "repositoryId" and is "forge""#,
+];
 const UPPER_BOUNDS: [&str; 4] = ["maximum", "maxLength", "maxItems", "maxProperties"];
 const LOWER_BOUNDS: [&str; 4] = ["minimum", "minLength", "minItems", "minProperties"];
 
@@ -146,6 +151,7 @@ fn assert_compatible(path: &str, pointer: &str) -> anyhow::Result<()> {
             let current = serde_yaml::from_slice(&std::fs::read(format!("{REPOSITORY}/{file}"))?)?;
             let mut breaks = Comparison::of(&released, &current, pointer);
             breaks.retain(|difference| !CORRECTIONS.contains(&difference.as_str()));
+            breaks.retain(|difference| !OPTIONAL_REPOSITORY_ID.contains(&difference.as_str()));
             breaks.retain(|difference| !INHERITED.iter().any(|end| difference.ends_with(end)));
             assert_eq!(breaks, [""; 0], "{file} of release {}", release.version);
         }

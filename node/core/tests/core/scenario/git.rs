@@ -118,7 +118,7 @@ impl Step<'_> {
                 request_id: request_id(self.target),
                 writers: self.option("writers").map(|names| Writers {
                     is_complete: !self.has("partly"),
-                    ..writers(&Vec::from_iter(names.split(',')))
+                    ..writers(&names.split(',').collect::<Vec<_>>())
                 }),
                 check: match self.option("saying") {
                     Some("why") => PullRequestCheck::NotCovered(branch.explain(world, self.target)),
