@@ -9,11 +9,14 @@ mod succeeded;
 #[cfg(test)]
 mod tests;
 
+use std::ops::Range;
+
 use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{PublishRequestView, RequestState, StepKind};
 use confman_crds::{
-    ConfigNamespace, ConfigNamespaceStatus, ConfigSet, ConfigSetStatus, Delivery, PublishRequest, PublishRequestStatus,
+    ConfigNamespace, ConfigNamespaceStatus, ConfigSet, ConfigSetStatus, Delivery, DeliveryState, PublishRequest,
+    PublishRequestStatus, RolloutStatus, StageStatus, WorkloadStatus,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -64,8 +67,8 @@ pub(super) async fn add_to_request_status(
                 .as_ref()
                 .is_some_and(|it| it.reason == DeliveryReason::Undone);
             let status = namespace.as_ref().map(|(_, status)| status).filter(|_| !is_reported);
-            let revision = saturating_i64(undone.position.index);
-            (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, revision, status))
+            let live = publish_index(request)..saturating_i64(undone.position.index);
+            (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, &live, status))
         }
         (None, None) => stored_report.filter(|stored_report| stored_report.reason.is_final()),
         (None, Some((_, namespace))) => {
@@ -105,10 +108,13 @@ pub(super) async fn add_to_request_status(
     Ok(())
 }
 
-/// Reports the undo at `revision`. It is `Undone` only once the rollouts in `status` give pods the earlier values.
-fn undo_report(message: String, revision: i64, status: Option<&ConfigNamespaceStatus>) -> DeliveryReport {
+/// Reports the undo of a change, which was `live` from its publish until the undo. It is `Undone` only once the
+/// rollouts in `status` give pods the earlier values.
+fn undo_report(message: String, live: &Range<i64>, status: Option<&ConfigNamespaceStatus>) -> DeliveryReport {
+    let revision = live.end;
     let report = status.and_then(|status| {
         let mut staged = status.clone();
+        staged.rollouts.retain(|rollout| !has_left_all_pods(rollout, live));
         // A watch holds nothing back.
         staged.watch_progress.take_if(|it| it.rollout.is_none());
         let origin = ValueOrigin::Own;
@@ -127,6 +133,17 @@ fn undo_report(message: String, revision: i64, status: Option<&ConfigNamespaceSt
         },
         None => DeliveryReport::new(DeliveryReason::Undone, message),
     }
+}
+
+/// Whether no pod of `rollout` has the change that was `live` between these log indexes. The content that carries the
+/// undo may still be rolling out, for the sake of other changes, to stages that never had this one.
+fn has_left_all_pods(rollout: &RolloutStatus, live: &Range<i64>) -> bool {
+    let has_undo = rollout.revision >= live.end && !rollout.deferred.contains(&live.end);
+    let is_without_change = |stage: &StageStatus| {
+        let is_replaced = |it: &WorkloadStatus| matches!(it.state, DeliveryState::Soaking | DeliveryState::Delivered);
+        !live.contains(&stage.revision) && (stage.restart.is_none() || stage.workloads.iter().all(is_replaced))
+    };
+    has_undo && rollout.stages.iter().all(is_without_change)
 }
 
 /// Adds the `Delivered` condition and `delivery` of the latest edit to `status`, the next status of `set`. They are

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_crds::{DELIVERED, RolloutStatus};
+use confman_crds::DELIVERED;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
 use strum::VariantArray as _;
@@ -196,4 +196,19 @@ fn committed_gitops_rollout_conditions_snapshot_is_current() {
     insta::with_settings!({snapshot_path => directory, prepend_module_to_snapshot => false}, {
         insta::assert_yaml_snapshot!("rollouts", all);
     });
+}
+
+#[test]
+fn undo_waits_only_for_stages_that_had_the_change() {
+    // The canary is getting revision 7, and the main stage has revision 5.
+    for (live, canary, expected) in [
+        (6..7, "RollingOut", DeliveryReason::RollingOut),
+        (6..7, "Failed", DeliveryReason::RolloutFailed),
+        (6..7, "Soaking", Undone),
+        (5..7, "Soaking", Soaking),
+        (6..8, "Soaking", DeliveryReason::Queued),
+    ] {
+        let report = undo_report(String::new(), &live, Some(&status_in_canary(canary, None)));
+        assert_eq!(report.reason, expected, "{live:?} {canary}");
+    }
 }
