@@ -39,13 +39,16 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     };
     let write = GovernanceWrite {
         new: &new.metadata,
+        stored: old
+            .as_ref()
+            .map(|old| (old, status.and_then(|it| it.observed_generation))),
         old: with_same_safeguards.map(|old| &old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
         cluster,
         path,
         digest,
     };
-    governance::stamp_governance(admission, request, write)
+    governance::stamp_governance(admission, request, write).await
 }
 
 /// Returns a warning if a newly set freeze has already expired. The write is not denied, because applying an old

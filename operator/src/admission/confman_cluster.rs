@@ -29,11 +29,12 @@ pub(super) fn root_admins_warning(request: &AdmissionRequest<'_>) -> Option<Stri
 }
 
 /// Stamps the governance fields if they changed, and otherwise keeps the stored stamp.
-pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
+pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let (old, new) = parse_old_and_new(request)?;
     let status = old.status.as_ref();
     let write = GovernanceWrite {
         new: &new.metadata,
+        stored: Some((&old, status.and_then(|it| it.observed_generation))),
         old: Some(&old.metadata),
         active_stamp: status.and_then(|it| it.signed_governance_stamp.as_deref().or(it.governance_stamp.as_deref())),
         // Filter the user's groups by the new patterns. With the old ones, a user in too many groups could never write
@@ -46,7 +47,7 @@ pub(super) fn on_update(admission: &Admission, request: &AdmissionRequest<'_>) -
         digest: translate::cluster_governance(&new.spec)?.digest(),
     };
     validate("spec", &new.spec)?;
-    governance::stamp_governance(admission, request, write)
+    governance::stamp_governance(admission, request, write).await
 }
 
 /// Stamps each new or changed review of a governance loosening in a status update.

@@ -1,6 +1,9 @@
 //! Admission logic shared by `ConfigNamespace` and `ConfmanCluster`: the governance stamp annotation, and reviews of
 //! changes that loosen governance.
 
+use std::fmt::Debug;
+use std::time::Duration;
+
 use confman_api::canonical_json::canonical_json;
 use confman_api::digest::Digest;
 use confman_api::ids::NamespacePath;
@@ -8,7 +11,10 @@ use confman_api::internal::Decision;
 use confman_api::principal::Principal;
 use confman_api::stamp::{GovernanceStatement, ReviewStatement, Signed};
 use confman_crds::{ClusterRef, GOVERNANCE_STAMP_ANNOTATION, PendingGovernance, RESTAMP_VALUE, Review};
+use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use kube::Resource;
+use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use super::lookup::TargetCluster;
@@ -16,8 +22,16 @@ use super::review::{AdmissionRequest, AdmissionResult, Denial, PatchOp, UserInfo
 use super::state::Admission;
 use confman_translate as translate;
 
-pub(super) struct GovernanceWrite<'a> {
+/// How long an edit waits for the operator to report on the edit before it. Webhooks time out after ten seconds.
+const STATUS_TIMEOUT: Duration = Duration::from_secs(3);
+/// The same for an object that has never had a status, whose operator may not run yet.
+const FIRST_STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+const STATUS_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+pub(super) struct GovernanceWrite<'a, K> {
     pub(super) new: &'a ObjectMeta,
+    /// The stored object, and the `observedGeneration` of its status.
+    pub(super) stored: Option<(&'a K, Option<i64>)>,
     /// Metadata of the stored object, whose stamp may be reused. `None` forces a new stamp.
     pub(super) old: Option<&'a ObjectMeta>,
     /// Digest of the stamp that the cluster has accepted, as last reported in the status.
@@ -30,11 +44,14 @@ pub(super) struct GovernanceWrite<'a> {
 }
 
 /// Returns the patch that sets the stamp annotation: to the stored stamp if it still applies, else to a new one.
-pub(super) fn stamp_governance(
+pub(super) async fn stamp_governance<K>(
     admission: &Admission,
     request: &AdmissionRequest<'_>,
-    write: GovernanceWrite<'_>,
-) -> AdmissionResult {
+    write: GovernanceWrite<'_, K>,
+) -> AdmissionResult
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
+{
     let active_stamp = write.active_stamp.and_then(|text| Digest::parse(text).ok());
     let old = write
         .old
@@ -46,6 +63,9 @@ pub(super) fn stamp_governance(
     let name = write.new.name.as_deref().unwrap_or(&request.name);
     if name.is_empty() {
         return Err(Denial::invalid("metadata.generateName: give the object a name"));
+    }
+    if let Some((stored, observed_generation)) = write.stored.filter(|_| !request.dry_run) {
+        await_status(admission, stored, observed_generation).await;
     }
     let statement = GovernanceStatement {
         user: super::signer::to_stamped_user(&request.user_info, &write.cluster)?,
@@ -59,6 +79,30 @@ pub(super) fn stamp_governance(
     };
     let stamp = admission.signer.attach_mac(statement, request.dry_run)?;
     Ok(patch_stamp_annotation(write.new, &stamp_to_annotation(&stamp)))
+}
+
+/// Waits briefly for the status of the previous edit. The operator may be applying that edit's stamp, and the nodes
+/// would then reject a new one that names the stamp before it. Once the stored object has changed, the API server
+/// discards this write and repeats it, admission included, on the new object.
+async fn await_status<K>(admission: &Admission, stored: &K, observed_generation: Option<i64>)
+where
+    K: Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned,
+{
+    let metadata = stored.meta();
+    if observed_generation >= metadata.generation {
+        return;
+    }
+    let [namespace, name] = [&metadata.namespace, &metadata.name].map(|it| it.as_deref().unwrap_or_default());
+    let changed = async {
+        while let Ok(Some(current)) = admission.lookup.get_object::<K>(namespace, name).await
+            && current.meta().resource_version == metadata.resource_version
+        {
+            tokio::time::sleep(STATUS_POLL_INTERVAL).await;
+        }
+    };
+    let timeout = observed_generation.map_or(FIRST_STATUS_TIMEOUT, |_| STATUS_TIMEOUT);
+    // An operator that is down applies nothing, so the status is right as it is.
+    let _ = tokio::time::timeout(timeout, changed).await;
 }
 
 /// Serializes a stamp as canonical JSON: sorted members, no whitespace. CEL cannot parse JSON, so the policy
@@ -79,7 +123,7 @@ fn stamp_annotation_pointer() -> String {
 }
 
 /// Whether the stamp in `text` covers this cluster and these fields, and is the active stamp or its direct successor.
-fn is_stamp_reusable(text: &str, write: &GovernanceWrite<'_>, active_stamp: Option<Digest>) -> bool {
+fn is_stamp_reusable<K>(text: &str, write: &GovernanceWrite<'_, K>, active_stamp: Option<Digest>) -> bool {
     let Ok(signed) = serde_json::from_str::<Signed<GovernanceStatement>>(text) else {
         return false;
     };

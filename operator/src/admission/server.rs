@@ -277,7 +277,7 @@ async fn dispatch(admission: &Admission, request: &AdmissionRequest<'_>) -> Admi
         }
         (("confignamespaces", "status"), Operation::Update) => config_namespace::on_review(admission, request).await,
         (("confmanclusters", ""), Operation::Create) => confman_cluster::on_create(request),
-        (("confmanclusters", ""), Operation::Update) => confman_cluster::on_update(admission, request),
+        (("confmanclusters", ""), Operation::Update) => confman_cluster::on_update(admission, request).await,
         (("confmanclusters", "status"), Operation::Update) => confman_cluster::on_review(admission, request).await,
         (("confmanlogins", ""), Operation::Create) => login::on_create(admission, request).await,
         (("confmanlogins", "status"), Operation::Update) => login::on_status_update(admission, request).await,
