@@ -173,6 +173,10 @@ impl Connection {
         ParkGuard(self.clone())
     }
 
+    pub(super) fn is_parked(&self) -> bool {
+        self.0.slot.lock().watches > 0
+    }
+
     /// Returns the token that is cancelled when the connection must close after its in-flight requests.
     pub(super) fn eviction_token(&self) -> &CancellationToken {
         &self.0.evicted

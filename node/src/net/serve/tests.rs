@@ -1,6 +1,8 @@
 //! Tests of the public port's TLS handshake, and of the client details attached to requests.
 
+use axum::body::Body;
 use axum::routing::get;
+use http::Request;
 use rcgen::{CertificateParams, DnType, KeyPair, SanType};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};

@@ -1,14 +1,18 @@
-//! Tests of the idle and stall timeouts, of long-lived responses, and of responses that precede the request body.
+//! Tests of the idle and stall timeouts, of long-lived responses and long polls, and of responses that precede the request body.
 
+use axum::body::Body;
 use axum::routing::{get, put};
 use futures::{Stream, StreamExt as _, stream};
-use http::StatusCode;
+use http::header::CONNECTION;
+use http::{Request, StatusCode};
 use http_body_util::{BodyExt as _, Empty};
 use hyper::client::conn::http2::{self, SendRequest};
-use hyper_util::rt::TokioExecutor;
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, DuplexStream, duplex};
+use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
+use super::takeover::LongLived;
 use super::*;
 
 const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
@@ -16,6 +20,10 @@ const SHORT_TIMEOUT: Duration = Duration::from_millis(100);
 const CLIENT_WINDOW_BYTES: u32 = 1000;
 
 fn connect(router: &Router) -> DuplexStream {
+    connect_until(router, CancellationToken::new())
+}
+
+fn connect_until(router: &Router, stop: CancellationToken) -> DuplexStream {
     let (server_side, client_side) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     let is_proxy = false;
@@ -30,8 +38,8 @@ fn connect(router: &Router) -> DuplexStream {
     };
     let router = router.clone();
     tokio::spawn(async move {
-        let builder = connection_builder(SHORT_TIMEOUT, FlowControlWindows::WIDE);
-        serve_http(server_side, &builder, router, client, CancellationToken::new()).await;
+        let protocols = Protocols::new(SHORT_TIMEOUT, FlowControlWindows::WIDE);
+        serve_http(server_side, &protocols, router, client, stop).await;
     });
     client_side
 }
@@ -157,6 +165,88 @@ async fn long_lived_response_outlasts_idle_timeout_until_disconnect() {
     assert!(!dropped.is_cancelled());
     drop(stream);
     dropped.cancelled().await;
+}
+
+/// `/poll` parks its connection, and answers once `events` has a permit. It cancels `ended` when it stops waiting.
+fn long_poll_router(events: &Arc<Semaphore>, ended: &CancellationToken) -> Router {
+    let (events, ended) = (Arc::clone(events), ended.clone());
+    let poll = async move |head: http::request::Parts| {
+        let _parked = head.extensions.get::<Connection>().map(Connection::park);
+        let _ended = ended.drop_guard();
+        events.acquire().await.expect("it is open").forget();
+        format!("[{}]", head.uri)
+    };
+    Router::new()
+        .route("/poll", get(poll))
+        .route("/now", get(async || "[now]"))
+        .route("/large", get(async || format!("{}[large]", "~".repeat(200_000))))
+}
+
+async fn await_idle_timeout() {
+    let closed = connect(&Router::new()).read_to_end(&mut Vec::new()).await;
+    closed.expect("a later idle connection closes");
+}
+
+#[tokio::test]
+async fn long_polls_keep_their_connection_and_the_order_of_responses() {
+    let request = |target: &str| format!("GET {target} HTTP/1.1\r\n\r\n");
+    let last = "GET /poll?index=2 HTTP/1.1\r\nconnection: TE, Close\r\n\r\n";
+    let all = ["/large", "/poll?index=1", "/now"].map(request).concat() + last;
+    // The rest arrives with the first poll, while it waits, or partly with it.
+    let first_poll_end = all.find("GET /now").expect("it is there");
+    for split in [all.len(), first_poll_end, first_poll_end + 5] {
+        let events = Arc::new(Semaphore::new(0));
+        let (mut reader, mut writer) = tokio::io::split(connect(&long_poll_router(&events, &CancellationToken::new())));
+        let send = async {
+            for part in [&all[..split], &all[split..]] {
+                writer.write_all(part.as_bytes()).await.expect("it is open");
+                await_idle_timeout().await;
+            }
+            events.add_permits(1);
+            await_idle_timeout().await;
+            events.add_permits(1);
+        };
+        let mut text = String::new();
+        tokio::join!(reader.read_to_string(&mut text), send)
+            .0
+            .expect("responses");
+        let bodies = text.split('[').skip(1).filter_map(|it| Some(it.split_once(']')?.0));
+        assert_eq!(
+            bodies.collect::<Vec<_>>(),
+            ["large", "/poll?index=1", "now", "/poll?index=2"]
+        );
+        assert_eq!(text.matches('~').count(), 200_000);
+        assert_eq!(text.matches("connection: close").count(), 1);
+    }
+}
+
+#[tokio::test]
+async fn long_poll_ends_when_its_client_disconnects() {
+    let ended = CancellationToken::new();
+    let mut stream = connect(&long_poll_router(&Arc::new(Semaphore::new(0)), &ended));
+    let sent = stream.write_all(b"GET /poll?index=1 HTTP/1.1\r\n\r\n").await;
+    sent.expect("it is open");
+    await_idle_timeout().await;
+    assert!(!ended.is_cancelled());
+    drop(stream);
+    ended.cancelled().await;
+}
+
+#[tokio::test]
+async fn long_poll_is_answered_during_shutdown() {
+    let (events, stop) = (Arc::new(Semaphore::new(0)), CancellationToken::new());
+    let mut stream = connect_until(&long_poll_router(&events, &CancellationToken::new()), stop.clone());
+    let sent = stream.write_all(b"GET /poll?index=1 HTTP/1.1\r\n\r\n").await;
+    sent.expect("it is open");
+    await_idle_timeout().await;
+    stop.cancel();
+    events.add_permits(1);
+    let mut text = String::new();
+    stream.read_to_string(&mut text).await.expect("a response");
+    assert!(
+        text.contains("connection: close") && text.ends_with("[/poll?index=1]"),
+        "{text}"
+    );
 }
 
 const LARGE_BODY_BYTES: usize = 20 << 20;
