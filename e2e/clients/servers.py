@@ -1,5 +1,6 @@
 """Starts a Confman node and a Consul agent on the loopback interface, and calls them."""
 
+import base64
 import json
 import os
 import re
@@ -88,7 +89,22 @@ class Node:
         """Submits a change set as one user, and approves it as another."""
         changes = [{"key": key, field: value} for key, value in values.items()]
         request = self.post("/publish-requests", {"namespace": namespace, "changes": changes})
+        self.approve(request)
+
+    def approve(self, request: dict) -> None:
         self.post(f"/publish-requests/{request['id']}/approve", {"digest": request["digest"]}, self.reviewer)
+
+    def import_from_consul(self, name: str, values: dict[str, str]) -> None:
+        """Replaces the keys of a top-level namespace by importing them as a `consul kv export`, and approves that."""
+        export = [
+            {"key": f"{name}/{key}", "flags": 0, "value": base64.b64encode(value.encode()).decode()}
+            for key, value in values.items()
+        ]
+        command = ["kubectl-confman", "import", f"/{name}", "--from-file=-", f"--prefix={name}", "--flatten=/"]
+        command += ["--prune", "--output=json", "--no-kubernetes", f"--url=http://{self.address}"]
+        environment = {"PATH": os.environ["PATH"], "CONFMAN_TOKEN": self.author}
+        request = subprocess.check_output(command, input=json.dumps(export).encode(), env=environment)
+        self.approve(json.loads(request))
 
 
 @contextmanager
@@ -97,10 +113,14 @@ def confman_node() -> Iterator[Node]:
         yield Node(wait_for("the node", lambda: re.search(r"ready at http://([^;]+);", output()))[1])
 
 
+def own_host() -> IPv4Address:
+    """Returns a loopback address that only this run uses, for servers that cannot report a port that they chose."""
+    return IPv4Address("127.192.0.0") + os.getpid()
+
+
 @contextmanager
 def consul_agent() -> Iterator[Server]:
-    # Consul cannot report a port that it chose. The process ID gives this run a loopback address of its own instead.
-    host = IPv4Address("127.192.0.0") + os.getpid()
+    host = own_host()
     ports = {"http": 7500, "serf_lan": 7301, "server": 7300, "dns": -1, "grpc": -1, "serf_wan": -1}
     command = ["consul", "agent", "-dev", f"-bind={host}", f"-client={host}", "-log-level=error"]
     command += ["-hcl=disable_update_check=true", *(f"-hcl=ports{{{name}={port}}}" for name, port in ports.items())]

@@ -1,11 +1,11 @@
-"""Runs unmodified clients against a node. Each prints `loaded CITY BURST LIMIT` at the start and after a change."""
+"""Runs unmodified clients against a node. Each library prints `loaded CITY BURST LIMIT` whenever it loads."""
 
 import re
 import sys
 import unittest
 from pathlib import Path
 
-from servers import confman_node, running, wait_for
+from servers import Server, confman_node, own_host, running, wait_for
 
 
 class Clients(unittest.TestCase):
@@ -60,6 +60,38 @@ class Clients(unittest.TestCase):
 
     def test_py_consul(self) -> None:
         self.check(sys.executable, "py_consul.py")
+
+    def test_traefik(self) -> None:
+        proxy = Server(f"{own_host()}:7580", {})
+
+        def routes(path: str) -> dict[str, str]:
+            return {
+                "http/": "",
+                "http/routers/r/rule": f"Path(`{path}`)",
+                "http/routers/r/entryPoints/0": "web",
+                "http/routers/r/middlewares/0": "mark",
+                "http/routers/r/service": "ping@internal",
+                "http/middlewares/mark/headers/customResponseHeaders/X-Route": path,
+            }
+
+        with confman_node() as node:
+            key = node.create_with_viewer("traefik")
+            node.import_from_consul("traefik", routes("/first"))
+            command = ["traefik", "--global.checkNewVersion=false", "--global.sendAnonymousUsage=false"]
+            command += [f"--entryPoints.web.address={proxy.address}", "--ping.manualRouting=true"]
+            command += ["--ping.entryPoint=web", "--providers.providersThrottleDuration=10ms"]
+            command += [f"--providers.consul.endpoints={node.address}", f"--providers.consul.token={key}"]
+            with running(command) as output:
+
+                def is_routed(path: str) -> bool:
+                    output()
+                    status, headers, _ = proxy.request("GET", path)
+                    return (status, headers["X-Route"]) == (200, path)
+
+                wait_for("the imported route", lambda: is_routed("/first"))
+                node.import_from_consul("traefik", routes("/second"))
+                wait_for("the changed route", lambda: is_routed("/second"))
+                self.assertEqual(proxy.request("GET", "/first")[0], 404)
 
     def test_spring_with_one_context(self) -> None:
         self.check_spring("config.import=consul:ADDRESS/shop/orders/prod")

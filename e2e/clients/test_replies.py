@@ -18,6 +18,30 @@ QUERIES = """
     a/db?index= a/db?index=0&wait=1m0.5s a/db?index=z a/db?wait=5 a/db?wait=
     a/db?index=999999&wait=50ms a/missing?index=999999&wait=0.05s
 """.split()
+NESTED_VALUES = {
+    "http": "beside the folder",
+    "http-2": "sorts before the folder",
+    "http2": "sorts after the folder",
+    "http/": "",
+    "http/routers/r/rule": "Path(`/ping`)",
+    "http/routers/r/tls": "",
+    "http/routers/r2/rule": "Host(`Zürich`)",
+    "http/services/a.example/loadBalancer/servers/0/url": "first",
+    "http/services/a.example/loadBalancer/servers/10/url": "last",
+    "orders,prod/db/url": "of a profile",
+    "Two words/ü/x": "not a namespace's name",
+    "tcp/": "",
+    "udp/": "a folder's value",
+    "/".join("abcdefghijklmnopqrst"): "deeper than namespaces",
+}
+NESTED_QUERIES = """
+    n?recurse n/?recurse n/?keys n/?keys&separator=/ n/?keys&separator=. n/?keys&separator=s/
+    n/http?keys n/http?keys&separator=/ n/http/?keys&separator=/ n/http/?recurse n/http/rou?keys&separator=/
+    n/http/routers/r?keys n/http/routers/r/?recurse n/http/routers/r/rule?recurse n/http/routers/r/rule?raw
+    n/http/services/a.example/loadBalancer/servers/?keys&separator=/ n/orders,prod/?recurse n/Two%20words/?keys
+    n/tcp/?keys n/tcp n/http/routers n/http/routers/ n/HTTP/routers/r/rule n/http/none/?keys n/http/routers/r/rule/
+    n/http/routers/?recurse&index=999999&wait=50ms n/http/routers/r/rule?consistent
+""".split()
 # Where the node differs from Consul, and the query for which Consul gives the node's reply.
 DIFFERENCES = {
     "a?keys&separator=/": "a/?keys&separator=/",
@@ -61,3 +85,14 @@ class Replies(unittest.TestCase):
                     status, _, body = Server(node.address, {}).request("GET", path)
                     self.assertEqual(status, 200)
                     self.assertIsInstance(json.loads(body), type(json.loads(consul.request("GET", path)[2])))
+
+    def test_nested_replies_match_consul(self) -> None:
+        with confman_node() as node, consul_agent() as consul:
+            confman = Server(node.address, {"X-Consul-Token": node.create_with_viewer("n")})
+            node.import_from_consul("n", NESTED_VALUES)
+            paths = {f"n/{quote(key)}": value for key, value in NESTED_VALUES.items()}
+            for path, value in paths.items():
+                self.assertEqual(consul.request("PUT", f"/v1/kv/{path}", value.encode())[0], 200)
+            for query in [*paths, *NESTED_QUERIES]:
+                with self.subTest(query):
+                    self.assertEqual(comparable(confman, query), comparable(consul, query))

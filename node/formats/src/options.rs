@@ -9,6 +9,10 @@ use strum::{EnumString, VariantNames};
 pub use crate::compat::options::*;
 use crate::format::Format;
 
+/// Stands for a slash in a key, which cannot contain one. Consul's readers get a slash again. It is one character, the
+/// broken bar, because real keys contain every ASCII separator.
+pub const FOLDER_SEPARATOR: &str = "¦";
+
 /// The options of an import. If an unset option matters for a file, a message suggests setting it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Options {
@@ -125,10 +129,14 @@ fn parse_choice<T: FromStr + VariantNames>(value: &str) -> Result<T, String> {
     value.parse().map_err(to_error)
 }
 
-/// Validates the separator of the `flatten` option. The error says what the value must be.
+/// Validates the separator of the `flatten` option, and turns `/` into [`FOLDER_SEPARATOR`]. The error says what the
+/// value must be.
 pub fn parse_separator(text: &str) -> Result<String, String> {
+    if text == "/" {
+        return Ok(FOLDER_SEPARATOR.to_owned());
+    }
     if !(1..=8).contains(&text.len()) || text.contains('/') {
-        return Err("must have 1 to 8 bytes and no /; try . or : or __".to_owned());
+        return Err("must be / alone, or have 1 to 8 bytes and no /; try . or : or __".to_owned());
     }
     Ok(text.to_owned())
 }

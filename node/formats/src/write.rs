@@ -14,6 +14,7 @@ use confman_core::value::ConfigValue;
 
 use self::dotenv::Dialect;
 pub use crate::compat::write::*;
+use crate::options::FOLDER_SEPARATOR;
 
 pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
 
@@ -144,7 +145,8 @@ pub fn to_flat_text(value: &ConfigValue) -> String {
     value.json_string().map_or_else(|| value.to_json_text(), Into::into)
 }
 
-/// Replaces .NET's `:` in `key` by `__`, and turns each Spring `[index]` into a segment after `separator`.
+/// Replaces .NET's `:` and the folder separator in `key` by `__`, and turns each Spring `[index]` into a segment after
+/// `separator`.
 fn normalize_separators(key: &str, separator: char) -> String {
     let (mut name, mut rest) = (String::new(), key);
     while let Some((before, after)) = rest.split_once('[')
@@ -158,7 +160,7 @@ fn normalize_separators(key: &str, separator: char) -> String {
         }
         rest = after;
     }
-    (name + rest).replace(':', "__")
+    (name + rest).replace(':', "__").replace(FOLDER_SEPARATOR, "__")
 }
 
 #[cfg(test)]
@@ -166,6 +168,14 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn folder_separator_is_written_as_two_underscores() {
+        let key = ConfigKey::parse("db¦url").expect("a key");
+        for layout in [Layout::Files, Layout::Dotenv(Dialect::Sh)] {
+            assert_eq!(layout.name_for_key(&key).expect("a name"), "db__url");
+        }
+    }
 
     proptest! {
         #[test]

@@ -146,3 +146,64 @@ async fn spring_profile_omits_other_spellings_of_final_keys() {
     let keys = tree.user("pat").get_from_root(&format!("/v1/kv/{folder}?keys")).await;
     assert_eq!(keys.json(), json!([format!("{folder}own")]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nested_keys_are_listed_and_read_as_folders() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"http¦a.b¦Servers¦0¦url": "x"})).await;
+    tree.publish(&tree.child, json!({"http¦": "", "http¦r¦rule": "y", "http2": "z"}))
+        .await;
+    let folder = &tree.child[1..];
+    let get = async |path: &str| tree.user("ada").get_from_root(&format!("/v1/kv/{folder}/{path}")).await;
+    let full = |names: &[&str]| -> Vec<String> { names.iter().map(|name| format!("{folder}/{name}")).collect() };
+    let all = ["http/", "http/a.b/Servers/0/url", "http/r/rule", "http2"];
+    assert_eq!(field_values(&get("?recurse").await.json(), "Key"), full(&all));
+    for (query, names) in [
+        ("?keys", &all[..]),
+        ("?keys&separator=/", &["http/", "http2"][..]),
+        ("http/?keys&separator=/", &["http/", "http/a.b/", "http/r/"][..]),
+        ("http/a.b/Se?keys&separator=/", &["http/a.b/Servers/"][..]),
+    ] {
+        assert_eq!(get(query).await.json(), json!(full(names)), "{query}");
+    }
+    for name in all {
+        assert_eq!(field_values(&get(name).await.json(), "Key"), full(&[name]));
+    }
+    assert_eq!(get("http/a.b/Servers/0/url?raw").await.text, "x");
+    for missing in ["http", "http/r", "http/r/", "http/a.b/servers/0/url", "http/none/?keys"] {
+        assert_eq!(get(missing).await.status, 404, "{missing}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn nested_key_follows_changes_and_yields_to_a_namespace() {
+    let tree = Tree::new(encrypted("http¦r¦rule"), json!({})).await;
+    let (child, shadow) = (&tree.child, format!("{}/http", tree.child));
+    let mut last = 0;
+    let mut expect = async |value: &'static str| {
+        let path = format!("/v1/kv{child}/http/r/rule?raw&index={last}");
+        let response = tree.user("ada").get_from_root(&path).await;
+        assert_eq!(response.text, value);
+        assert_eq!(response.header("cache-control") == "no-store", !value.is_empty());
+        assert!(index(&response) > last, "{value}");
+        last = index(&response);
+    };
+    tree.publish(&tree.parent, json!({"http¦r¦rule": 1})).await;
+    expect("1").await;
+    tokio::join!(expect("2"), tree.publish(child, json!({"http¦r¦rule": 2})));
+    tree.create(&shadow, json!({})).await.assert_status(200);
+    expect("").await;
+    tree.delete_namespace(&shadow).await;
+    expect("2").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn spring_profile_omits_nested_spellings_of_final_keys() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"tls.version": 3})).await;
+    tree.approve_if_pending(tree.set_final("tls.version", true).await).await;
+    tree.publish(&tree.child, json!({"tls¦version": 1, "tls¦own": 1})).await;
+    let folder = format!("{},child/", &tree.parent[1..]);
+    let keys = tree.user("pat").get_from_root(&format!("/v1/kv/{folder}?keys")).await;
+    assert_eq!(keys.json(), json!([format!("{folder}tls/own")]));
+}

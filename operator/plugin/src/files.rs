@@ -44,7 +44,8 @@ pub(crate) struct Files {
     /// Make the whole file the value of this key.
     #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = PARSING_HELP_HEADING)]
     as_key: Option<ConfigKey>,
-    /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __
+    /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __; with /,
+    /// Consul's readers see them nested.
     #[arg(long, value_name = "SEPARATOR", value_parser = options::parse_separator, help_heading = PARSING_HELP_HEADING)]
     flatten: Option<String>,
     /// Keep arrays whole (default), or flatten them as `routes[0].id` or as `Routes:0:Id`.

@@ -256,6 +256,40 @@ fn consul_export_folders_are_stripped_or_flattened() {
 }
 
 #[test]
+fn consul_folders_survive_import_and_export() {
+    let entry = |key: &str, value: &str| json!({"key": key, "flags": 0, "value": base64::prelude::BASE64_STANDARD.encode(value)});
+    let mut entries = vec![
+        entry("lb/a.b/Servers/0/url", "x"),
+        entry("lb/empty", ""),
+        entry("lb/folder/", ""),
+        entry("lb/noted/", "y"),
+    ];
+    let export = json!(entries).to_string();
+    let expected = json!({"a.b¦Servers¦0¦url": "x", "empty": "", "folder¦": "", "noted¦": "y"});
+    assert_eq!(values("kv.json", &export, "flatten=/"), expected);
+    let imported = import_file("kv.json", &export, "flatten=/&prefix=lb");
+    assert_eq!(imported.messages, []);
+    let stored = imported.entries.into_iter().map(|(key, entry)| (key, entry.value));
+    let stored: crate::export::Values = stored.collect();
+    for separator in [None, Some(crate::options::FOLDER_SEPARATOR)] {
+        assert_eq!(crate::export::to_consul(&stored, "lb", separator), json!(entries));
+    }
+    for (value, warnings) in [("", 0), ("z", 1)] {
+        entries.push(entry("lb/", value));
+        let export = json!(entries).to_string();
+        assert_eq!(values("kv.json", &export, "flatten=/"), expected);
+        assert_eq!(findings("kv.json", &export, "flatten=/").len(), warnings);
+    }
+}
+
+#[test]
+fn joining_consul_folders_warns_once() {
+    let export = json!(["lb/a/b", "lb/c/d"].map(|key| json!({"key": key, "flags": 0, "value": ""}))).to_string();
+    assert_eq!(findings("kv.json", &export, "flatten=."), ["warning 1 flatten"]);
+    assert!(findings("kv.json", &export, "flatten=.&prefix=lb/a").is_empty());
+}
+
+#[test]
 fn config_map_manifest_imports_its_entries() {
     let manifest = "apiVersion: v1\nkind: ConfigMap\ndata:\n  v: 1.10\nbinaryData:\n  logo: /wA=\n";
     assert_eq!(values("-", manifest, ""), json!({"v": "1.10", "logo": "/wA="}));

@@ -5,8 +5,11 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::flatten::Flattening;
 use crate::message::{Message, Report, excerpt};
-use crate::options::{ArrayStyle, Options};
+use crate::options::{ArrayStyle, FOLDER_SEPARATOR, Options};
 use crate::tree::{Members, Node, Value};
+
+const KEEPS_FOLDERS: &str = "keeps the folders for Consul's readers";
+const FOLDER_VALUE_LEFT_OUT: &str = "the value of a folder is left out";
 
 pub(crate) fn is_export(document: &Node) -> bool {
     let fields = ["key", "flags", "value"];
@@ -20,6 +23,7 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
     let Value::List(entries) = &document.value else {
         return Err(malformed(document.line));
     };
+    let keeps_folders = options.flatten.as_deref() == Some(FOLDER_SEPARATOR);
     let mut keys = Vec::new();
     for entry in entries {
         let field = |name| entry.member(name).and_then(|node| node.value.scalar_text());
@@ -30,26 +34,41 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
         if field("flags").is_some_and(|flags| flags != "0") {
             report.add(locate(Message::warning("Consul's flags are not kept")));
         }
-        if !path.ends_with('/') {
+        if keeps_folders || !path.ends_with('/') {
             keys.push((path, Node::new(entry.line, Value::from_bytes(bytes))));
         } else if !bytes.is_empty() {
-            report.add(locate(Message::warning("the value of a folder is left out")));
+            report.add(locate(Message::warning(FOLDER_VALUE_LEFT_OUT)));
         }
     }
     let folder = base_folder(&keys, options, report);
-    let (count, mut members, mut note) = (keys.len(), Members::new(), None);
+    let (mut outside, mut members, mut note, mut warning) = (0_usize, Members::new(), None, None);
     for (path, node) in keys {
         let Some(name) = path.strip_prefix(&folder) else {
+            outside += usize::from(!path.ends_with('/'));
             continue;
         };
+        // The entry of the folder itself has no name to be stored under.
+        if name.is_empty() && keeps_folders {
+            if node.value.scalar_text() != Some("") {
+                report.add(Message::warning(FOLDER_VALUE_LEFT_OUT).at_line(node.line).for_key(path));
+            }
+            continue;
+        }
         if name.contains('/') && options.flatten.is_none() {
             return Err(
                 Message::error("the key is in a subfolder, and a key name cannot contain /")
                     .at_line(node.line)
                     .for_key(path)
+                    .suggest("flatten", "/", KEEPS_FOLDERS)
                     .suggest("flatten", ".", "joins folders with a dot")
                     .suggest_option("prefix", "imports one folder"),
             );
+        }
+        if name.contains('/') && !keeps_folders && warning.is_none() {
+            let message =
+                Message::warning("folders are joined into names, so Consul's readers will not see them nested");
+            let message = message.at_line(node.line).for_key(path);
+            warning = Some(message.suggest("flatten", "/", KEEPS_FOLDERS));
         }
         if let Some(separator) = options.flatten.as_deref() {
             let arrays = ArrayStyle::Keep;
@@ -60,8 +79,8 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
         members.push((name.replace('/', options.flatten.as_deref().unwrap_or_default()), node));
     }
     report.add_if_some(note);
-    if members.len() < count {
-        let outside = count - members.len();
+    report.add_if_some(warning);
+    if outside > 0 {
         let text = format!("keys outside {}, left out: {outside}", excerpt(&folder));
         report.add(Message::note(text));
     }

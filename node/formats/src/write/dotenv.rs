@@ -6,6 +6,7 @@ use confman_core::ids::ConfigKey;
 
 use super::{Entry, Layout, RenderError, RenderOutput, normalize_separators, to_flat_text};
 pub use crate::compat::write_dotenv::*;
+use crate::options::FOLDER_SEPARATOR;
 
 /// Variables that bash does not let a file set, or that have a special meaning to it.
 const RESERVED_VARIABLES: [&str; 23] = [
@@ -85,7 +86,7 @@ pub fn variable_name(key: &str) -> String {
 impl Dialect {
     /// Returns the variable name of `key`, or an error if this dialect does not allow the name.
     pub(super) fn checked_variable_name(self, key: &ConfigKey) -> Result<String, RenderError> {
-        if !key.as_str().is_ascii() {
+        if !key.as_str().split(FOLDER_SEPARATOR).all(str::is_ascii) {
             let reason = "has a character outside ASCII, which the name of an environment variable cannot have";
             let key = key.clone();
             return Err(RenderError::InvalidName { key, reason });

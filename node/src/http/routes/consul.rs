@@ -1,5 +1,7 @@
 //! Serves the reads of Consul's KV API, and the routes that its clients use as health checks. A Consul folder is a
-//! namespace, and holds that namespace's effective keys.
+//! namespace, and holds that namespace's effective keys; [`folders`] serves the other folders.
+
+mod folders;
 
 use std::time::Duration;
 
@@ -52,6 +54,8 @@ struct KvQuery {
     pattern: NamePattern,
     shape: Shape,
     served: Served,
+    /// The missing namespace that the path names, if `namespace` answers in its place.
+    missing: Option<NamespacePath>,
 }
 
 impl KvQuery {
@@ -72,7 +76,8 @@ impl KvQuery {
             .field("key"));
         }
         let namespaces = app.reader.state().namespaces();
-        let whole = parse_folder(path).filter(|whole| is_prefix && namespaces.contains_key(whole));
+        let whole = if is_prefix { parse_folder(path) } else { None };
+        let whole = whole.filter(|whole| namespaces.contains_key(whole));
         let (namespace, folder, name) = match whole {
             Some(namespace) if !path.is_empty() && !path.ends_with('/') => (namespace, format!("{path}/"), ""),
             Some(_) | None => split_path(path),
@@ -82,13 +87,19 @@ impl KvQuery {
             text: name.to_owned(),
             is_prefix,
         };
-        Ok(Self {
-            served: Served::find(app, ctx, &namespace),
+        let mut query = Self {
             namespace,
             folder,
             pattern,
             shape,
-        })
+            served: Served::default(),
+            missing: None,
+        };
+        if !namespaces.contains_key(&query.namespace) {
+            query.move_to_holder(&namespaces, ctx.authenticated()?);
+        }
+        query.served = Served::find(app, ctx, &query.namespace);
+        Ok(query)
     }
 
     /// The namespace that a prefix without a trailing slash would name, if it existed.
@@ -102,7 +113,7 @@ impl KvQuery {
         Ok(changed
             .max(self.served.switched_at)
             .max(1)
-            .max(match self.possible_child() {
+            .max(match self.outermost_missing() {
                 Some(child) => current_index(app, &child).await?.changed,
                 None => 0,
             }))
@@ -161,10 +172,12 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let has_values = rendered.status.is_success() && query.shape != Shape::Keys;
     // Listing the keys does not fetch a change.
     let served = Some(&query.served).filter(|_| query.shape != Shape::Keys);
+    // Trying a folder that is not there, as Spring does, makes no one a reader of the namespace above it.
+    let missing = query.missing.as_ref().filter(|_| !rendered.status.is_success());
     adapter::record_read(
         app,
         ctx,
-        &query.namespace,
+        missing.unwrap_or(&query.namespace),
         served.unwrap_or(&Served::default()),
         if has_values || served.is_some_and(Served::is_staged) {
             view.revision
@@ -191,7 +204,7 @@ struct KvPair {
 }
 
 async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64) -> Result<RenderedView, Problem> {
-    let (namespace, patterns, mut budget) = (query.namespace.clone(), [query.pattern.clone()], WHOLE_VIEW);
+    let (namespace, patterns, mut budget) = (query.namespace.clone(), [query.stored_pattern()], WHOLE_VIEW);
     let (is_profile, served) = (query.folder.contains(','), query.served.clone());
     let selection = app.read_values(move |gate| {
         let view = gate.view;
@@ -219,7 +232,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
     let render = move || {
         if query.shape == Shape::Keys {
             return Ok(RenderedView::new(
-                reply::to_json(&key_names(&query, &separator, &versions))?,
+                reply::to_json(&query.key_names(&separator, &versions))?,
                 false,
             ));
         }
@@ -232,7 +245,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
             }
             pairs.push(KvPair {
                 lock_index: 0,
-                key: format!("{}{}", query.folder, version.key),
+                key: query.full_name(&version.key, ""),
                 flags: 0,
                 value: (!bytes.is_empty()).then(|| STANDARD.encode(bytes)),
                 create_index: version.position.index.min(index),
@@ -240,6 +253,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
                 modify_index: index,
             });
         }
+        pairs.sort_unstable_by(|one, other| one.key.cmp(&other.key));
         Ok(RenderedView::new(reply::to_json(&pairs)?, has_secrets))
     };
     run_blocking(render).await?
@@ -258,32 +272,15 @@ fn retain_profile_keys(
             .entry(&inherited.namespace, &inherited.key)?
             .is_some_and(|entry| entry.meta.is_final);
         if is_final && let Some(value) = &inherited.value {
-            locks.add_key(&inherited.key, value);
+            locks.add_key(&folders::spring_name(&inherited.key), value);
         }
     }
     versions.retain(|own| {
         own.value
             .as_ref()
-            .is_some_and(|value| !locks.locks_more_than(&none, &own.key, value))
+            .is_some_and(|value| !locks.locks_more_than(&none, &folders::spring_name(&own.key), value))
     });
     Ok(())
-}
-
-/// Lists the full names of `versions`, each cut after the first `separator` that follows the prefix.
-fn key_names(query: &KvQuery, separator: &str, versions: &[Version]) -> Vec<String> {
-    let (folder, prefix) = (&query.folder, &query.pattern.text);
-    let rests = versions
-        .iter()
-        .filter_map(|version| version.key.as_str().strip_prefix(prefix));
-    let names = rests.map(
-        |rest| match rest.split_once(separator).filter(|_| !separator.is_empty()) {
-            Some((first, _)) => format!("{folder}{prefix}{first}{separator}"),
-            None => format!("{folder}{prefix}{rest}"),
-        },
-    );
-    let mut names: Vec<_> = names.collect();
-    names.dedup();
-    names
 }
 
 /// A blocking query: the index that the client has, and how long it waits for a higher one.
@@ -335,7 +332,7 @@ impl BlockingQuery {
         let mut listener = Listener::new(
             app.feed.clone(),
             permit,
-            &query.possible_child().unwrap_or(query.namespace),
+            &query.possible_child().or(query.missing).unwrap_or(query.namespace),
         );
         loop {
             let query = KvQuery::resolve(app, ctx)?;
