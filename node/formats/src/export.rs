@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 pub use self::ini::{to_ini, to_ini_sections};
 pub use self::toml::to_toml;
-use crate::flatten::Flattening;
+use crate::flatten::{Flattening, separator_offsets};
 use crate::options::FOLDER_SEPARATOR;
 use crate::read::consul::normalize_folder;
 use crate::write::to_flat_text;
@@ -52,12 +52,20 @@ pub fn to_document(values: &Values, flattening: Option<Flattening<'_>>) -> Resul
 }
 
 /// Builds the input of `consul kv import`, with keys in the Consul folder `prefix`. A `separator` in a key starts a
-/// subfolder, unless a folder or the key would then have no name. [`FOLDER_SEPARATOR`] always does.
+/// subfolder, unless it is between brackets, or a folder or the key would then have no name. [`FOLDER_SEPARATOR`]
+/// always does.
 pub fn to_consul(values: &Values, prefix: &str, separator: Option<&str>) -> Value {
     let folder = normalize_folder(prefix);
     let entries = values.iter().map(|(key, value)| {
-        let separator = separator.filter(|separator| !key.as_str().split(separator).any(str::is_empty));
-        let name = separator.map_or_else(|| key.to_string(), |separator| key.as_str().replace(separator, "/"));
+        let mut name = key.to_string();
+        if let Some(separator) = separator {
+            for at in separator_offsets(key.as_str(), separator).into_iter().rev() {
+                name.replace_range(at..at + separator.len(), "/");
+            }
+        }
+        if name.split('/').any(str::is_empty) {
+            name = key.to_string();
+        }
         let name = name.replace(FOLDER_SEPARATOR, "/");
         json!({"key": format!("{folder}{name}"), "flags": 0, "value": STANDARD.encode(value.canonical_bytes())})
     });

@@ -29,13 +29,16 @@ impl Flattening<'_> {
         flat
     }
 
-    /// Records a note for the first name that contains the separator or an index.
+    /// Records a note for the first name that ends with an index, or contains the separator outside brackets.
     pub(crate) fn check_separator(self, name: &str, line: usize, message: &mut Option<Message>) {
-        if message.is_none() && format!("{name}{}", self.separator).find(self.separator) != Some(name.len()) {
+        if message.is_some() {
+            return;
+        }
+        if (lists::mask_brackets(name) + self.separator).find(self.separator) != Some(name.len()) {
             let text = "a name contains the separator, so a nested export splits it";
             let note = Message::note(text).at_line(line).for_key(name);
             *message = Some(note.suggest_option("flatten", "chooses another separator"));
-        } else if message.is_none() && self.arrays == ArrayStyle::Brackets && name.ends_with("[0]") {
+        } else if self.arrays == ArrayStyle::Brackets && name.ends_with("[0]") && name != "[0]" {
             let note = Message::note("the name ends with an index, so a nested export writes a list");
             *message = Some(note.at_line(line).for_key(name));
         }
@@ -121,14 +124,16 @@ impl Flattening<'_> {
         self.nest_leaves(&leaves, 0)
     }
 
-    /// Splits `a.b[0]` into the segments `a`, `.b` and `[0]`.
+    /// Splits `a.b[0]` into the segments `a`, `.b` and `[0]`. Brackets that are a whole name, as in `a.[0]`, are no
+    /// index.
     fn split_key(self, key: &str) -> Vec<&str> {
         let (mut path, mut start) = (Vec::new(), 0);
-        for end in key.match_indices(self.separator).map(|(at, _)| at).chain([key.len()]) {
+        for end in separator_offsets(key, self.separator).into_iter().chain([key.len()]) {
             let (at, mut name) = (path.len(), &key[start..end]);
+            let name_start = if at == 0 { 0 } else { self.separator.len() };
             while let Some(open) = name
                 .rfind('[')
-                .filter(|open| self.arrays == ArrayStyle::Brackets && *open > 0)
+                .filter(|open| self.arrays == ArrayStyle::Brackets && *open > name_start)
                 && self.parse_index(&name[open..]).is_some()
             {
                 path.insert(at, &name[open..]);
@@ -178,6 +183,16 @@ impl Flattening<'_> {
         let is_object = segments.keys().all(|name| name.starts_with(self.separator));
         is_object.then(|| std::mem::take(segments).into_iter().map(member).collect())
     }
+}
+
+/// Returns the offset of each `separator` of `key` that is not between brackets.
+pub(crate) fn separator_offsets(key: &str, separator: &str) -> Vec<usize> {
+    let masked = lists::mask_brackets(key);
+    let offsets = masked.match_indices(separator).map(|(at, _)| at);
+    // The mask itself matches only a separator that the options refuse.
+    offsets
+        .filter(|at| key.get(*at..).is_some_and(|rest| rest.starts_with(separator)))
+        .collect()
 }
 
 /// The segments of a key, and its value.

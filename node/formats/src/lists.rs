@@ -13,16 +13,30 @@ const USUAL_SEPARATORS: [&str; 3] = [":", "__", "."];
 pub(crate) fn positions<'k>(key: &'k str, separators: &[&str]) -> impl Iterator<Item = (&'k str, usize)> {
     // A longer name is rejected as a key, and would make the search quadratic.
     let key = if key.len() > ConfigKey::MAX_BYTES { "" } else { key };
+    let masked = mask_brackets(key);
     key.char_indices().skip(1).filter_map(move |(at, _)| {
         let (list, rest) = key.split_at(at);
         let digits = match rest.strip_prefix('[') {
             Some(inner) => inner.split_once(']')?.0,
             None => separators
                 .iter()
-                .find_map(|it| rest.strip_prefix(it)?.split(it).next())?,
+                .find_map(|it| masked.get(at..)?.strip_prefix(it)?.split(it).next())?,
         };
         Some((list, parse_index(digits)?))
     })
+}
+
+/// Replaces each byte between brackets with a slash, which no separator has. As in Spring, `hosts[a.example]` then has
+/// no separator, and offsets stay valid for `name`.
+pub(crate) fn mask_brackets(name: &str) -> String {
+    let mut masked = String::with_capacity(name.len());
+    for piece in name.split_inclusive(']') {
+        match piece.strip_suffix(']').and_then(|it| it.rsplit_once('[')) {
+            Some((before, inner)) => masked.extend([before, "[", &"/".repeat(inner.len()), "]"]),
+            None => masked.push_str(piece),
+        }
+    }
+    masked
 }
 
 pub(crate) fn parse_index(digits: &str) -> Option<usize> {
@@ -124,6 +138,8 @@ mod tests {
             ("r[0].m[0]", "r[0].m[0] r[0].m[1]", "r[0].m[1]"),
             ("a[0] a[1]", "a[0] a[1]", ""),
             ("a[1]", "a[0] a[1] a[2]", ""),
+            ("h[10.0.0.1]", "h[10.1.0.1]", ""),
+            ("h[a.b].0", "h[a.b].1", "h[a.b].1"),
             ("error exit.0", "error.404 exit.137", ""),
         ] {
             let (overrides, base) = (keys(overrides), keys(base));

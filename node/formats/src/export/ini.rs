@@ -3,6 +3,7 @@
 use serde_json::{Map, Value};
 
 use super::{ExportError, Values, to_json};
+use crate::flatten::separator_offsets;
 use crate::message::Report;
 use crate::options::QuoteMode;
 use crate::read::ini::read;
@@ -31,8 +32,13 @@ pub fn to_ini_sections(values: &Values, separator: &str) -> Result<String, Expor
     // A name before the first section may also be that of a section.
     let (mut top_level, mut sections) = (Map::new(), Map::new());
     for (key, value) in values {
-        match key.as_str().split_once(separator) {
-            Some((section, name)) if !section.is_empty() && !name.is_empty() => {
+        let (text, first) = (
+            key.as_str(),
+            separator_offsets(key.as_str(), separator).first().copied(),
+        );
+        match first.map(|at| (&text[..at], &text[at + separator.len()..])) {
+            // A line that starts with a bracket would be a section.
+            Some((section, name)) if !section.is_empty() && !name.is_empty() && !name.starts_with('[') => {
                 sections.entry(section).or_insert(Value::Null)[name] = to_json(value);
             }
             Some(_) | None => top_level.extend([(key.to_string(), to_json(value))]),

@@ -4,7 +4,8 @@ use base64::Engine as _;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::export::to_json;
+use crate::export::{Values, to_consul, to_document, to_ini_sections, to_json};
+use crate::flatten::Flattening;
 
 fn import_file(name: &str, bytes: impl AsRef<[u8]>, query: &str) -> ImportResult {
     let (bytes, key) = (bytes.as_ref(), None);
@@ -222,6 +223,39 @@ fn flattening_keeps_empty_values_and_finds_collisions() {
 }
 
 #[test]
+fn bracketed_names_survive_flattening_and_nesting() {
+    let document = json!({
+        "hosts": {"[a.example]": 1, "[10.0.0.1]": {"ports": [80]}, "[größe.x]": [{"a": 1}], "plain": 2},
+        "codes": {"[0]": "ok", "[1]": ["failed"]},
+        "peers[b.example]": {"weight": 3},
+        "[c.example]": 4,
+        "open[": {"a": [5]},
+    });
+    for arrays in ["keep", "brackets", "index"] {
+        let query = format!("flatten=.&arrays={arrays}");
+        let imported = import_file("a.json", document.to_string(), &query);
+        assert!(imported.messages.is_empty(), "{:?}", imported.messages);
+        let entries = imported.entries.iter();
+        let keys: Values = entries.map(|(key, entry)| (key.clone(), entry.value.clone())).collect();
+        let (separator, arrays) = (".", parse_options(&query).arrays);
+        let nested = to_document(&keys, Some(Flattening { separator, arrays }));
+        assert_eq!(nested.map(Value::Object).as_ref(), Ok(&document), "{query}");
+    }
+}
+
+#[test]
+fn ini_and_consul_exports_keep_bracketed_names_whole() {
+    let imported = import_file("a.properties", "a[b.c].d=1\ne.[f.g]=2", "");
+    let entries = imported.entries.iter();
+    let keys: Values = entries.map(|(key, entry)| (key.clone(), entry.value.clone())).collect();
+    let expected = "e.[f.g] = 2\n\n[a[b.c]]\nd = 1\n";
+    assert_eq!(to_ini_sections(&keys, ".").as_deref(), Ok(expected));
+    let export = to_consul(&keys, "app", Some("."));
+    assert_eq!(export[0]["key"], "app/a[b.c]/d");
+    assert_eq!(export[1]["key"], "app/e/[f.g]");
+}
+
+#[test]
 fn flattening_stops_at_invalid_key_names() {
     let text = "ingress:\n  port: 80\n  annotations:\n    a: b\n    kubernetes.io/class: nginx\n";
     let expected = json!({"ingress.port": 80, "ingress.annotations": {"a": "b", "kubernetes.io/class": "nginx"}});
@@ -405,6 +439,7 @@ a.json | {} | key=a[0].uri | a[0].id a[1].id |  | warning
 a.properties | a[0]=x | - | a[0] a[404] |  | warning
 a.properties | a[1]=x | - | a[0] a[1] a[2] |  | -
 a.txt | x | format=raw&key=a[0] | a[0] a[1] |  | warning
+a.properties | h[10.0.0.1]=x | flatten=.&arrays=index | h[10.0.0.2] h[10.1.0.1] |  | -
 .env | A__0=x | - | A__0 A__1 |  | warning
 .env | A__0=x | flatten=__&arrays=index | A__0 A__1 | A__1 | note
 ";

@@ -1,5 +1,6 @@
 //! Tests how property sources are built from the layers of an application.
 
+use confman_api::spring::SpringFileFormat;
 use serde_json::{Value, json};
 
 use super::*;
@@ -40,6 +41,20 @@ fn values_are_flattened_as_in_spring() {
         "routes[0].id": "a", "routes[0].args[/**]": true, "routes[0].args.a/b": 0.5, "routes[1][0]": 1,
     });
     assert_eq!(sources(&own, &json!({})), Ok(json!([["/shop/orders", expected]])));
+}
+
+#[test]
+fn merged_files_keep_bracketed_names_whole() {
+    let target = SpringTarget::parse("shop/orders/default", false).expect("a target");
+    let keys = json!({"hosts.[a.example]": 1, "peers": {"[b.example]": {"ports": [80]}}});
+    let sources = build_property_sources(&target, &[layer("/shop/orders", &keys)]).expect("sources");
+    let render = |format| render_file(sources.clone(), format);
+    let expected = json!({"hosts": {"[a.example]": 1}, "peers[b.example]": {"ports": [80]}});
+    for format in [SpringFileFormat::Json, SpringFileFormat::Yaml] {
+        assert_eq!(serde_yaml::from_str::<Value>(&render(format)).expect("YAML"), expected);
+    }
+    let expected = "hosts.[a.example]=1\npeers[b.example].ports[0]=80\n";
+    assert_eq!(render(SpringFileFormat::Properties), expected);
 }
 
 #[test]
