@@ -16,6 +16,8 @@ use crate::target::{invalid_path, percent_decode};
 const ACCEPTED_LABELS: [&str; 2] = ["main", "master"];
 /// Spring's escape for a slash inside a path segment.
 const SLASH_ESCAPE: &str = "(_)";
+/// How many hyphens of a file name, from its end, are tried as the start of the profiles.
+const MAX_FILE_READINGS: usize = 32;
 
 /// The configuration of a Spring application.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -70,6 +72,18 @@ impl SpringTarget {
     /// Parses the path after `/spring/` as `{root}[/{label}]/{application}-{profiles}.{extension}`, or returns `None` if
     /// it names no file. As in Spring's server, the profiles follow the last hyphen.
     pub fn parse_file(path: &str) -> Option<Result<(Self, SpringFileFormat), Problem>> {
+        Self::file_readings(path)?.next()
+    }
+
+    /// Returns the valid readings of a file's path in which the profiles follow an earlier hyphen than in
+    /// [`Self::parse_file`].
+    pub fn other_file_readings(path: &str) -> Vec<(Self, SpringFileFormat)> {
+        let readings = Self::file_readings(path).into_iter().flatten();
+        readings.skip(1).filter_map(Result::ok).collect()
+    }
+
+    /// Splits the file name at each of its hyphens, starting with the last.
+    fn file_readings(path: &str) -> Option<impl Iterator<Item = Result<(Self, SpringFileFormat), Problem>>> {
         let (folder, file) = path.rsplit_once('/')?;
         let (root, label) = folder.split_once('/').unwrap_or((folder, ACCEPTED_LABELS[0]));
         let (stem, format) = match file.rsplit_once('.')? {
@@ -78,9 +92,12 @@ impl SpringTarget {
             (stem, "json") => (stem, SpringFileFormat::Json),
             _ => return None,
         };
-        let (name, profiles) = stem.rsplit_once('-').filter(|_| !label.contains('/'))?;
-        let target = Self::parse(&format!("{root}/{name}/{profiles}/{label}"), true);
-        Some(target.map(|target| (target, format)))
+        let readings = stem.rmatch_indices('-').take(MAX_FILE_READINGS).map(move |(at, _)| {
+            let (name, profiles) = (&stem[..at], &stem[at + 1..]);
+            let target = Self::parse(&format!("{root}/{name}/{profiles}/{label}"), true);
+            target.map(|target| (target, format))
+        });
+        (!label.contains('/')).then_some(readings)
     }
 
     /// Parses the percent-encoded path after `/spring/`.
@@ -182,6 +199,29 @@ mod tests {
             let profiles = target.profile_namespaces().map(|(path, _)| path);
             let all = target.applications.iter().cloned().chain(profiles);
             assert_eq!(all.map(|it| it.to_string()).collect::<Vec<_>>().join(" "), expected);
+        }
+    }
+
+    #[test]
+    fn file_name_has_one_reading_for_each_hyphen() {
+        let describe =
+            |(target, _): (SpringTarget, SpringFileFormat)| format!("{} {}", target.name, target.profiles.join("+"));
+        for (path, usual, others) in [
+            ("s/app-prod.yml", Some("app prod"), ""),
+            ("s/main/a-b-c-d.json", Some("a-b-c d"), "a-b c-d; a b-c-d"),
+            ("s/app-prod,eu-west.yml", Some("app-prod,eu west"), "app prod+eu-west"),
+            ("s/app-eu%2Dwest.yml", Some("app eu-west"), ""),
+            ("s/app-eu--west.yml", None, "app-eu -west; app eu--west"),
+            ("s/app.yml", None, ""),
+            ("s/app/eu-west-1", None, ""),
+        ] {
+            let found = SpringTarget::parse_file(path).and_then(Result::ok).map(describe);
+            assert_eq!(found.as_deref(), usual, "{path}");
+            let found: Vec<_> = SpringTarget::other_file_readings(path)
+                .into_iter()
+                .map(describe)
+                .collect();
+            assert_eq!(found.join("; "), others, "{path}");
         }
     }
 

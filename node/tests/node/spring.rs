@@ -4,6 +4,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::problem::ProblemType;
+use confman_core::access::Role;
 use confman_core::namespace::{Governance, SchemaBinding};
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -100,4 +101,43 @@ async fn application_gets_only_sources_its_caller_may_read() {
         response.assert_field("Authorization");
         assert!(!response.header("www-authenticate").contains("Basic"));
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn file_name_may_have_hyphens_in_application_and_profiles() {
+    let tree = AppsTree::new().await;
+    let cluster = &tree.cluster;
+    let get = |file: &str, key: &str| {
+        let url = format!("http://{}/spring/apps/{file}", cluster.http_address(0));
+        HttpRequest::new(Method::GET, url, Some(key))
+    };
+    let (all, stranger) = (cluster.reader_key.as_str(), cluster.stranger_key.as_str());
+    let missing = get("web-us-west-1.json", stranger).await.problem().detail;
+    cluster.declare("west", "/apps/web/us-west-1", &[]).await;
+    tree.put("/apps/web/us-west-1/colour", "\"green\"").await;
+    for file in [
+        "web-us-west-1.json",
+        "main/web-eu,us-west-1.json",
+        "web-us-west-1,eu.json",
+    ] {
+        assert_eq!(get(file, all).await.json()["colour"], "green", "{file}");
+    }
+    // An unreadable profile looks like a missing one, and a missing application is not taken for a profile.
+    assert_eq!(get("web-us-west-1.json", stranger).await.problem().detail, missing);
+    get("web-api-eu.json", all).await.assert_problem(ProblemType::NotFound);
+
+    cluster.declare("web-us", "/apps/web-us", &[]).await;
+    let viewer = [(Role::Viewer, "key:stranger")];
+    cluster.declare("other-west", "/apps/web-us/west-1", &viewer).await;
+    let ambiguous = get("web-us-west-1.json", all).await;
+    ambiguous.assert_problem(ProblemType::InvalidPath);
+    ambiguous.assert_contains("web-us or web");
+    assert_eq!(get("web-us%2Dwest%2D1.json", all).await.json()["colour"], "green");
+    assert_eq!(get("web-us-west-1.json", stranger).await.json()["colour"], "blue");
+
+    // The last hyphen wins, but only for those who may read that application.
+    cluster.declare("web-us-west", "/apps/web-us-west", &[]).await;
+    tree.put("/apps/web-us-west/colour", "\"black\"").await;
+    assert_eq!(get("web-us-west-1.json", all).await.json()["colour"], "black");
+    assert_eq!(get("web-us-west-1.json", stranger).await.json()["colour"], "blue");
 }

@@ -28,6 +28,60 @@ use crate::http::{App, decrypt_version, run_blocking};
 use crate::secrets::Secrets;
 use crate::validate::Gate;
 
+/// What a path asks for: a target, and the format if it names a file.
+type Reading = (SpringTarget, Option<SpringFileFormat>);
+
+/// The ways to read a path. In a file name, any hyphen could be the one before the profiles.
+struct Readings {
+    /// The reading of Spring's server, in which the profiles of a file follow the last hyphen.
+    usual: Result<Reading, Problem>,
+    others: Vec<(SpringTarget, SpringFileFormat)>,
+}
+
+impl Readings {
+    /// Returns the usual reading unless it finds no application, and otherwise the only one whose profiles exist. A
+    /// namespace that the caller may not read counts as missing, so the choice reveals none.
+    fn select(
+        &self,
+        namespaces: &Namespaces,
+        actor: &AuthenticatedCaller,
+    ) -> Result<(Reading, Vec<SourceNamespace>), Problem> {
+        let resolve = |reading: Reading| source_namespaces(namespaces, actor, &reading.0).map(|it| (reading, it));
+        let mut problem = match self.usual.clone().and_then(resolve) {
+            Err(problem) if !self.others.is_empty() && problem.kind() != Some(ProblemType::Forbidden) => problem,
+            result => return result,
+        };
+        let is_visible = |path: &NamespacePath| {
+            namespaces.contains_key(path) && is_allowed(namespaces, actor, Action::ReadPublished, path)
+        };
+        // Otherwise `order-api-prod.yml` would get the configuration of `order` whenever `order-api` is missing.
+        let has_profiles = |target: &SpringTarget| {
+            let mut hyphenated = target.profiles.iter().filter(|profile| profile.contains('-'));
+            hyphenated.clone().next().is_some()
+                && hyphenated.all(|profile| {
+                    let mut paths = target.profile_namespaces();
+                    paths.any(|(path, name)| name == profile.as_str() && is_visible(&path))
+                })
+        };
+        let found: Vec<_> = self.others.iter().filter(|(target, _)| has_profiles(target)).collect();
+        match found.as_slice() {
+            [] => {
+                problem.detail += ". If a profile has a hyphen and no namespace that the caller may read, write that \
+                                   hyphen as %2D";
+                Err(problem)
+            }
+            [(target, format)] => resolve((target.clone(), Some(*format))),
+            [(one, _), (other, _), ..] => {
+                let detail = format!(
+                    "the application could be {} or {}; write the hyphens of the profiles as %2D",
+                    one.name, other.name
+                );
+                Err(Problem::new(ProblemType::InvalidPath, detail).field("file"))
+            }
+        }
+    }
+}
+
 /// A namespace that becomes a Spring property source.
 #[derive(Clone)]
 struct SourceNamespace {
@@ -58,13 +112,13 @@ struct SourceContents {
 /// Returns an application's environment, or its merged properties as a file. `Accept` is ignored, because this JSON
 /// suits every version of the protocol.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
-    let (target, format) = parse_request(ctx)?;
+    let readings = parse_request(ctx)?;
     let actor = ctx.authenticated()?;
-    let may_read = |namespaces: &Namespaces| source_namespaces(namespaces, actor, &target).is_ok();
+    let may_read = |namespaces: &Namespaces| readings.select(namespaces, actor).is_ok();
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
-    let mut sources = source_namespaces(&app.reader.state().namespaces(), actor, &target)?;
+    let ((target, format), mut sources) = readings.select(&app.reader.state().namespaces(), actor)?;
     let leaves = assign_views(app, ctx, &mut sources);
-    let mut inputs = Vec::new();
+    let mut inputs = vec![target.name.clone()];
     for SourceNamespace {
         namespace,
         is_readable,
@@ -125,7 +179,7 @@ fn assign_views(app: &App, ctx: &RequestContext, sources: &mut [SourceNamespace]
     leaves
 }
 
-fn parse_request(ctx: &RequestContext) -> Result<(SpringTarget, Option<SpringFileFormat>), Problem> {
+fn parse_request(ctx: &RequestContext) -> Result<Readings, Problem> {
     if ctx.bool_parameter("resolvePlaceholders")? {
         return Err(bad_parameter(
             "resolvePlaceholders",
@@ -133,6 +187,14 @@ fn parse_request(ctx: &RequestContext) -> Result<(SpringTarget, Option<SpringFil
         ));
     }
     let path = ctx.path().strip_prefix("/spring/").ok_or_else(not_found)?;
+    let others = SpringTarget::other_file_readings(path);
+    match parse_path(ctx, path) {
+        Err(problem) if others.is_empty() => Err(problem),
+        usual => Ok(Readings { usual, others }),
+    }
+}
+
+fn parse_path(ctx: &RequestContext, path: &str) -> Result<Reading, Problem> {
     match SpringTarget::parse_file(path).transpose()? {
         Some((target, format)) => Ok((target, Some(format))),
         None if ctx.route.id == RouteId::SpringFile => {
