@@ -37,6 +37,7 @@ pub(super) mod search;
 pub mod spring;
 pub mod stamp_keys;
 mod tables;
+mod text_query;
 pub(super) mod unversioned;
 mod view_index;
 pub mod watch;

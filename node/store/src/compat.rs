@@ -174,4 +174,18 @@ mod methods {
     impl PageBudget {
         pub const BYTES: usize = Self::DEFAULT_BYTES;
     }
+
+    impl crate::SnapshotView<'_> {
+        #[deprecated(note = "use `scan_candidates`")]
+        pub fn search_candidates(
+            &self,
+            namespace: &NamespacePath,
+            after: Option<&ConfigKey>,
+            text: &str,
+            budget: PageBudget,
+        ) -> Result<crate::Page<Version, ConfigKey>, ReadError> {
+            let text = text.to_uppercase();
+            self.scan_candidates(namespace, after, |it| it.to_uppercase().contains(&text), budget)
+        }
+    }
 }

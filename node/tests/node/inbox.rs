@@ -47,6 +47,7 @@ async fn outdated_request_is_marked_and_names_winner() {
         listed(&bob, "q=CAF%C3%89%20meou%20ada", "id").await,
         json!([loser["id"]])
     );
+    assert_eq!(listed(&bob, "q=cafe%CC%81", "id").await, json!([loser["id"]]));
     assert_eq!(listed(&bob, "q=hunter2", "id").await, json!([]));
     assert!(listed(&bob, "q=sale", "undoUntil").await[0].is_string());
 

@@ -38,6 +38,26 @@ async fn search_matches_parts_of_live_keys_and_values_in_any_case() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn search_sees_through_json_escapes_and_normal_forms() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    let values =
+        json!({"json": {"dir": r"C:\logs", "a\"b": 1}, "text": r"D:\\share", "menu": "cafe\u{301}", "th\u{e9}": 1});
+    tree.publish(&tree.child, values).await;
+    let (escaped, unescaped) = (r#"{"a\"b":1,"dir":"C:\\logs"}"#, r#"{"a"b":1,"dir":"C:\logs"}"#);
+    for (text, excerpt) in [
+        ("c:%5Clogs", unescaped),
+        ("a%22b", unescaped),
+        ("c:%5C%5Clogs", escaped),
+        ("d:%5Cshare", ""),
+        ("caf%C3%A9", "cafe\u{301}"),
+        ("the%CC%81", "1"),
+    ] {
+        let found = search(&tree, "eve", &tree.parent, text).await;
+        assert_eq!(field_values(&found, "excerpt").concat(), excerpt, "{text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn search_covers_only_readable_and_inherited_values() {
     let tree = Tree::new(json!({}), json!({"roles": {"viewer": users(&["search-viewer"])}})).await;
     let hidden = format!("{}-2", tree.child);

@@ -1,5 +1,6 @@
 //! Searches the live keys and values of a subtree, and those that it inherits. Secrets match only by their key.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use axum::body::Body;
@@ -12,6 +13,7 @@ use confman_store::{PageBudget, ReadError};
 use http::Response;
 
 use super::scan::{self, Scan, ScanResult};
+use super::text_query::{find, fold, unescape_json};
 use crate::auth::access::inheritance_layers;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
@@ -42,8 +44,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
             &format!("must be the text to find, 1 to {MAX_QUERY_CHARS} characters"),
         ));
     }
-    // Unlike lower case, the upper case of a letter does not depend on its neighbours.
-    let query = query.to_uppercase();
+    let query = fold(query);
     let start = parse_position(cursor::decode(ctx)?.as_deref().unwrap_or("/ ")).ok_or_else(cursor::invalid_cursor)?;
     scan::respond(app, ctx, move |scan| read_page(scan, &query, &start)).await
 }
@@ -58,6 +59,8 @@ fn parse_position(text: &str) -> Option<Position> {
 
 fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<SearchMatch> {
     let gate = Gate::new(scan.view, scan.validator);
+    let has_query = |text: &str| fold(text).split_once(query).is_some();
+    let may_match = |text: &str| has_query(text) || unescape_json(text).is_some_and(|text| has_query(&text));
     let (mut matches, mut has_advanced) = (Vec::new(), false);
     for (namespace, inheritors) in sources(scan).split_off(&start.namespace) {
         let position = |key: Option<&ConfigKey>| Some(format!("{namespace} {}", key.map_or("", ConfigKey::as_str)));
@@ -66,7 +69,9 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
             if has_advanced && scan.is_out_of_time() {
                 return Ok((matches, position(after.as_ref())));
             }
-            let batch = scan.view.search_candidates(&namespace, after.as_ref(), query, BATCH)?;
+            let batch = scan
+                .view
+                .scan_candidates(&namespace, after.as_ref(), may_match, BATCH)?;
             for version in batch.items {
                 if let Some(mut found) = match_version(&gate, &version, query) {
                     found.inherited_by = find_inheritor(scan, &inheritors, &version)?;
@@ -122,9 +127,17 @@ fn match_version(gate: &Gate<'_, '_>, version: &Version, query: &str) -> Option<
     let value = version.value.as_ref()?;
     let sensitive = gate.is_secret(version);
     let is_text = !sensitive && value.value_type() != ValueType::Binary;
-    let text = is_text.then(|| String::from_utf8_lossy(value.canonical_bytes()));
-    let found = text.as_deref().and_then(|text| find_ignoring_case(text, query));
-    let is_match = found.is_some() || version.key.as_str().to_uppercase().contains(query);
+    let mut text = is_text.then(|| String::from_utf8_lossy(value.canonical_bytes()));
+    let mut found = text.as_deref().and_then(|text| find(text, query));
+    // The excerpt comes from the form that matches, so that it shows the query.
+    if found.is_none()
+        && value.value_type() == ValueType::Json
+        && let Some(unescaped) = text.as_deref().and_then(unescape_json)
+        && let Some(start) = find(&unescaped, query)
+    {
+        (text, found) = (Some(Cow::Owned(unescaped)), Some(start));
+    }
+    let is_match = found.is_some() || fold(version.key.as_str()).contains(query);
     is_match.then(|| SearchMatch {
         namespace: version.namespace.clone(),
         inherited_by: None,
@@ -134,19 +147,6 @@ fn match_version(gate: &Gate<'_, '_>, version: &Version, query: &str) -> Option<
         value_type: value.value_type(),
         excerpt: text.map(|text| excerpt(&text, found.unwrap_or(0))),
         sensitive,
-    })
-}
-
-/// Returns the number of characters before the first match of `query`, which is in upper case.
-fn find_ignoring_case(text: &str, query: &str) -> Option<usize> {
-    let offset = text.to_uppercase().find(query)?;
-    if text.is_ascii() {
-        return Some(offset);
-    }
-    let mut end = 0;
-    text.chars().position(|character| {
-        end += character.to_uppercase().map(char::len_utf8).sum::<usize>();
-        end > offset
     })
 }
 

@@ -12,21 +12,15 @@ use crate::keys::{self, Family};
 
 impl SnapshotView<'_> {
     /// Scans the live versions of `namespace` in key order, until `budget` is used up. Returns all those whose key or
-    /// value contains `text` when both are in upper case, and some others, so the caller must check each.
-    pub fn search_candidates(
+    /// value satisfies `may_match`, and some others, so the caller must check each.
+    pub fn scan_candidates(
         &self,
         namespace: &NamespacePath,
         after: Option<&ConfigKey>,
-        text: &str,
+        may_match: impl Fn(&str) -> bool,
         mut budget: PageBudget,
     ) -> Result<Page<Version, ConfigKey>, ReadError> {
-        let text = text.to_uppercase();
-        let has_text = |bytes: &[u8]| {
-            String::from_utf8_lossy(bytes)
-                .to_uppercase()
-                .split_once(text.as_str())
-                .is_some()
-        };
+        let has_text = |bytes: &[u8]| may_match(&String::from_utf8_lossy(bytes));
         let prefix = keys::live_values_prefix(namespace, "");
         let key_start = prefix.len();
         let scan = RangeScan::for_prefix(Family::State, prefix)

@@ -29,6 +29,7 @@ use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
 use crate::http::response::listing;
+use crate::http::routes::text_query::fold;
 use crate::time::now;
 
 /// Maximum bytes of requests scanned for one page.
@@ -96,7 +97,7 @@ impl RequestListQuery {
             .map(parse_state)
             .transpose()?;
         let words = ctx.parameter("q").unwrap_or("").split_whitespace();
-        let words: Vec<String> = words.map(str::to_lowercase).collect();
+        let words: Vec<String> = words.map(fold).collect();
         if words.len() > MAX_WORDS {
             return Err(bad_parameter("q", "has too many words").limit(format!("{MAX_WORDS} words")));
         }
@@ -248,7 +249,7 @@ impl RequestListQuery {
         texts.extend(request.reason());
         texts.extend(request.object.as_ref().map(|object| object.name.as_str()));
         texts.extend(request.keys().map(ConfigKey::as_str));
-        let text = texts.join(" ").to_lowercase();
+        let text = fold(&texts.join(" "));
         self.words.iter().all(|word| text.contains(word))
     }
 
