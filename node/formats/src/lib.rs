@@ -38,5 +38,6 @@ pub use format::Format;
 pub use import::{Entry, ImportResult, import};
 pub use message::{Fix, Message, Severity};
 pub use parse::SourceFile;
+pub use syntax::wrappers::find_wrapper;
 pub use syntax::{SyntaxError, check_syntax};
 pub use value::{JsonError, parse_json_value};

@@ -14,6 +14,7 @@ use crate::message::{Message, Report};
 use crate::options::Options;
 use crate::read::{config_map, consul, dotenv, ini, json, properties, toml, yaml};
 use crate::resolve::{check_order, deduplicate, deduplicate_ini, merge_documents};
+use crate::syntax::wrappers::{find_wrapper, leading_wrapper, wrapper_read_as_key};
 use crate::syntax::{self, check_syntax};
 use crate::tree::{Members, Node, Path, Value};
 
@@ -147,6 +148,9 @@ fn sniff_format(text: &str) -> Result<Format, Message> {
     if yaml_marks.iter().any(|mark| start.starts_with(mark)) {
         return Ok(Format::Yaml);
     }
+    if let Some(wrapper) = leading_wrapper(text) {
+        return Err(Message::from(wrapper).suggest_raw());
+    }
     let message = Message::error("the file name does not tell the format");
     Err(message
         .suggest_option("format", "names it: dotenv, properties, json, yaml, toml or ini")
@@ -154,8 +158,16 @@ fn sniff_format(text: &str) -> Result<Format, Message> {
 }
 
 fn parse_documents(text: &str, format: Format, options: &Options, report: &mut Report) -> Result<Vec<Node>, Message> {
+    if matches!(format, Format::Properties | Format::Ini)
+        && let Some(wrapper) = wrapper_read_as_key(text)
+    {
+        return Err(Message::from(wrapper).suggest_raw());
+    }
     let documents = match format {
-        Format::Dotenv => return dotenv::read(text, options.quotes, report).map(|document| vec![document]),
+        Format::Dotenv => match dotenv::read(text, options.quotes, report) {
+            Ok(document) => Ok(vec![document]),
+            Err(error) => Err(find_wrapper(text, error.line).ok_or(error)?),
+        },
         Format::Properties => properties::read(text, options.quotes, report),
         Format::Ini => ini::read(text, options.quotes, report).map(|document| vec![document]),
         Format::Json | Format::Consul => json::read(text).map(Vec::from_iter),

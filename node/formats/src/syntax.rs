@@ -2,6 +2,7 @@
 //! `check_syntax`.
 
 pub(crate) mod hints;
+pub(crate) mod wrappers;
 
 use std::collections::BTreeSet;
 
@@ -28,6 +29,11 @@ impl SyntaxError {
     pub(crate) fn new(line: usize, message: impl Into<String>) -> Self {
         let message = message.into();
         Self { line, message }
+    }
+
+    /// Blames a wrapper around `text` instead, if there is one.
+    fn or_wrapper(self, text: &str) -> Self {
+        wrappers::find_wrapper(text, Some(self.line)).unwrap_or(self)
     }
 }
 
@@ -100,10 +106,8 @@ pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'
             }
             let start = error.range().start;
             let hint = hints::pasted_character(text, start..start).or_else(|| hints::foreign_literal(text, start));
-            Err(SyntaxError::new(
-                LineIndex::new(text).line_at(start),
-                hint.unwrap_or(message),
-            ))
+            let line = LineIndex::new(text).line_at(start);
+            Err(SyntaxError::new(line, hint.unwrap_or(message)).or_wrapper(text))
         }
     }
 }
@@ -140,7 +144,7 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
 
 /// Returns the events of a YAML stream. The caller must stop at the first error.
 pub(crate) fn yaml_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
-    parser_events(text).map(move |event| event.map_err(|error| explain_yaml_error(text, error)))
+    parser_events(text).map(move |event| event.map_err(|error| explain_yaml_error(text, error).or_wrapper(text)))
 }
 
 /// Blames an unusual space on or before the line of `error`, if the parser gets further with plain spaces.
@@ -167,10 +171,8 @@ pub(crate) fn parse_toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
     DeTable::parse(text).map(toml::Spanned::into_inner).map_err(|error| {
         let offset = error.span().map_or(0, |span| span.start);
         let hint = error.span().and_then(|span| hints::pasted_character(text, span));
-        SyntaxError::new(
-            LineIndex::new(text).line_at(offset),
-            hint.as_deref().unwrap_or(error.message()),
-        )
+        let line = LineIndex::new(text).line_at(offset);
+        SyntaxError::new(line, hint.as_deref().unwrap_or(error.message())).or_wrapper(text)
     })
 }
 

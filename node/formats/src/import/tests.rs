@@ -403,6 +403,61 @@ fn message_names_line_full_key_and_cause() {
 }
 
 #[test]
+fn wrapper_is_named_in_every_format() {
+    for (name, content) in [
+        ("a.json", "{\"a\": 1}"),
+        ("a.yaml", "a: 1"),
+        ("a.toml", "a = 1"),
+        (".env", "A=1"),
+        ("a.properties", "a=1"),
+        ("a.ini", "[s]\na = 1"),
+    ] {
+        for (before, after, line, expected) in [
+            ("```text\n", "```", 1, "Markdown code fence"),
+            ("\u{feff}\r\n~~~\r\n", "~~~", 2, "Markdown code fence"),
+            ("Here is the file:\n\n```\n", "```\nEnjoy!", 3, "Markdown code fence"),
+            ("", "```", content.lines().count() + 1, "Markdown code fence"),
+            ("cat > file <<'EOF'\n", "EOF", 1, "here-document"),
+            ("<!DOCTYPE html>\n<pre>\n", "</pre>", 1, "HTML"),
+            ("<<<<<<< HEAD\n", "=======\n>>>>>>> main", 1, "merge conflict"),
+            ("{\\rtf1\\ansi{\\fonttbl}\n", "}", 1, "rich text"),
+            ("version https://git-lfs.github.com/spec/v1\n", "", 1, "Git LFS"),
+        ] {
+            let text = format!("{before}{content}\n{after}\n");
+            let imported = import_file(name, &text, "");
+            let last = imported.messages.last().expect(&text);
+            assert!(
+                imported.has_errors() && last.text.contains(expected),
+                "{name} {text}: {last:?}"
+            );
+            assert_eq!(last.line, Some(line), "{name} {text}");
+        }
+    }
+    let unnamed = import_file("-", "```json\n{}\n```\n", "").messages;
+    assert!(unnamed[0].text.contains("Markdown code fence"), "{unnamed:?}");
+}
+
+#[test]
+fn fence_inside_a_value_is_neither_refused_nor_blamed() {
+    for (name, text) in [
+        ("a.yaml", "a: |\n  ```\n  b\n  ```\n"),
+        ("a.toml", "a = \"\"\"\n```\nb\n```\n\"\"\"\n"),
+        (".env", "a='\n```\nb\n```\n'\n"),
+        ("a.properties", "a=b\\\n```\n"),
+        ("a.ini", "a = b\n  ```\n"),
+    ] {
+        assert!(
+            values(name, text, "")["a"]
+                .as_str()
+                .is_some_and(|it| it.contains("```"))
+        );
+        let broken = import_file(name, format!("{text}[\\u\n"), "");
+        let is_blamed = broken.messages.iter().any(|message| message.text.contains("fence"));
+        assert!(broken.has_errors() && !is_blamed, "{name}: {:?}", broken.messages);
+    }
+}
+
+#[test]
 fn properties_in_another_charset_get_warning() {
     let gbk = b"g=\xc4\xe3\xba\xc3";
     assert_eq!(findings("a.properties", gbk, ""), ["warning 1 charset"]);

@@ -6,6 +6,7 @@ use std::process::Command;
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::{ConfigValue, ValueType};
+use confman_formats::find_wrapper;
 use serde_json::value::RawValue;
 
 use super::submit::{ChangeSetArgs, submit};
@@ -147,7 +148,10 @@ pub(super) fn parse_changes(
     hidden_keys: &BTreeSet<ConfigKey>,
 ) -> Result<BTreeMap<ConfigKey, Option<ConfigValue>>, String> {
     // Parse as a YAML value first: unlike a JSON value, it rejects duplicate keys.
-    let document = serde_yaml::from_str::<serde_yaml::Value>(text).map_err(|error| error.to_string())?;
+    let document = serde_yaml::from_str::<serde_yaml::Value>(text).map_err(|error| {
+        let wrapper = find_wrapper(text, error.location().map(|location| location.line()));
+        wrapper.map_or_else(|| error.to_string(), |wrapper| wrapper.to_string())
+    })?;
     if document.is_null() {
         return Ok(BTreeMap::new());
     }

@@ -5,6 +5,7 @@ use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use confman_formats::find_wrapper;
 use serde_json::Value;
 
 use crate::failure::{Failure, FailureKind};
@@ -28,8 +29,11 @@ pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
             .windows(API_VERSION_PREFIX.len())
             .any(|window| window == API_VERSION_PREFIX)
         {
-            let parsed = parse_with_kubectl(&bytes)
-                .map_err(|error| FailureKind::Usage.with_message(format!("{}: {error}", file.display())))?;
+            let parsed = parse_with_kubectl(&bytes).map_err(|error| {
+                let wrapper = find_wrapper(&String::from_utf8_lossy(&without_nuls), None);
+                let cause = wrapper.map_or_else(|| error.to_string(), |wrapper| wrapper.to_string());
+                FailureKind::Usage.with_message(format!("{}: {cause}", file.display()))
+            })?;
             objects.extend(parsed);
         }
     }
