@@ -34,7 +34,7 @@ use crate::objects::conditions;
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{BOLD, Cell, DIM, ERROR, SUCCESS, WARNING};
-use crate::text::{comma_separated, format_age, sanitize};
+use crate::text::{comma_separated, format_age, sanitize, sanitize_diff};
 
 /// Highest base version that `verify_digest` tries. No key has more versions in practice, and trying all takes well
 /// under a second.
@@ -163,7 +163,7 @@ pub(crate) fn format_fields(fields: impl IntoIterator<Item = (&'static str, Stri
 /// Sanitizes and colours the lines of a unified diff.
 pub(crate) fn colorize_diff(diff: &str) -> String {
     let mut text = String::new();
-    for line in sanitize(diff).lines() {
+    for line in sanitize_diff(diff).lines() {
         let style = match line.chars().next() {
             Some('+') => SUCCESS,
             Some('-') => ERROR,

@@ -1,12 +1,77 @@
 //! Makes untrusted text safe for a terminal or Markdown, and formats ages and sizes.
 
 use confman_translate::text::escape_unprintable;
+use icu_properties::props::{CanonicalCombiningClass, EmojiModifier, ExtendedPictographic, JoiningType};
+use icu_properties::{CodePointMapData, CodePointSetData};
 use jiff::Timestamp;
 
-/// Escapes control and invisible characters in untrusted text, keeping line breaks.
+/// The tags that follow a black flag in those of England, Scotland and Wales. Any other tags could carry hidden text.
+const FLAG_TAGS: [&str; 3] = [
+    "\u{e0067}\u{e0062}\u{e0065}\u{e006e}\u{e0067}\u{e007f}",
+    "\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}",
+    "\u{e0067}\u{e0062}\u{e0077}\u{e006c}\u{e0073}\u{e007f}",
+];
+
+/// Escapes control and invisible characters in untrusted text, keeping line breaks and those that spell a word or an
+/// emoji.
 pub(crate) fn sanitize(text: &str) -> String {
+    let (mut shown, mut start) = (String::with_capacity(text.len()), 0);
+    for (at, _) in text.char_indices() {
+        if let Some(kept) = spelling_prefix(&text[..at], &text[at..]) {
+            shown.push_str(&sanitize_diff(&text[start..at]));
+            shown.push_str(kept);
+            start = at + kept.len();
+        }
+    }
+    shown + &sanitize_diff(&text[start..])
+}
+
+/// Like [`sanitize`], but escapes every invisible character. Many terminals draw a word alike with and without its
+/// joiner, so a reviewer could not see that change.
+pub(crate) fn sanitize_diff(text: &str) -> String {
     let lines: Vec<_> = text.split('\n').map(escape_unprintable).collect();
     lines.join("\n")
+}
+
+/// Returns the invisible start of `rest` if, after `before`, it is part of a word or an emoji.
+fn spelling_prefix<'t>(before: &str, rest: &'t str) -> Option<&'t str> {
+    let mut characters = rest.chars();
+    let (character, next) = (characters.next()?, characters.next());
+    let is_pictograph = |it: char| CodePointSetData::new::<ExtendedPictographic>().contains(it);
+    let is_kept = match character {
+        '\u{200c}' => is_inside_word(before, next),
+        '\u{200d}' => {
+            let emoji = before.strip_suffix('\u{fe0f}').unwrap_or(before);
+            let is_skin_tone = |it: char| CodePointSetData::new::<EmojiModifier>().contains(it);
+            let follows_emoji = emoji.ends_with(is_pictograph) || emoji.ends_with(is_skin_tone);
+            (follows_emoji && next.is_some_and(is_pictograph)) || is_inside_word(before, next)
+        }
+        '\u{fe0e}' | '\u{fe0f}' => {
+            let is_key = |it: char| matches!(it, '0'..='9' | '#' | '*');
+            before.ends_with(is_pictograph) || (before.ends_with(is_key) && next == Some('\u{20e3}'))
+        }
+        _ if before.ends_with('\u{1f3f4}') => return FLAG_TAGS.into_iter().find(|tags| rest.starts_with(*tags)),
+        _ => false,
+    };
+    is_kept.then(|| &rest[..character.len_utf8()])
+}
+
+/// Returns whether a joiner between `before` and `next` is beside a virama, as in Indic scripts, or between letters of
+/// a cursive script such as Arabic.
+fn is_inside_word(before: &str, next: Option<char>) -> bool {
+    let is_virama =
+        |it: char| CodePointMapData::<CanonicalCombiningClass>::new().get(it) == CanonicalCombiningClass::Virama;
+    let joining = |it: char| CodePointMapData::<JoiningType>::new().get(it);
+    let cursive = [
+        JoiningType::DualJoining,
+        JoiningType::LeftJoining,
+        JoiningType::RightJoining,
+    ];
+    let is_cursive = |it: char| cursive.contains(&joining(it));
+    let without_marks = before.trim_end_matches(|it: char| joining(it) == JoiningType::Transparent);
+    before.ends_with(is_virama)
+        || next.is_some_and(is_virama)
+        || (without_marks.ends_with(is_cursive) && next.is_some_and(is_cursive))
 }
 
 pub(crate) fn longest_backtick_run(text: &str) -> usize {
@@ -68,6 +133,46 @@ mod tests {
     fn sanitize_escapes_control_characters_and_keeps_newlines() {
         assert_eq!(sanitize("ok\u{1b}[2K\rgone"), "ok\\u{1b}[2K\\rgone");
         assert_eq!(sanitize("a:\n\tb\u{e0020}\n"), "a:\n\tb\\u{e0020}\n");
+    }
+
+    #[test]
+    fn words_and_emoji_are_kept_except_in_diffs() {
+        for typed in [
+            "می\u{200c}خواهم",
+            "روز\u{200c}ها",
+            "خانه\u{654}\u{200c}ما",
+            "क्\u{200d}ष",
+            "അവന്\u{200d}",
+            "র\u{200d}\u{9cd}য",
+            "👩\u{1f3fd}\u{200d}💻",
+            "❤\u{fe0f}\u{200d}🔥",
+            "1\u{fe0f}\u{20e3}",
+            &format!("\u{1f3f4}{}", FLAG_TAGS[1]),
+        ] {
+            assert_eq!(
+                sanitize(&format!("\r{typed} \u{202e}")),
+                format!("\\r{typed} \\u{{202e}}")
+            );
+            assert!(sanitize_diff(typed).contains("\\u{"), "{typed}");
+        }
+    }
+
+    #[test]
+    fn invisible_characters_that_spell_nothing_are_escaped() {
+        for hidden in [
+            "ad\u{200c}min",
+            "1\u{200d}0",
+            "1\u{fe0f}0",
+            "\u{200c}می\u{200c}",
+            "می\u{200c}\u{200c}خواهم",
+            "می\u{200b}خوا\u{200f}هم",
+            "۱\u{200c}۰",
+            "🎉\u{200d}a",
+            "🎉\u{fe01}\u{fe0f}",
+            "\u{1f3f4}\u{e0068}\u{e0069}\u{e007f}",
+        ] {
+            assert_eq!(sanitize(hidden), escape_unprintable(hidden));
+        }
     }
 
     #[test]

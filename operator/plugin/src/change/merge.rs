@@ -10,7 +10,7 @@ use crate::change::view::EffectiveView;
 use crate::client::nodes::{NodeConnection, parse_value};
 use crate::failure::Failure;
 use crate::output::print_notice;
-use crate::text::sanitize;
+use crate::text::{sanitize, sanitize_diff};
 
 /// A change of a key that was published after an edit began, and that cannot be merged with it.
 pub(crate) struct Conflict {
@@ -46,7 +46,7 @@ pub(crate) async fn onto_live(
         MergeOutcome::Conflict => {
             let diff = render_full(&result.diff);
             return Ok(Some(Conflict {
-                description: sanitize(&format!("{key} was changed by {author}:\n{}\n", diff.trim_end())),
+                description: sanitize_diff(&format!("{key} was changed by {author}:\n{}\n", diff.trim_end())),
                 partial: merged,
             }));
         }

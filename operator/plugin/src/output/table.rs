@@ -3,6 +3,7 @@
 use std::fmt;
 
 use anstyle::{AnsiColor, Style};
+use confman_api::text::is_invisible;
 
 use crate::text::sanitize;
 
@@ -35,6 +36,10 @@ impl Cell {
             style,
         }
     }
+
+    fn width(&self) -> usize {
+        self.text.chars().filter(|character| !is_invisible(*character)).count()
+    }
 }
 
 impl<T: AsRef<str>> From<T> for Cell {
@@ -66,15 +71,15 @@ impl fmt::Display for Table {
         let columns = self.rows.iter().map(Vec::len).max().unwrap_or_default();
         let width = |column: usize| {
             let cells = self.rows.iter().filter_map(|row| row.get(column));
-            cells.map(|cell| cell.text.chars().count()).max().unwrap_or_default()
+            cells.map(Cell::width).max().unwrap_or_default()
         };
         let widths: Vec<_> = (0..columns).map(width).collect();
         for row in &self.rows {
             let last = row.iter().rposition(|cell| !cell.text.is_empty()).unwrap_or_default();
-            for (column, Cell { text, style }) in row.iter().enumerate().take(last + 1) {
+            for (column, cell @ Cell { text, style }) in row.iter().enumerate().take(last + 1) {
                 write!(formatter, "{style}{text}{style:#}")?;
                 if column < last {
-                    let padding = widths[column] - text.chars().count();
+                    let padding = widths[column] - cell.width();
                     write!(formatter, "{:padding$}{COLUMN_GAP}", "")?;
                 }
             }

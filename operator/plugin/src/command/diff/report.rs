@@ -6,7 +6,7 @@ use crate::output::warnings;
 use crate::request::approvals::describe_native;
 use crate::request::difference::format_impact;
 use crate::request::{admin_clause, colorize_diff, format_effective_changes};
-use crate::text::{code_span, longest_backtick_run, sanitize};
+use crate::text::{code_span, longest_backtick_run, sanitize, sanitize_diff};
 
 /// Character budget shared by all code blocks. A GitHub comment is limited to 65536 characters.
 const MAX_MARKDOWN_CHARS: usize = 50_000;
@@ -87,7 +87,7 @@ pub(super) fn render_markdown(plans: &[ObjectPlan]) -> String {
 
 /// Wraps `content` in a code block that it cannot break out of, truncated to the remaining `budget`. `None` if empty.
 fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<String> {
-    let content = Some(sanitize(content.trim_end())).filter(|content| !content.is_empty())?;
+    let content = Some(sanitize_diff(content.trim_end())).filter(|content| !content.is_empty())?;
     let shown: String = content.chars().take(*budget).collect();
     *budget -= shown.chars().count();
     let fence = "`".repeat(longest_backtick_run(&shown).max(2) + 1);
