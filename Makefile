@@ -250,7 +250,7 @@ clients: build ## Read a node with real Consul and Azure clients, and compare it
 ##@ Benchmarks
 
 .PHONY: bench
-bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd for comparison (45 minutes, after a release build)
+bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd and Consul for comparison (CONSUL=PATH; 50 minutes, after a release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(LOAD) compare --report docs/reference/benchmarks
@@ -259,10 +259,18 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd f
 	@$(LOAD) activity
 	@$(LOAD) views
 	@ulimit -n hard; $(LOAD) pods
+	@ulimit -n hard; consul=$${CONSUL:-$$(e2e/scripts/tool --path consul)}; $(LOAD) consul --consul "$$consul"
+	@$(LOAD) large-reads
+	@if command -v valgrind >/dev/null; then $(LOAD) instructions; else echo "skipped, needs valgrind: load instructions"; fi
 	@$(LOAD) memory
 	@$(LOAD) memory --nodes 3
 	@if [[ $$EUID -eq 0 ]]; then $(LOAD) memory --cgroup-mib 512; else echo "skipped, needs root: load memory --cgroup-mib 512"; fi
 	@if [[ $$EUID -eq 0 ]]; then $(LOAD) limits --cgroup-mib 256 && $(LOAD) limits --cgroup-mib 512; else $(LOAD) limits; fi
+
+.PHONY: bench-instructions
+bench-instructions: prepare ## Count a node's instructions per write and read with valgrind (KEEP=DIR keeps the profiles; release build)
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+	@$(LOAD) instructions $(if $(KEEP),--keep "$(KEEP)")
 
 .PHONY: bench-node
 bench-node: prepare ## Benchmark validation, authorization, paging and watches on one node (release build)

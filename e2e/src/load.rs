@@ -1,5 +1,5 @@
-//! Benchmarks: runs the same load, bounded in time and operation count, against Confman, etcd and a bare HTTP server,
-//! and measures how a node scales with keys and watches.
+//! Benchmarks: runs the same load, bounded in time and operation count, against Confman, etcd, Consul and a bare HTTP
+//! server, and measures how a node scales with keys and watches.
 
 pub mod activity;
 mod application;
@@ -8,12 +8,15 @@ mod cgroup;
 pub mod change_sets;
 mod clients;
 pub mod compare;
+pub mod consul;
 pub mod cpu;
 pub mod drive;
 pub mod etcd;
 pub mod growth;
 pub mod http;
 pub mod http2;
+pub mod instructions;
+pub mod large_reads;
 pub mod large_state;
 pub mod limits;
 pub mod memory;
@@ -27,6 +30,7 @@ pub mod report;
 pub mod retention;
 pub mod views;
 pub mod watches;
+mod wrapper;
 
 use anyhow::Context as _;
 

@@ -1,13 +1,17 @@
-//! `load`: the benchmarks. Compares Confman's throughput with etcd and a bare HTTP server, on one machine in one run.
+//! `load`: the benchmarks. Compares Confman's throughput with etcd, Consul and a bare HTTP server, on one machine in
+//! one run.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use clap::{Parser, Subcommand};
 use confman_e2e::harness::nodes;
-use confman_e2e::load::compare::{Findings, LoadOptions, STALE_READS, System, TASKS, Target, WRITES};
+use confman_e2e::load::compare::{Findings, LoadOptions, STALE_READS, System, TASKS, Target, WRITE_TASKS, WRITES};
+use confman_e2e::load::consul::{self, ConsulOptions};
 use confman_e2e::load::cpu::{self, CpuOptions};
 use confman_e2e::load::growth::{self, GrowthOptions};
+use confman_e2e::load::instructions::{self, InstructionOptions};
+use confman_e2e::load::large_reads::{self, LargeReadOptions};
 use confman_e2e::load::{
     activity, bare, change_sets, limits, memory, pages, pods, report, retention, scratch_dir, views, watches,
 };
@@ -25,7 +29,13 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Confman, etcd and a bare HTTP server, in alternating rounds; what `make bench` runs.
-    Compare(LoadOptions),
+    Compare {
+        #[command(flatten)]
+        load: LoadOptions,
+        /// Measures only direct and reviewed writes, against etcd's writes.
+        #[arg(long)]
+        writes_only: bool,
+    },
     /// Authenticated stale reads of Confman compared with the bare server, in alternating rounds.
     Reads(LoadOptions),
     /// Writes of Confman and etcd, in alternating rounds.
@@ -43,6 +53,12 @@ enum Command {
     },
     /// CPU time per operation of several builds of the node, in alternating rounds.
     Cpu(CpuOptions),
+    /// Instructions per operation of one node, counted by callgrind. Needs valgrind.
+    Instructions(InstructionOptions),
+    /// Reads and long polls of Confman and Consul, in alternating rounds. Needs one open file per long poll.
+    Consul(ConsulOptions),
+    /// Reads of 200 values of 1 MB from a node as shipped, compared with one that keeps freed memory.
+    LargeReads(LargeReadOptions),
     /// etcd alone.
     Etcd(LoadOptions),
     /// Scaling with the number of nodes, value size and number of keys.
@@ -128,7 +144,11 @@ async fn main() -> anyhow::Result<()> {
             drop(dir);
             return bare::serve(port, body_bytes).await;
         }
-        Command::Compare(load) => (
+        Command::Compare {
+            load,
+            writes_only: true,
+        } => ("writes", load, &WRITE_TASKS[..], &[System::Confman, System::Etcd][..]),
+        Command::Compare { load, .. } => (
             "comparison",
             load,
             &TASKS[..],
@@ -148,6 +168,17 @@ async fn main() -> anyhow::Result<()> {
         Command::Confman { load, .. } => ("confman", load, &TASKS[..], &[System::Confman][..]),
         Command::Etcd(load) => ("etcd", load, &TASKS[..], &[System::Etcd][..]),
         Command::Cpu(options) => return cpu::measure(&options, dir.path()).await.map(|table| print(&table)),
+        Command::Instructions(options) => {
+            return instructions::measure(&options, dir.path())
+                .await
+                .map(|table| print(&table));
+        }
+        Command::Consul(options) => return consul::measure(&options, dir.path()).await.map(|table| print(&table)),
+        Command::LargeReads(options) => {
+            return large_reads::measure(&options, dir.path())
+                .await
+                .map(|table| print(&table));
+        }
         Command::Growth(growth) => {
             let growth_report = growth::measure(&growth, dir.path(), print).await?;
             print(&growth_report.to_markdown());

@@ -8,6 +8,8 @@ use serde_json::Value;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpSocket, TcpStream};
 
+const MAX_CHUNKED_BYTES: usize = 64 << 20;
+
 pub async fn connect(address: &str) -> anyhow::Result<TcpStream> {
     let stream = TcpStream::connect(address).await;
     let stream = stream.with_context(|| format!("connect to {address}"))?;
@@ -50,12 +52,36 @@ impl Connection {
 
     pub async fn send(&mut self, request: &[u8]) -> anyhow::Result<(u16, &[u8])> {
         let status = self.send_for_status(request).await?;
-        let is_chunked = self.header("transfer-encoding").is_some();
-        anyhow::ensure!(!is_chunked, "a chunked answer was not expected");
+        if self.header("transfer-encoding").is_some() {
+            let length = self.read_chunks().await?;
+            return Ok((status, &self.body[..length]));
+        }
         let length = self.header("content-length").map_or(Ok(0), str::parse);
         self.body.resize(length.context("content-length is no number")?, 0);
         self.stream.read_exact(&mut self.body).await.context("read the body")?;
         Ok((status, &self.body))
+    }
+
+    /// Reads a chunked body without trailers into the start of `self.body`, and returns its length.
+    async fn read_chunks(&mut self) -> anyhow::Result<usize> {
+        let (mut length, mut line) = (0_usize, String::new());
+        loop {
+            line.clear();
+            self.stream.read_line(&mut line).await.context("read a chunk's size")?;
+            let size = usize::from_str_radix(line.trim_end(), 16).context("a chunk's size is no number")?;
+            let end = length.saturating_add(size);
+            anyhow::ensure!(end <= MAX_CHUNKED_BYTES, "a chunked answer is too long");
+            if self.body.len() < end {
+                self.body.resize(end, 0);
+            }
+            let chunk = &mut self.body[length..end];
+            self.stream.read_exact(chunk).await.context("read a chunk")?;
+            self.stream.read_line(&mut line).await.context("read a chunk's end")?;
+            if size == 0 {
+                return Ok(length);
+            }
+            length = end;
+        }
     }
 
     /// Sends a raw request and returns the response's status, leaving the body unread.
@@ -110,4 +136,25 @@ pub async fn get(address: &str, api_key: &str, path: &str) -> anyhow::Result<Val
     };
     let response = tokio::time::timeout(Duration::from_secs(20), exchange).await;
     response.with_context(|| format!("{path}: no answer in time"))?
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpListener;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn chunked_bodies_are_joined_and_leave_the_connection_usable() -> anyhow::Result<()> {
+        let listener = TcpListener::bind("127.0.0.1:0").await?;
+        let mut connection = Connection::open(&listener.local_addr()?.to_string()).await?;
+        let (mut server, _) = listener.accept().await?;
+        for (chunks, body) in [("2\r\nab\r\na\r\n0123456789\r\n", "ab0123456789"), ("1\r\nc\r\n", "c")] {
+            let response = format!("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n{chunks}0\r\n\r\n");
+            server.write_all(response.as_bytes()).await?;
+            let answer = connection.send(b"GET / HTTP/1.1\r\n\r\n").await?;
+            assert_eq!(answer, (200, body.as_bytes()));
+        }
+        Ok(())
+    }
 }

@@ -1,6 +1,7 @@
 //! A simulated application for benchmarks: values in three nested namespaces, and a `ServiceAccount` with one token per
 //! pod.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow};
@@ -110,7 +111,23 @@ pub(super) async fn fill(nodes: &LocalNodes, root: &str, keys: u64) -> anyhow::R
 /// A client that sends prepared requests round-robin.
 pub(super) struct Reader {
     pub(super) connection: Connection,
-    pub(super) requests: std::sync::Arc<[String]>,
+    pub(super) requests: Arc<[String]>,
+}
+
+/// Opens `clients` readers, each with its own connection.
+pub(super) async fn open_readers(
+    address: &str,
+    requests: &Arc<[String]>,
+    clients: usize,
+) -> anyhow::Result<Vec<Reader>> {
+    let mut readers = Vec::with_capacity(clients);
+    for _ in 0..clients {
+        readers.push(Reader {
+            connection: Connection::open(address).await?,
+            requests: Arc::clone(requests),
+        });
+    }
+    Ok(readers)
 }
 
 impl Client for Reader {

@@ -1,9 +1,10 @@
 //! Runs a node under a real memory limit.
 
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+
+use super::wrapper;
 
 /// A memory cgroup for one process; removed on drop. Creating one needs root.
 pub(super) struct Cgroup(PathBuf);
@@ -30,16 +31,8 @@ impl Cgroup {
 
     /// Writes a wrapper script to `dir` that runs `binary` in this cgroup, and returns its path.
     pub(super) fn wrap(&self, binary: &Path, dir: &Path) -> anyhow::Result<PathBuf> {
-        std::fs::create_dir_all(dir)?;
-        // Use symlinks, so that no path needs quoting.
-        std::os::unix::fs::symlink(binary, dir.join("program"))?;
+        let script = wrapper::write(binary, dir, "echo $$ >\"${0%/*}/cgroup/cgroup.procs\"\nexec")?;
         std::os::unix::fs::symlink(&self.0, dir.join("cgroup"))?;
-        let script = dir.join("limited");
-        std::fs::write(
-            &script,
-            "#!/bin/sh -e\necho $$ >\"${0%/*}/cgroup/cgroup.procs\"\nexec \"${0%/*}/program\" \"$@\"\n",
-        )?;
-        std::fs::set_permissions(&script, std::fs::Permissions::from_mode(0o755))?;
         Ok(script)
     }
 }

@@ -30,14 +30,18 @@ pub enum Task {
 
 pub const WRITES: Task = Task::Each(Operation::Put, report::PUT, &[1, 64, 256, 1024]);
 pub const STALE_READS: Task = Task::Each(Operation::GetStale, "get stale", &[64, 256]);
+const HTTP2_WRITES: Task = Task::OverHttp2(Operation::Put, report::PUT, &[1, 64, 256, 1024]);
+const REVIEWED_WRITES: Task = Task::Publish(&[256]);
+/// The members of [`TASKS`] that write.
+pub const WRITE_TASKS: [Task; 3] = [WRITES, HTTP2_WRITES, REVIEWED_WRITES];
 pub const TASKS: [Task; 7] = [
     WRITES,
-    Task::OverHttp2(Operation::Put, report::PUT, &[1, 64, 256, 1024]),
+    HTTP2_WRITES,
     STALE_READS,
     Task::OverHttp2(Operation::GetStale, "get stale", &[64, 256]),
     Task::Each(Operation::GetLinearizable, "get linearizable", &[64, 256]),
     Task::OverHttp2(Operation::GetLinearizable, "get linearizable", &[64, 256]),
-    Task::Publish(&[256]),
+    REVIEWED_WRITES,
 ];
 
 #[derive(Clone, Copy, Debug)]

@@ -119,10 +119,7 @@ async fn take_sample<C: Client>(plan: Plan, clients: Vec<C>, first: u64, nodes: 
         warm_up: Duration::ZERO,
         ..plan
     };
-    let measured = drive(plan, clients, first).await?;
-    if let Some(failure) = &measured.first_failure {
-        anyhow::bail!("{} operations failed, first: {failure}", measured.failures);
-    }
+    let measured = drive(plan, clients, first).await?.without_failures()?;
     let operations = f64::from(u32::try_from(measured.operations)?);
     Ok(Sample {
         cpu_micros: cpu_time().saturating_sub(before).as_secs_f64() * 1e6 / operations,

@@ -56,6 +56,14 @@ impl Measurement {
         operations / self.elapsed.as_secs_f64()
     }
 
+    /// Fails if any operation did.
+    pub(super) fn without_failures(self) -> anyhow::Result<Self> {
+        if let Some(failure) = &self.first_failure {
+            anyhow::bail!("{} operations failed, first: {failure}", self.failures);
+        }
+        Ok(self)
+    }
+
     /// Adds the results of another run of the same plan.
     pub fn merge(&mut self, other: &Self) -> anyhow::Result<()> {
         self.operations += other.operations;

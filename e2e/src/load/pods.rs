@@ -30,23 +30,32 @@ async fn prepare(dir: &Path, nodes: usize, pods: usize) -> anyhow::Result<(Local
 }
 
 /// Connects from the loopback address of pod number `pod`.
-async fn connect(pod: usize, address: &str) -> anyhow::Result<Connection> {
+pub(super) async fn connect(pod: usize, address: &str) -> anyhow::Result<Connection> {
     let source = Ipv4Addr::from(u32::from(Ipv4Addr::new(127, 1, 0, 1)) + u32::try_from(pod)?);
     Connection::open_from(source.into(), address).await
 }
 
-/// Waits for all pods, and summarises how long after `started` the last one was served and how many failed.
-async fn summarise_pods(
+/// Waits for all pods; returns how long after `started` the last one was served, and the errors of those that failed.
+pub(super) async fn wait_for_pods(
     pods: JoinSet<anyhow::Result<(Instant, Connection)>>,
     started: Instant,
-) -> anyhow::Result<String> {
+) -> anyhow::Result<(Duration, Vec<anyhow::Error>)> {
     let results = timeout(RESPONSE_TIMEOUT, pods.join_all())
         .await
         .context("some pods got no answer")?;
     let last = results.iter().flatten().map(|(at, _)| *at).max().unwrap_or(started);
-    let errors: Vec<_> = results.iter().filter_map(|pod| pod.as_ref().err()).collect();
+    let errors = results.into_iter().filter_map(Result::err).collect();
+    Ok((last.duration_since(started), errors))
+}
+
+/// The result of [`wait_for_pods`] as a table cell.
+async fn summarise_pods(
+    pods: JoinSet<anyhow::Result<(Instant, Connection)>>,
+    started: Instant,
+) -> anyhow::Result<String> {
+    let (elapsed, errors) = wait_for_pods(pods, started).await?;
     let first = errors.first().map(|error| format!(" (first: {error:#})"));
-    let (first, seconds) = (first.unwrap_or_default(), last.duration_since(started).as_secs_f64());
+    let (first, seconds) = (first.unwrap_or_default(), elapsed.as_secs_f64());
     Ok(format!("{seconds:.2} s, {} errors{first}", errors.len()))
 }
 

@@ -192,6 +192,14 @@ pub fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     lines.map(|cells| line(&cells)).collect()
 }
 
+/// `None` if there are no figures.
+pub(super) fn median(figures: impl Iterator<Item = f64>) -> Option<f64> {
+    let mut sorted: Vec<_> = figures.collect();
+    sorted.sort_by(f64::total_cmp);
+    let last = sorted.len().checked_sub(1)?;
+    Some(f64::midpoint(sorted[last / 2], sorted[sorted.len() / 2]))
+}
+
 fn latency_ms(measured: &Measurement, quantile: f64) -> f64 {
     // Latencies are capped at 60 s, so the microseconds are exact in an `f64`.
     #[expect(clippy::cast_precision_loss, reason = "at most 6 * 10^7")]

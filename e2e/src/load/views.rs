@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::application::{self, ACCEPT_DOTENV, Reader, ServiceAccount, VALUE_BYTES, get_request};
+use super::application::{self, ACCEPT_DOTENV, ServiceAccount, VALUE_BYTES, get_request};
 use super::drive::{Client, Plan, drive};
 use super::etcd::{self, LocalEtcd};
 use super::http::Operation;
@@ -27,20 +27,11 @@ const PLAN: Plan = Plan {
 };
 
 async fn measure_throughput(clients: Vec<impl Client>) -> anyhow::Result<f64> {
-    let measured = drive(PLAN, clients, 0).await?;
-    anyhow::ensure!(measured.failures == 0, "a read failed: {:?}", measured.first_failure);
-    Ok(measured.per_second())
+    Ok(drive(PLAN, clients, 0).await?.without_failures()?.per_second())
 }
 
 async fn measure_reads(address: &str, requests: &Arc<[String]>) -> anyhow::Result<f64> {
-    let mut readers = Vec::new();
-    for _ in 0..CLIENTS {
-        readers.push(Reader {
-            connection: Connection::open(address).await?,
-            requests: Arc::clone(requests),
-        });
-    }
-    measure_throughput(readers).await
+    measure_throughput(application::open_readers(address, requests, CLIENTS).await?).await
 }
 
 async fn response_size(address: &str, request: &str) -> anyhow::Result<usize> {
