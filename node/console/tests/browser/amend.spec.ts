@@ -1,4 +1,6 @@
 // The second round of a review: amending, merging, and the conversation over all revisions.
+import { setTimeout } from "node:timers/promises";
+
 import { expect, type Page } from "@playwright/test";
 
 import { button, diffOf, expectState, region, test, visit } from "../support/fixtures";
@@ -20,6 +22,11 @@ async function comment(page: Page, text: string): Promise<void> {
   await page.getByLabel("Comment", { exact: true }).fill(text);
   await button(page, /^Comment( only)?$/).click();
   await expect(region(page, "Timeline")).toContainText(text);
+}
+
+/** Lets every other read overtake those of `resource`, as on a busy node. */
+async function delay(page: Page, resource: string): Promise<void> {
+  await page.route(new RegExp(`/api/v1/${resource}`), (route) => setTimeout(1000).then(() => route.continue()));
 }
 
 test("two people question, amend, merge and approve without losing a comment or a line", async ({ node, open }) => {
@@ -106,3 +113,40 @@ test("a stale draft is merged, and amending its request keeps its secret", async
   await visit(page, "/edit/shop");
   await expect(page.getByText("drop a file here")).toBeVisible();
 });
+
+test("amending merges with the live value, not with one that was read earlier", async ({ node, open }) => {
+  await node.createNamespace("/shop", { roles });
+  await node.publish("/shop", { text: file() });
+  const page = await open("dan", "/edit/shop?key=text");
+  await page.getByLabel("Value of text").fill(file({ 2: 2 }));
+  await submit(page);
+  await node.publish("/shop", { text: file({ 17: 3 }) });
+  await expectState(page, "Outdated");
+  await delay(page, "effective");
+  await button(page, "Amend").click();
+  await expect(region(page, "text")).toContainText("Merged with the change by dev/ada");
+});
+
+for (const resource of ["effective", "drafts", "namespaces"]) {
+  test(`an edit from the list waits for a slow read of /${resource}`, async ({ node, open }) => {
+    await node.createNamespace("/shop", { roles });
+    await node.publish("/shop", { text: "old" });
+    const page = await open("dan", "/browse/shop");
+    // Without events, the list stays as it is.
+    await page.route(/\/api\/v1\/watch/, () => undefined);
+    await page.reload();
+    const edit = page.getByRole("row", { name: "text" }).getByRole("link", { name: "Edit" });
+    await expect(edit).toBeVisible();
+    await node.publish("/shop", { text: "new" });
+    await node.call("dan", "PUT", "/drafts/shop/other", "drafted");
+    const schema = { inline: JSON.stringify({ properties: { text: { description: "The greeting." } } }) };
+    await node.call("ada", "PUT", "/namespaces/shop:schema", { schema });
+    await delay(page, resource);
+    await edit.click();
+    // What the editor shows first is what its edits begin with.
+    await expect(region(page, "text")).toBeVisible();
+    expect(await region(page, "other").count()).toBe(1);
+    expect(await region(page, "text").innerText()).toContain("The greeting.");
+    await expect(page.getByLabel("Value of text")).toHaveText("new");
+  });
+}

@@ -6,6 +6,7 @@ import { type ReactNode, useEffect, useEffectEvent, useMemo, useRef, useState } 
 import { ApiError, hasStatus } from "../../api/client";
 import { cachedDrafts } from "../../api/drafts";
 import { useConfigSets, useNamespaces, useValues } from "../../api/queries";
+import { useIsReread } from "../../api/reread";
 import type { ConfigSet, Draft, EffectiveValue, KeyChange, PublishRequest, Submission } from "../../api/types";
 import { TYPING_PAUSE_MS, useDryRun } from "../../api/writes";
 import { useLogin, useRefusal } from "../../auth/login";
@@ -60,6 +61,8 @@ export function EditPage({ namespace }: { namespace: string }): ReactNode {
   const namespaces = useNamespaces();
   const schemas = useHints(namespace);
   const refusal = useRefusal(namespace, "editor");
+  // An edit keeps the value, version, draft and type with which it began.
+  const isCurrent = [useIsReread(values), useIsReread(state.drafts), useIsReread(namespaces)].every(Boolean);
   const live = useMemo(() => new Map(values.data?.items.map((value) => [value.key, value])), [values.data]);
   if (hasStatus(values.error, 400, 404)) {
     return <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>;
@@ -71,8 +74,8 @@ export function EditPage({ namespace }: { namespace: string }): ReactNode {
       </Empty>
     );
   }
-  if (!state.isLoaded || namespaces.isPending || schemas.isPending)
-    return <Pending query={values.error ? values : state.drafts} />;
+  if (!isCurrent || !state.isLoaded || schemas.isPending)
+    return <Pending query={[values, namespaces].find(({ error }) => error) ?? state.drafts} />;
   return <Editor namespace={namespace} live={live} hints={schemas.hints} state={state} />;
 }
 
