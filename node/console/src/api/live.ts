@@ -1,5 +1,6 @@
 // Keeps what is on the screen current: events of the watch API mark queries as stale.
 import { useDocumentVisibility } from "@mantine/hooks";
+import type { Query } from "@tanstack/react-query";
 import { createParser, type EventSourceMessage } from "eventsource-parser";
 import { useEffect, useState } from "react";
 
@@ -18,7 +19,7 @@ const MAX_POSTPONEMENTS = 25;
 
 let changes: { kinds: Set<string>; namespaces: Set<string> } | undefined;
 let postponed = 0;
-/** Queries that began before a stream did. No event tells what changed in between. */
+/** Queries that began before a stream did, or that a refresh could not restart. No event tells what they missed. */
 const unwatched = new Set<string>();
 
 function refresh(): void {
@@ -30,15 +31,21 @@ function refresh(): void {
     return;
   }
   [changes, postponed] = [undefined, 0];
-  void queryClient.invalidateQueries({
-    predicate: ({ queryKey: [kind, path], queryHash }) => {
-      if (kind === "workflow" || kinds.has("governance") || unwatched.has(queryHash)) return true;
-      const isRelated = (changed: string): boolean =>
-        typeof path === "string" && (isWithin(path, changed) || isWithin(changed, path));
-      return kind === "values" && [...namespaces].some(isRelated);
-    },
-  });
+  const predicate = ({ queryKey: [kind, path], queryHash }: Query): boolean => {
+    if (kind === "workflow" || kinds.has("governance") || unwatched.has(queryHash)) return true;
+    const isRelated = (changed: string): boolean =>
+      typeof path === "string" && (isWithin(path, changed) || isWithin(changed, path));
+    return kind === "values" && [...namespaces].some(isRelated);
+  };
+  // Invalidating restarts neither a first read nor one that no page shows, and its answer would count as current.
+  const unfinished = queryClient
+    .getQueryCache()
+    .findAll({ predicate, fetchStatus: "fetching" })
+    .filter((query) => query.state.data === undefined || !query.isActive());
+  void queryClient.invalidateQueries({ predicate });
   unwatched.clear();
+  for (const { queryHash } of unfinished) unwatched.add(queryHash);
+  if (unfinished.length > 0) noteChange("workflow");
 }
 
 function noteChange(kind: string, namespace?: string): void {

@@ -133,3 +133,23 @@ test("a change between a page's first read and the start of its watch is shown",
   release();
   await expect(row).toContainText("db-2");
 });
+
+test("a change during a page's first read is shown, however long that read takes", async ({ node, open }) => {
+  await node.createNamespace("/late");
+  await node.publish("/late", { host: "db-1" });
+  const page = await open("ada", "/");
+  await page.route(
+    /\/api\/v1\/effective\/late/,
+    async (route) => {
+      const response = await route.fetch();
+      // The page waits for reads that are under way, but in the end it refreshes the others.
+      const refreshed = page.waitForRequest(/\/api\/v1\/drafts\/late/);
+      await node.publish("/late", { host: "db-2" });
+      await refreshed;
+      await route.fulfill({ response });
+    },
+    { times: 1 },
+  );
+  await page.evaluate(() => history.pushState(null, "", "/ui/browse/late"));
+  await expect(page.getByRole("row", { name: "host" })).toContainText("db-2");
+});
