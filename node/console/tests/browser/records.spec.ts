@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 
-import { button, expectState, region, test, visit } from "../support/fixtures";
+import { button, expectState, loadAllPages, region, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 
 test("an author finds questions, rejections and conflicts in the inbox until they are dealt with", async ({
@@ -45,11 +45,9 @@ test("history, audit and activity say who changed a key and why", async ({ node,
   await inspect(page, "history-authors");
 
   await visit(page, "/audit?namespace=/shop&key=pool");
-  await expect(region(page, "Events").locator(".label")).toHaveText([
-    "config.published",
-    "request.approved",
-    "request.submitted",
-  ]);
+  const actions = region(page, "Events").locator(".label");
+  await loadAllPages(page, actions, 3);
+  await expect(actions).toHaveText(["config.published", "request.approved", "request.submitted"]);
 
   await visit(page, "/activity/shop");
   const changes = page.getByRole("article");
@@ -60,7 +58,7 @@ test("history, audit and activity say who changed a key and why", async ({ node,
   await expect(page.getByText("No matching changes")).toBeVisible();
   await page.getByLabel("Key", { exact: true }).clear();
   await page.getByLabel("Author").fill("ada");
-  await expect(changes).toHaveCount(2);
+  await loadAllPages(page, changes, 2);
 
   // Another request for the same keys is no revert.
   await node.submit("/shop", { timeout: 4, retries: 3 });
@@ -106,8 +104,8 @@ test("a change of settings shows what it means, also after it is closed", async 
   await node.call("ada", "PUT", "/namespaces/shop:workflow", { workflow: { minApprovers: 2, maxUndoWindow: "2h" } });
   for (const [screen, path] of Object.entries({ activity: "/activity/shop", audit: "/audit?namespace=/shop" })) {
     await visit(page, path);
+    await loadAllPages(page, page.getByRole("main").filter({ hasText: difference }), 1);
     await expect(page.getByRole("main")).toContainText("Approvals for each request1 → 2");
-    await expect(page.getByRole("main")).toContainText(difference);
     await inspect(page, `${screen}-settings`);
   }
 });
