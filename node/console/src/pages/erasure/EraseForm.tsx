@@ -1,4 +1,4 @@
-import { Button, Checkbox, NativeSelect } from "@mantine/core";
+import { Checkbox, NativeSelect } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { useLocation } from "wouter";
@@ -7,6 +7,7 @@ import { requestErasure, useErasurePlan } from "../../api/erasures";
 import { queryClient, useNamespace, useNamespaces } from "../../api/queries";
 import type { ErasureTarget } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
+import { DialogFooter } from "../../components/DialogFooter";
 import { ErrorAlert, Notice, Pending } from "../../components/states";
 import { Name } from "../../components/Visible";
 import { widerScope } from "../../erasure";
@@ -72,20 +73,15 @@ export function EraseForm({ namespace, target, keys = [], onClose }: Props): Rea
       )}
       {plan.data && !plan.error ? <Plan plan={plan.data} /> : <Pending query={plan} />}
       <ErrorAlert error={submit.error} />
-      <div className="row end">
-        <Button variant="default" onClick={onClose}>
-          Cancel
-        </Button>
-        <Button
-          variant="default"
-          className="danger"
-          disabled={!hasWork || plan.isError}
-          loading={submit.isPending}
-          onClick={() => submit.mutate()}
-        >
-          Request erasure
-        </Button>
-      </div>
+      <DialogFooter
+        tone="danger"
+        disabled={!hasWork || plan.isError}
+        loading={submit.isPending}
+        onCancel={onClose}
+        onConfirm={() => submit.mutate()}
+      >
+        Request erasure
+      </DialogFooter>
     </div>
   );
 }

@@ -5,6 +5,7 @@ import { type ReactNode, useState } from "react";
 
 import { queryClient } from "../../api/queries";
 import { dismissApproval } from "../../api/writes";
+import { DialogFooter } from "../../components/DialogFooter";
 import { Principal } from "../../components/Principal";
 import { ErrorAlert } from "../../components/states";
 
@@ -42,14 +43,9 @@ export function Dismiss({ id, approver }: { id: string; approver: string }): Rea
               onChange={(event) => setComment(event.target.value)}
             />
             <ErrorAlert error={dismiss.error} />
-            <div className="row end">
-              <Button variant="default" onClick={close}>
-                Cancel
-              </Button>
-              <Button variant="default" className="danger" loading={dismiss.isPending} onClick={() => dismiss.mutate()}>
-                Dismiss approval
-              </Button>
-            </div>
+            <DialogFooter tone="danger" loading={dismiss.isPending} onCancel={close} onConfirm={() => dismiss.mutate()}>
+              Dismiss approval
+            </DialogFooter>
           </div>
         </Modal>
       )}

@@ -5,6 +5,7 @@ import { type ReactNode, useState } from "react";
 
 import type { PublishRequest } from "../../api/types";
 import { useLogin } from "../../auth/login";
+import { DialogFooter } from "../../components/DialogFooter";
 import { ErrorAlert } from "../../components/states";
 import { Moment } from "../../components/Time";
 import { Visible } from "../../components/Visible";
@@ -73,19 +74,14 @@ export function UndoForm({ request, onClose, children }: FormProps): ReactNode {
         onChange={(event) => setComment(event.target.value)}
       />
       <ErrorAlert error={decision.error} />
-      <div className="row end">
-        <Button variant="default" onClick={onClose}>
-          Cancel
-        </Button>
-        <Button
-          variant="default"
-          className="danger"
-          loading={decision.isPending}
-          onClick={() => decision.mutate("undo")}
-        >
-          Undo now
-        </Button>
-      </div>
+      <DialogFooter
+        tone="danger"
+        loading={decision.isPending}
+        onCancel={onClose}
+        onConfirm={() => decision.mutate("undo")}
+      >
+        Undo now
+      </DialogFooter>
     </div>
   );
 }

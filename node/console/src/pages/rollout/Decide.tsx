@@ -5,6 +5,7 @@ import { type ReactNode, useState } from "react";
 import { decideRollout } from "../../api/rollouts";
 import type { Rollout } from "../../api/types";
 import { useLogin } from "../../auth/login";
+import { DialogFooter } from "../../components/DialogFooter";
 import { ErrorAlert } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
 import { count } from "../../text";
@@ -54,7 +55,7 @@ function isRoutine({ body, takesTwo }: Decision): boolean {
   return body.action === "promote" && !body.retry && !takesTwo;
 }
 
-function classOf(decision: Decision): string | undefined {
+function classOf(decision: Decision): "danger" | "go" | undefined {
   if (decision.body.action === "abort") return "danger";
   return isRoutine(decision) ? "go" : undefined;
 }
@@ -83,19 +84,14 @@ function Confirmation({ decision, rollout, onClose }: Choice & { onClose: () => 
           onChange={(event) => setComment(event.target.value)}
         />
         <ErrorAlert error={decide.error} />
-        <div className="row end">
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-          <Button
-            variant={isRoutine(decision) ? undefined : "default"}
-            className={classOf(decision)}
-            loading={decide.isPending}
-            onClick={() => decide.mutate()}
-          >
-            {label}
-          </Button>
-        </div>
+        <DialogFooter
+          tone={classOf(decision)}
+          loading={decide.isPending}
+          onCancel={onClose}
+          onConfirm={() => decide.mutate()}
+        >
+          {label}
+        </DialogFooter>
       </div>
     </Modal>
   );

@@ -7,6 +7,7 @@ import { queryClient, useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { activate } from "../../api/writes";
 import { useLogin } from "../../auth/login";
+import { DialogFooter } from "../../components/DialogFooter";
 import { Principal } from "../../components/Principal";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Moment } from "../../components/Time";
@@ -136,20 +137,14 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
           onChange={(event) => setComment(event.target.value)}
         />
         <ErrorAlert error={send.error} />
-        <div className="row end">
-          <Button variant="default" onClick={onClose}>
-            Cancel
-          </Button>
-          <Button
-            type="submit"
-            variant={isEnd ? "default" : undefined}
-            className={isEnd ? "danger" : "go"}
-            disabled={duration.trim() === ""}
-            loading={send.isPending}
-          >
-            {isEnd ? "End now" : "Activate"}
-          </Button>
-        </div>
+        <DialogFooter
+          tone={isEnd ? "danger" : "go"}
+          disabled={duration.trim() === ""}
+          loading={send.isPending}
+          onCancel={onClose}
+        >
+          {isEnd ? "End now" : "Activate"}
+        </DialogFooter>
       </form>
     </Modal>
   );
