@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["assets/CodeEditor-xdY92Kz4.js","assets/rolldown-runtime-Dl_DZoUm.js","assets/index-ln0B-pYh.js","assets/index-BzueyOUy.css","assets/syntax-CYbpyUYb.js"])))=>i.map(i=>d[i]);
-import{Xn as e,kt as t}from"./index-ln0B-pYh.js";var n=t(`editor`,async()=>(await e(async()=>{let{CodeEditor:e}=await import(`./CodeEditor-xdY92Kz4.js`);return{CodeEditor:e}},__vite__mapDeps([0,1,2,3,4]))).CodeEditor);export{n as t};
