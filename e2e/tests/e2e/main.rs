@@ -7,6 +7,7 @@ mod gitops;
 mod helm_values;
 mod kube;
 mod lifecycle;
+mod quickstart;
 mod released;
 mod rollouts;
 mod service_accounts;

@@ -73,15 +73,23 @@ async fn serve(
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let exporter = spans::start("dev").context("spans cannot be exported")?;
-    let generate = || Ok(api_keys::generate("dev").context("no randomness")?.into_bytes());
-    let key = read_or_create(dir, "api-key", generate)?;
-    let key = String::from_utf8(key).context("the file api-key is damaged")?;
-    let node = start_with_forges(dir, port, &key, webhooks, forge_secrets_dir).await?;
+    let key = load_or_create_api_key(dir, "api-key")?;
+    let mut reader_keys = Vec::new();
+    if with_samples {
+        for name in samples::READER_NAMES {
+            let text = load_or_create_api_key(dir, &format!("api-key-{name}"))?;
+            reader_keys.push((name.to_owned(), text));
+        }
+    }
+    let mut keys = vec![(KEY_NAME.to_owned(), key.clone())];
+    keys.extend_from_slice(&reader_keys);
+    let node = start_with_forges(dir, port, keys, webhooks, forge_secrets_dir).await?;
     let users = DevUsers::load(dir)?;
     let samples = if with_samples {
         let url = format!("http://{}", node.addresses().http);
-        let prepared = samples::prepare(&url, &users).await;
-        Some(prepared.context("cannot add the sample data")?)
+        let added = samples::add_if_missing(&url, &users).await;
+        added.context("cannot add the sample data")?;
+        Some(samples::shell_setup(&url, &reader_keys))
     } else {
         None
     };
@@ -101,13 +109,15 @@ async fn serve(
 
 /// Starts a single node on the loopback interface and bootstraps it.
 pub async fn start(dir: &Path, port: u16, key: &str, webhooks: webhooks::Options) -> anyhow::Result<Node> {
-    start_with_forges(dir, port, key, webhooks, None).await
+    let keys = vec![(KEY_NAME.to_owned(), key.to_owned())];
+    start_with_forges(dir, port, keys, webhooks, None).await
 }
 
+/// `keys` has the name and the text of each API key.
 async fn start_with_forges(
     dir: &Path,
     port: u16,
-    key: &str,
+    keys: Vec<(String, String)>,
     webhooks: webhooks::Options,
     forge_secrets_dir: Option<PathBuf>,
 ) -> anyhow::Result<Node> {
@@ -127,7 +137,7 @@ async fn start_with_forges(
         trusted_proxies: TrustedProxies::default(),
         connection_limits: ConnectionLimits::default(),
         watch_limits: WatchLimits::default(),
-        api_keys: ApiKeySource::Fixed(vec![(KEY_NAME.to_owned(), key.to_owned())]),
+        api_keys: ApiKeySource::Fixed(keys),
         service_account_issuer_dir: None,
         service_account_key_discovery: KeyDiscovery::Never,
         egress_proxy: None,
@@ -156,6 +166,13 @@ async fn start_with_forges(
         .sample_users
         .get_or_init(|| Box::new(move || users.sample_users()));
     Ok(node)
+}
+
+/// Returns the API key stored in the file `name` of `dir`, generating it on first use.
+fn load_or_create_api_key(dir: &Path, name: &str) -> anyhow::Result<String> {
+    let generate = || Ok(api_keys::generate("dev").context("no randomness")?.into_bytes());
+    let key = read_or_create(dir, name, generate)?;
+    String::from_utf8(key).with_context(|| format!("the file {name} is damaged"))
 }
 
 /// Returns the cluster ID stored in `dir`, generating it on first use.

@@ -109,27 +109,19 @@ async fn dev_mode_serves_values_and_removes_temporary_data() {
     assert!(!banner.data_dir.exists(), "the temporary folder is gone");
 }
 
-/// Returns the quickstart's shell block that begins with the commands that `confman-node dev` prints.
-fn quickstart_script() -> String {
-    let readme = include_str!("../../../docs/quickstart.md");
-    let printed = include_str!("../../src/cli/dev/people.txt").trim_end();
-    let block = readme.split("```sh\n").find(|block| block.starts_with(printed));
-    let block = block.expect("the quick start has the commands that dev prints, to the letter");
-    block.split("```").next().expect("a block ends").to_owned()
-}
-
 #[tokio::test(flavor = "multi_thread")]
-async fn quickstart_script_drafts_publishes_and_rolls_back() {
+async fn printed_walkthrough_drafts_publishes_and_rolls_back() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let (mut process, dev) = start_dev(dev_command(), dir.path());
-    let script = quickstart_script();
+    let script = include_str!("../../src/cli/dev/people.txt").trim_end();
+    assert!(dev.commands.contains(script), "{}", dev.commands);
     let calls = script
         .lines()
         .filter(|line| line.contains("curl ") || line.starts_with("decide "));
     // One extra match is the definition of `decide`.
     assert_eq!(calls.count(), 10 + 1, "ten commands");
     let mut shell = tokio::process::Command::new("bash");
-    shell.args(["-euc", &script]).current_dir(dir.path());
+    shell.args(["-euc", script]).current_dir(dir.path());
     shell.env("url", format!("{}/api/v1", dev.url));
     shell
         .env("ADA", format!("Authorization: {}", dev.ada))
@@ -174,7 +166,7 @@ async fn dev_mode_keeps_explicit_data_dir() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn printed_commands_approve_sample_and_survive_restart() {
+async fn samples_and_keys_survive_restart() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let start = || {
         let mut command = dev_command();
@@ -182,8 +174,10 @@ async fn printed_commands_approve_sample_and_survive_restart() {
         command.arg(dir.path().join("data"));
         start_dev(command, dir.path())
     };
-    let paste = |banner: &DevBanner| {
-        let output = Command::new("bash").args(["-euc", &banner.commands]).output();
+    let read_as_canary = |banner: &DevBanner| {
+        let read = r#"curl -sS -H "X-API-Key: $CANARY_KEY" -H 'Accept: text/x-dotenv' $url/effective/search"#;
+        let script = format!("{}\n{read}", banner.commands);
+        let output = Command::new("bash").args(["-euc", &script]).output();
         let output = output.expect("bash runs");
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).expect("text")
@@ -194,21 +188,14 @@ async fn printed_commands_approve_sample_and_survive_restart() {
     assert_eq!(before.json()["value"], 100);
     process.kill();
 
-    let (mut process, banner) = start();
-    assert_eq!(banner.key, first.key, "an exported key survives a restart");
-    let printed = paste(&banner);
-    assert!(!printed.contains("/problems/"), "{printed}");
-    assert!(printed.contains("Black Friday"), "{printed}");
-    assert!(printed.ends_with("currency=EUR\nrate_limit=1000\n"), "{printed}");
-    process.stop("INT").await;
-
     let (_process, banner) = start();
-    assert!(!banner.commands.contains("approve"), "{}", banner.commands);
-    assert!(paste(&banner).ends_with("rate_limit=1000\n"));
+    assert_eq!(banner.key, first.key, "an exported key survives a restart");
+    assert_eq!(read_as_canary(&banner), "workers=4\n");
     let requests = banner.get(&banner.bob, "/publish-requests").await;
     assert_eq!(
         requests.item_fields("state"),
-        ["PendingReview", "Published", "Published", "Published"]
+        ["Published", "PendingReview", "PendingReview", "Published", "Published"],
+        "the samples are added once"
     );
     let inbox = banner.get(&banner.ada, "/publish-requests?waiting-for=me").await;
     assert_eq!(inbox.item_fields("keys"), [3]);

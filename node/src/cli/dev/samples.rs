@@ -2,18 +2,24 @@
 
 use std::time::Duration;
 
-use confman_api::client::{Client, ClientOptions, Credential, RequestFilter};
-use confman_api::listing::Paging;
+use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::publish_request::PublishRequestView;
 use confman_core::ids::NamespacePath;
-use confman_core::principal::Principal;
-use confman_core::publish_request::RequestState;
+use confman_core::safeguards::SAFEGUARDS_LABEL;
 use serde_json::{Value, json};
 
 use super::DevUsers;
 
+/// The API keys of the two applications that read `STAGED`.
+pub(super) const READER_NAMES: [&str; 2] = ["canary", "main"];
+
+const PLUGIN: &str = "kubectl-confman";
 const NAMESPACE: &str = "/payments";
 const CHILD: &str = "/payments/eu";
+/// The namespace with a rollout.
+const STAGED: &str = "/search";
+const SAFEGUARDS: &str =
+    r#"{"rollout": {"stages": [{"name": "canary", "readers": ["key:canary"], "soak": "10s"}], "bake": "10s"}}"#;
 const SCHEMA: &str = r#"{"properties": {
   "rate-limit": {"type": "integer", "minimum": 1, "description": "Payments per minute"},
   "currency": {"enum": ["USD", "EUR", "GBP"]},
@@ -22,8 +28,8 @@ const SCHEMA: &str = r#"{"properties": {
   "retry": {"type": "object", "properties": {"attempts": {"type": "integer", "maximum": 5}}}
 }}"#;
 
-/// Adds the samples unless their namespace exists, and returns the shell commands that show them.
-pub(super) async fn prepare(url: &str, users: &DevUsers) -> anyhow::Result<String> {
+/// Adds the samples unless their namespace exists.
+pub(super) async fn add_if_missing(url: &str, users: &DevUsers) -> anyhow::Result<()> {
     let ada = Client::new(&ClientOptions {
         endpoints: vec![url.to_owned()],
         credential: Credential::Token(users.issue_token("ada")),
@@ -32,27 +38,40 @@ pub(super) async fn prepare(url: &str, users: &DevUsers) -> anyhow::Result<Strin
     })?;
     let namespace = NamespacePath::parse(NAMESPACE)?;
     if ada.get_namespace(&namespace).await?.is_none() {
-        add_samples(&ada, &ada.with_token(&users.issue_token("bob"))).await?;
+        let bob = ada.with_token(&users.issue_token("bob"));
+        add_payments(&ada, &bob).await?;
+        add_staged_namespace(&ada, &bob).await?;
     }
-    let filter = RequestFilter {
-        namespace: Some(namespace),
-        state: Some(RequestState::PendingReview),
-        submitter: Some(Principal::parse("user:dev/ada")?),
-        ..RequestFilter::default()
-    };
-    let pending = ada.list_publish_requests(&filter, &Paging::default()).await?;
-    let review = match pending.items.first() {
-        Some(item) => ada.get_publish_request(&item.id).await?.as_ref().map(review_commands),
-        None => None,
-    };
-    Ok(format!(
-        "{}# Read the live values; {CHILD} inherits from {NAMESPACE}\n\
-         curl -sS -H \"$BOB\" -H 'Accept: text/x-dotenv' $url/effective{CHILD}",
-        review.unwrap_or_default()
-    ))
+    Ok(())
 }
 
-async fn add_samples(ada: &Client, bob: &Client) -> anyhow::Result<()> {
+/// Returns shell commands that export the readers' keys, and define `ada` and `bob` to run the plugin as that user.
+/// The plugin's variables are not exported, so that the same shell can use a Kubernetes cluster afterwards.
+pub(super) fn shell_setup(url: &str, reader_keys: &[(String, String)]) -> String {
+    let variables: Vec<String> = reader_keys
+        .iter()
+        .map(|(name, key)| format!("{}_KEY={key}", name.to_uppercase()))
+        .collect();
+    let (variables, plugin) = (variables.join(" "), plugin_command());
+    format!(
+        r#"export {variables}
+plugin() {{ CONFMAN_URL={url} CONFMAN_NO_KUBERNETES=true {plugin} "$@"; }}
+ada() {{ CONFMAN_TOKEN="${{ADA##* }}" plugin "$@"; }}
+bob() {{ CONFMAN_TOKEN="${{BOB##* }}" plugin "$@"; }}
+# Next, run: bob review. The quick start continues from there: docs/quickstart.md"#
+    )
+}
+
+/// Returns the quoted path of the plugin beside this program, or else its name, for the shell to find in `PATH`.
+fn plugin_command() -> String {
+    let sibling = std::env::current_exe().map(|own| own.with_file_name(PLUGIN));
+    match sibling {
+        Ok(path) if path.is_file() => format!("'{}'", path.to_string_lossy().replace('\'', r"'\''")),
+        Ok(_) | Err(_) => PLUGIN.to_owned(),
+    }
+}
+
+async fn add_payments(ada: &Client, bob: &Client) -> anyhow::Result<()> {
     let reviewed = json!({"workflow": {"minApprovers": 1}, "schema": {"inline": SCHEMA}});
     for (path, governance) in [(NAMESPACE, reviewed), (CHILD, json!({}))] {
         let body = json!({"path": path, "settings": {"governance": governance}});
@@ -64,11 +83,26 @@ async fn add_samples(ada: &Client, bob: &Client) -> anyhow::Result<()> {
         let request = submit(ada, namespace, &values, "Initial values").await?;
         bob.approve(&request.id, request.digest, None).await?;
     }
-    // Each user has a request to review: Bob in the printed commands, and Ada, who comes first, in the console.
+    // Each user has a request to review: Bob in the quick start, and Ada, who comes first, in the console.
     submit(ada, NAMESPACE, &json!({"rate-limit": 1000}), "Black Friday").await?;
     let retry = json!({"attempts": 3, "backoff": "200ms"});
     let values = json!({"card-provider": "cards-v2.example.com", "connect-timeout": 3, "retry": retry});
     submit(bob, CHILD, &values, "Prepare EU checkout for the new card provider").await?;
+    Ok(())
+}
+
+async fn add_staged_namespace(ada: &Client, bob: &Client) -> anyhow::Result<()> {
+    let viewers = READER_NAMES.map(|name| format!("key:{name}"));
+    let governance = json!({"workflow": {"minApprovers": 1, "defaultUndoWindow": "1h"}, "roles": {"viewer": viewers}});
+    let body = json!({"path": STAGED, "settings": {"governance": governance}});
+    ada.create_namespace(&serde_json::from_value(body)?).await?;
+    let request = submit(ada, STAGED, &json!({"workers": 4}), "Initial values").await?;
+    bob.approve(&request.id, request.digest, None).await?;
+    // The rollout comes last, or it would hold back the initial values.
+    let settings = json!({"labels": {SAFEGUARDS_LABEL: SAFEGUARDS}, "governance": governance});
+    let path = NamespacePath::parse(STAGED)?;
+    ada.set_namespace(&path, &serde_json::from_value(settings)?, None)
+        .await?;
     Ok(())
 }
 
@@ -77,16 +111,4 @@ async fn submit(user: &Client, namespace: &str, values: &Value, reason: &str) ->
     let changes: Vec<Value> = values.map(|(key, value)| json!({"key": key, "value": value})).collect();
     let body = json!({"namespace": namespace, "changes": changes, "reason": reason, "undoWindow": "1h"});
     Ok(user.open_change_set(&serde_json::from_str(&body.to_string())?).await?)
-}
-
-fn review_commands(request: &PublishRequestView) -> String {
-    let PublishRequestView { id, digest, .. } = request;
-    format!(
-        "# Review the pending request from Ada\n\
-         curl -sS -H \"$BOB\" -H 'Accept: application/yaml' $url/publish-requests/{id}\n\
-         # Approve it as Bob\n\
-         curl -sS -w '\\n' -H \"$BOB\" -H 'Content-Type: application/json' \\\n  \
-         -d '{{\"digest\": \"{digest}\"}}' \\\n  \
-         $url/publish-requests/{id}/approve\n"
-    )
 }
