@@ -22,6 +22,7 @@ mod rollout_cases;
 mod rollout_variants;
 pub mod shell;
 mod teams;
+mod tutorial;
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -44,6 +45,7 @@ pub use readme::run_quick_start;
 pub use recording::record_resources;
 pub use rollout_cases::RolloutCases;
 pub use rollout_variants::OPERATOR_KILL_STEPS;
+pub use tutorial::run_tutorial;
 
 const SAMPLES: &str = "manifests/samples/";
 /// Name of the `ConfmanCluster`, and of its client Service.

@@ -1,4 +1,5 @@
-//! Runs the `sh` blocks of `docs/tutorial.md` in order. Each line of a `text` block must be in the output of the block before it.
+//! Runs the `sh` blocks of `docs/tutorial.md` up to the first step that needs pods; `make e2e` runs all of them. Each
+//! line of a `text` block must be in the output of the block before it.
 
 use std::path::Path;
 
@@ -8,6 +9,7 @@ use crate::cluster::Cluster;
 async fn tutorial_commands_produce_documented_output() {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/tutorial.md");
     let page = std::fs::read_to_string(path).expect("the page can be read");
+    let (page, _) = page.split_once("\n## 4. ").expect("step 4 starts pods");
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();
     // `platform` is a root admin here, and gets the Kubernetes permissions of the demo's admin.

@@ -1,0 +1,37 @@
+//! Runs the `sh` blocks of `docs/tutorial.md` in order. Each line of a `text` block must be in the output of the block
+//! before it.
+
+use anyhow::Context as _;
+
+use super::{DemoContext, NAMESPACE, shell};
+use crate::harness::kubectl::shell_quote;
+use crate::harness::repository_root;
+
+/// Runs the tutorial after the demo, in the shell that `make demo-shell` opens and an empty directory.
+///
+/// # Errors
+/// If a command fails, its output differs from the page, or the harmful value restarts the main Deployment.
+pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
+    let page = std::fs::read_to_string(repository_root().join("docs/tutorial.md")).context("read the tutorial")?;
+    let dir = tempfile::tempdir().context("make a directory for the tutorial")?;
+    let rc_file = shell_quote(&shell::rc_file(demo.kubernetes)?.display().to_string());
+    let setup = format!(
+        "source {rc_file}\ncd {}",
+        shell_quote(&dir.path().display().to_string())
+    );
+    let mut printed = String::new();
+    for block in page.split("```").skip(1).step_by(2) {
+        if let Some(commands) = block.strip_prefix("sh\n") {
+            let lines = format!("{setup}\n{commands}");
+            printed = demo.kubectl.run_confirming_prompts(demo.console, &lines)?;
+        } else if let Some(expected) = block.strip_prefix("text\n") {
+            for line in expected.lines() {
+                anyhow::ensure!(printed.contains(line), "the tutorial does not print {line:?}");
+            }
+        }
+    }
+    let main = demo.kubectl.get(NAMESPACE, "deployment", "cart-live")?;
+    let main = main.context("the tutorial has no Deployment cart-live")?;
+    anyhow::ensure!(main["metadata"]["generation"] == 1, "the main Deployment was changed");
+    Ok("the commands of the tutorial work".to_owned())
+}
