@@ -9,21 +9,23 @@
 //! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
 //! skip steps 1 to 4.
 
-use confman_core::outcome::Rejection;
+use std::convert::Infallible;
 use std::panic::AssertUnwindSafe;
 use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
-use axum::routing::{MethodFilter, any, on};
+use axum::routing::{MethodFilter, any, on, on_service};
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
+use confman_core::outcome::Rejection;
 use futures::FutureExt as _;
 use http::request::Parts;
 use http::{HeaderMap, Request, Response};
 use tokio::time::timeout;
+use tower::service_fn;
 
 use super::extract::concurrency::RequestSlot;
 use super::extract::context::{Caller, RequestContext};
@@ -54,8 +56,11 @@ const ANY_METHOD: &str = "any";
 pub fn build_router(app: SharedApp, port: Port) -> Router {
     let mut router = Router::new();
     for route in ROUTES.iter().filter(|route| route.port == port) {
-        let handler = move |State(app): State<SharedApp>, request: Request<Body>| serve_traced(app, route, request);
-        router = router.route(route.pattern, on(method_filter(route.method), handler));
+        // A plain service, because the future of an axum handler would add a kibibyte to every waiting request.
+        let app = SharedApp::clone(&app);
+        let service =
+            service_fn(move |request| serve_traced(SharedApp::clone(&app), route, request).map(Ok::<_, Infallible>));
+        router = router.route(route.pattern, on_service(method_filter(route.method), service));
     }
     for pattern in console::PATTERNS.into_iter().filter(|_| port == Port::Public) {
         let handler = async move |State(app): State<SharedApp>, request: Request<Body>| {
@@ -92,24 +97,24 @@ fn method_filter(method: Method) -> MethodFilter {
     }
 }
 
-async fn serve_traced(app: SharedApp, route: &'static Route, request: Request<Body>) -> Response<Body> {
+fn serve_traced(app: SharedApp, route: &'static Route, request: Request<Body>) -> impl Future<Output = Response<Body>> {
     let observer = RequestObserver::begin(route.method.name(), route.pattern, request.headers());
     let trace = observer.trace().clone();
-    trace.scope(Box::pin(respond(app, route, observer, request))).await
+    trace.scope(Box::pin(respond(app, route, observer, Box::new(request))))
 }
 
 async fn respond(
     app: SharedApp,
     route: &'static Route,
     observer: RequestObserver,
-    request: Request<Body>,
+    request: Box<Request<Body>>,
 ) -> Response<Body> {
     let uri = request.uri().clone();
     // A long poll has its own time limit, in addition to the request timeout.
     let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
     let is_released = is_released_client(request.headers());
     let mut waited = Duration::ZERO;
-    let handled = handle(&app, route, observer.trace().clone(), request, &mut waited);
+    let handled = handle(&app, route, observer.trace(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
     let result = match timeout(time_limit, work).await {
         Ok(Ok(result)) => result,
@@ -173,13 +178,46 @@ fn problem_response(app: &App, mut problem: Problem, path: &str, observer: &Requ
 }
 
 /// Admits, authenticates and dispatches `request`. Sets `waited` to the time spent in a long poll.
+///
+/// This future is most of the memory of a waiting long poll, so the steps before and after the wait are boxed.
 async fn handle(
     app: &App,
     route: &'static Route,
-    trace: Trace,
-    request: Request<Body>,
+    trace: &Trace,
+    request: Box<Request<Body>>,
     waited: &mut Duration,
 ) -> Result<Response<Body>, Problem> {
+    let (mut ctx, body) = Box::pin(admit(app, route, trace, request)).await?;
+    if let Some(unchanged) = poll::run_long_poll(app, &ctx, waited).await? {
+        return Ok(unchanged);
+    }
+    if !waited.is_zero() {
+        // The credential may have expired or been revoked during the long poll.
+        ctx.caller = Box::pin(authenticate(app, route, ctx.head())).await?;
+    }
+    if route.access == Access::Known && route.method != Method::Get {
+        let principal = ctx.authenticated()?.person.principal.clone();
+        ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
+    }
+    // Call the hottest handlers directly, to avoid allocating and copying the large future of `dispatch`.
+    let handler = if route.id == RouteId::ReadConfig {
+        config::read(app, &ctx).boxed()
+    } else if route.id == RouteId::Effective {
+        effective::read(app, &ctx).boxed()
+    } else if route.id == RouteId::ConsulKv {
+        consul::read(app, &ctx).boxed()
+    } else {
+        dispatch(app, &ctx, body).boxed()
+    };
+    handler.await
+}
+
+async fn admit(
+    app: &App,
+    route: &'static Route,
+    trace: &Trace,
+    request: Box<Request<Body>>,
+) -> Result<(RequestContext, Body), Problem> {
     check_header_limits(request.headers())?;
     let (head, body) = request.into_parts();
     if route.access != Access::Open
@@ -199,26 +237,10 @@ async fn handle(
     let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
-    let mut ctx = RequestContext::from_head(route, caller, trace, slot, head)?;
-    if let Some(unchanged) = poll::run_long_poll(app, &ctx, waited).await? {
-        return Ok(unchanged);
-    }
-    if !waited.is_zero() {
-        // The credential may have expired or been revoked during the long poll.
-        ctx.caller = authenticate(app, route, ctx.head()).await?;
-    }
-    if route.access == Access::Known && route.method != Method::Get {
-        let principal = ctx.authenticated()?.person.principal.clone();
-        ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
-    }
-    // Call the two hottest handlers directly, to avoid allocating and copying the large future of `dispatch`.
-    if ctx.route.id == RouteId::ReadConfig {
-        return config::read(app, &ctx).await;
-    }
-    if ctx.route.id == RouteId::Effective {
-        return Box::pin(effective::read(app, &ctx)).await;
-    }
-    Box::pin(dispatch(app, &ctx, body)).await
+    Ok((
+        RequestContext::from_head(route, caller, trace.clone(), slot, head)?,
+        body,
+    ))
 }
 
 /// Takes a concurrency slot. Probes and metrics need none, so that they keep working under overload.

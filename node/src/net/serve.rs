@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use axum::Router;
 use confman_api::limits;
+use futures::{FutureExt as _, TryFutureExt as _};
 use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 use tokio::net::{TcpListener, TcpStream};
@@ -145,9 +146,16 @@ pub(crate) async fn serve_in_pool(
             certificates: None,
             idle_timeout: if is_over_limit { OVERFLOW_TIMEOUT } else { IDLE_TIMEOUT },
         };
+        if stream.set_nodelay(true).is_err() {
+            continue;
+        }
+        let served = match acceptor {
+            None => serve_http(stream, protocols, router, client, stop).boxed(),
+            Some(acceptor) => serve_tls(stream, acceptor, protocols, router, client, stop).boxed(),
+        };
         let task = tasks.spawn(async move {
             tokio::select! {
-                () = handle_connection(stream, acceptor, &protocols, router, client, stop) => {}
+                () = served => {}
                 () = evict_on_disconnect(&disconnect, &evicted) => {}
             }
         });
@@ -161,7 +169,7 @@ pub(crate) async fn serve_in_pool(
 async fn evict_on_disconnect(disconnect: &CancellationToken, evicted: &CancellationToken) {
     disconnect.cancelled().await;
     evicted.cancel();
-    tokio::time::sleep(DISCONNECT_GRACE_PERIOD).await;
+    Box::pin(tokio::time::sleep(DISCONNECT_GRACE_PERIOD)).await;
 }
 
 /// Returns the certificate chain that the client presented, leaf first.
@@ -169,24 +177,6 @@ fn peer_certificates(connection: &rustls::ServerConnection) -> Option<PeerCertif
     let certificates = connection.peer_certificates()?.iter().cloned();
     let chain: CertificateChain = certificates.map(CertificateDer::into_owned).collect();
     Some(PeerCertificates(chain))
-}
-
-async fn handle_connection(
-    stream: TcpStream,
-    acceptor: Option<TlsHandshake>,
-    protocols: &Protocols,
-    router: Router,
-    client: ClientInfo,
-    stop: CancellationToken,
-) {
-    if stream.set_nodelay(true).is_err() {
-        return;
-    }
-    match acceptor {
-        None => serve_http(stream, protocols, router, client, stop).await,
-        // Boxed, so that plain connections do not carry the much larger TLS future.
-        Some(acceptor) => Box::pin(serve_tls(stream, acceptor, protocols, router, client, stop)).await,
-    }
 }
 
 struct TlsHandshake {
@@ -198,13 +188,18 @@ struct TlsHandshake {
 async fn serve_tls(
     stream: TcpStream,
     handshake: TlsHandshake,
-    protocols: &Protocols,
+    protocols: Arc<Protocols>,
     router: Router,
     mut client: ClientInfo,
     stop: CancellationToken,
 ) {
     let (port, metrics) = (handshake.port, handshake.metrics);
-    match tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake.acceptor.accept(stream)).await {
+    // Boxed, so that the connection does not keep room for the handshake.
+    let accepted = Box::pin(tokio::time::timeout(
+        HANDSHAKE_TIMEOUT,
+        handshake.acceptor.accept(stream).map_ok(Box::new),
+    ));
+    match accepted.await {
         Ok(Ok(stream)) => {
             client.certificates = peer_certificates(stream.get_ref().1);
             serve_http(stream, protocols, router, client, stop).await;

@@ -158,7 +158,9 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         query.shape as u8,
         query.served.cache_key_part()
     );
-    let rendered = adapter::cached(app, ctx, &inputs, load_and_render(app, &query, separator, index)).await?;
+    // Boxed only if it runs: most reads are cached, and would copy this large future for nothing.
+    let render = async { Box::pin(load_and_render(app, &query, separator, index)).await };
+    let rendered = adapter::cached(app, ctx, &inputs, render).await?;
     let mut response = if query.shape == Shape::Raw {
         let mut response = rendered.to_response(HeaderValue::from_static("text/plain; charset=utf-8"));
         // The console shares this origin, so a browser must not take a value for a page.
@@ -305,45 +307,46 @@ impl BlockingQuery {
         Ok(index.map(|index| Self { index, wait }))
     }
 
-    /// Waits until the view changes, the caller loses access, or the time is up.
+    /// Waits until the view changes, the caller loses access, or the time is up. The steps around the wait are boxed,
+    /// so that they take no memory during it.
     pub(super) async fn wait(self, app: &App, ctx: &RequestContext) -> Result<(), Problem> {
         let deadline = Instant::now() + self.wait;
-        let query = KvQuery::resolve(app, ctx)?;
-        let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
+        let mut listener = listen(app, ctx)?;
         let _parked = ctx.park_connection();
-        let is_ahead = || self.index > app.validator().applied_position().index;
-        if is_ahead() {
-            // The index is from a node that is ahead of this one; responding now would take the client back in time.
-            app.read_barrier().await?;
-            if is_ahead() {
-                // It is from another log, such as the Consul that the client read before. A lower index resets it.
-                return Ok(());
-            }
-        }
-        if app
-            .reader
-            .state()
-            .cluster()
-            .is_some_and(|it| it.has_lost_entry(self.index))
-        {
-            // The client has values that a restore took back.
+        if Box::pin(self.is_from_other_history(app)).await? {
             return Ok(());
         }
-        let mut listener = Listener::new(
-            app.feed.clone(),
-            permit,
-            &query.possible_child().or(query.missing).unwrap_or(query.namespace),
-        );
-        loop {
-            let query = KvQuery::resolve(app, ctx)?;
-            let changed = current_index(app, &query.namespace).await?.changed;
-            if query.consul_index(app, changed).await? > self.index
-                || timeout_at(deadline, listener.changed()).await != Ok(true)
-            {
-                return Ok(());
-            }
+        while !Box::pin(self.is_outdated(app, ctx)).await? && timeout_at(deadline, listener.changed()).await == Ok(true)
+        {
         }
+        Ok(())
     }
+
+    /// Whether the index is from another log, such as the Consul that the client read before, or from entries that a
+    /// restore took back. A lower index in the response resets the client.
+    async fn is_from_other_history(self, app: &App) -> Result<bool, Problem> {
+        let is_ahead = || self.index > app.validator().applied_position().index;
+        if is_ahead() {
+            // It may be from a node that is ahead of this one; responding now would take the client back in time.
+            app.read_barrier().await?;
+        }
+        let cluster = app.reader.state().cluster();
+        Ok(is_ahead() || cluster.is_some_and(|it| it.has_lost_entry(self.index)))
+    }
+
+    async fn is_outdated(self, app: &App, ctx: &RequestContext) -> Result<bool, Problem> {
+        let query = KvQuery::resolve(app, ctx)?;
+        let changed = current_index(app, &query.namespace).await?.changed;
+        Ok(query.consul_index(app, changed).await? > self.index)
+    }
+}
+
+/// Subscribes to everything that may change the response to the request.
+fn listen(app: &App, ctx: &RequestContext) -> Result<Listener, Problem> {
+    let query = KvQuery::resolve(app, ctx)?;
+    let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
+    let deepest = query.possible_child().or(query.missing).unwrap_or(query.namespace);
+    Ok(Listener::new(app.feed.clone(), permit, &deepest))
 }
 
 /// Serves the health routes. They need no token, so they give the address that the client used instead of a member's.

@@ -1,5 +1,7 @@
 //! Long polling: delays a read with `wait` and `index` until its target changes. The router calls this before the
 //! handler.
+//!
+//! The steps around a wait are boxed, so that they take no memory during it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +16,8 @@ use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding, iter_lineage, schema_lineage};
 use confman_store::AuditPosition;
+use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use http::{Response, Uri};
 use tokio::time::{Instant, timeout_at};
 
@@ -85,35 +89,46 @@ pub async fn run_long_poll(
     };
     // Release the concurrency slot while waiting. The future is boxed to keep other requests' futures small.
     let began = Instant::now();
-    let changed = ctx
-        .without_slot(Box::pin(wait_after_index(app, ctx, wait, index)))
-        .await;
+    let changed = ctx.without_slot(wait_after_index(app, ctx, wait, index)?).await;
     *waited = began.elapsed();
     changed
 }
 
-/// Waits up to `wait` for the request's target to change after log index `index`. Returns a 304 on timeout, otherwise
-/// `None`.
-async fn wait_after_index(
-    app: &App,
-    ctx: &RequestContext,
+/// A wait that ends with a 304 on timeout, and otherwise with `None`.
+type Wait<'a> = BoxFuture<'a, Result<Option<Response<Body>>, Problem>>;
+
+/// Waits up to `wait` for the request's target to change after log index `index`.
+fn wait_after_index<'a>(
+    app: &'a App,
+    ctx: &'a RequestContext,
     wait: Duration,
     index: &str,
-) -> Result<Option<Response<Body>>, Problem> {
+) -> Result<Wait<'a>, Problem> {
     let deadline = Instant::now() + wait;
     let position = parse_position(index).filter(|position| position.seq == u32::MAX);
     let after = position.ok_or_else(|| bad_parameter("index", "must be a log index"))?;
     reject_parameters(ctx, &["version", "cursor"], "cannot be waited for")?;
-    if matches!(ctx.route.id, RouteId::EffectiveRoot | RouteId::Effective) {
-        return wait_for_view_change(app, ctx, after, deadline).await;
-    }
+    Ok(if matches!(ctx.route.id, RouteId::EffectiveRoot | RouteId::Effective) {
+        wait_for_view_change(app, ctx, after, deadline).boxed()
+    } else {
+        wait_for_own_change(app, ctx, after, deadline).boxed()
+    })
+}
+
+/// Waits until one of the namespace's own values that the request selects has changed since `after`.
+async fn wait_for_own_change(
+    app: &App,
+    ctx: &RequestContext,
+    after: AuditPosition,
+    deadline: Instant,
+) -> Result<Option<Response<Body>>, Problem> {
     let recursive = ctx.bool_parameter("recursive")?;
     let Some(target) = resolve_or_catch_up(app, || config::resolve_poll_target(app, ctx)).await? else {
         return Ok(None);
     };
     let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
     let _parked = ctx.park_connection();
-    let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
+    let WatchStart::After(position) = Box::pin(resolve_start(app, Some(after))).await? else {
         return Ok(None);
     };
     let (scope, filter) = watch_selection(ctx, target, recursive);
@@ -149,7 +164,7 @@ async fn wait_for_view_change(
     };
     let permit = acquire_permit(app, &ctx.authenticated()?.person.principal)?;
     let _parked = ctx.park_connection();
-    let WatchStart::After(position) = resolve_start(app, Some(after)).await? else {
+    let WatchStart::After(position) = Box::pin(resolve_start(app, Some(after))).await? else {
         return Ok(None);
     };
     let mut listener = Listener::new(app.feed.clone(), permit, &namespace);
@@ -163,7 +178,7 @@ async fn wait_for_view_change(
         // Read the applied index first, so that a 304 never claims entries that the change index does not cover.
         let applied = app.reader.state().applied_position().map_or(0, |applied| applied.index);
         let served = Served::find(app, ctx, &namespace);
-        if served.adjust(current_index(app, &namespace).await?).changed > position.index
+        if served.adjust(Box::pin(current_index(app, &namespace)).await?).changed > position.index
             || effective::target_namespace(app, ctx)?.as_ref() != Some(&namespace)
             || !schemas(&first_lineage).eq(schemas(&lineage(&app.reader.state().namespaces(), &namespace)))
         {
@@ -189,7 +204,7 @@ async fn resolve_or_catch_up<T>(
     if let Some(found) = resolve()? {
         return Ok(Some(found));
     }
-    app.read_barrier().await?;
+    Box::pin(app.read_barrier()).await?;
     resolve()
 }
 
@@ -245,7 +260,7 @@ async fn wait_for_change(
 /// Builds the 304 that reports no change up to `index`. The client resumes from there, so `index` must not be past the
 /// entries that were actually checked.
 async fn unchanged_response(app: &App, index: u64) -> Result<Response<Body>, Problem> {
-    let read_point = app.reader.wait_for(Consistency::Stale).await;
+    let read_point = Box::pin(app.reader.wait_for(Consistency::Stale)).await;
     let read_point = ReadPoint {
         index,
         ..read_point.map_err(|error| read_problem(&error))?

@@ -85,7 +85,7 @@ struct Session {
 
 pub(super) fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
-    protocols: &Protocols,
+    protocols: Arc<Protocols>,
     router: Router,
     client: ClientInfo,
     stop: CancellationToken,
@@ -109,7 +109,7 @@ pub(super) fn serve_http<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
 /// The futures that only an active connection needs are boxed, so that they take no room while it waits.
 async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     mut socket: Box<LentSocket<S>>,
-    protocols: &Protocols,
+    protocols: Arc<Protocols>,
     session: Arc<Session>,
 ) -> Result<(), axum::BoxError> {
     let Some(is_http2) = Box::pin(session.unless_closing(socket.is_http2())).await else {
@@ -130,7 +130,7 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         (socket, waiting) = take_over(served.into_parts());
         match waiting {
             None => return Ok(result?),
-            Some(Waiting::Stream(body)) => return Ok(takeover::send_body(socket, body).await?),
+            Some(Waiting::Stream(body)) => return Ok(Box::pin(takeover::send_body(socket, body)).await?),
             Some(Waiting::LongPoll { response, is_last }) => {
                 drop(result);
                 let response = tokio::select! {

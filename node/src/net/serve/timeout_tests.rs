@@ -38,8 +38,8 @@ fn connect_until(router: &Router, stop: CancellationToken) -> DuplexStream {
     };
     let router = router.clone();
     tokio::spawn(async move {
-        let protocols = Protocols::new(SHORT_TIMEOUT, FlowControlWindows::WIDE);
-        serve_http(server_side, &protocols, router, client, stop).await;
+        let protocols = Arc::new(Protocols::new(SHORT_TIMEOUT, FlowControlWindows::WIDE));
+        serve_http(server_side, protocols, router, client, stop).await;
     });
     client_side
 }
