@@ -12,9 +12,11 @@ use std::net::IpAddr;
 
 pub use self::batch::{Batch, waits_for_ancestor};
 pub use self::held_values::HeldValues;
-use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{Attempt, HeldChange, HeldState, Promotion, Rollout, SelectedPod};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
+use crate::publish_request::Terms;
+use crate::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK, ReaderRules, ReaderStageRules};
 
 /// Finds the rollout that decides what applications read in the first namespace of `lineage`: its own, or the nearest
 /// among the namespaces that it inherits from.
@@ -41,6 +43,22 @@ impl ConfigNamespace {
 }
 
 impl Attempt {
+    /// When the soak or bake ends by the nodes' own clock, after which one publisher can promote. `None` if only the
+    /// operator can tell, because there is health to observe.
+    pub fn timed_end(&self, rules: &ReaderRules) -> Option<Timestamp> {
+        if self.is_urgent && self.stage.is_some() {
+            return Some(Terms::URGENT_SOAK.end_from(self.since));
+        }
+        let position = rules.position(self.stage.as_deref())?;
+        let period = match rules.stages.get(position) {
+            Some(stage) => stage.soak.unwrap_or(DEFAULT_SOAK),
+            None => rules.bake.unwrap_or(DEFAULT_BAKE),
+        };
+        // The workloads and checks of earlier stages still count.
+        let mut stages = rules.stages.iter().take(position + 1);
+        (!stages.any(ReaderStageRules::needs_operator)).then(|| period.end_from(self.since))
+    }
+
     /// Whether all readers of `namespace` get the running changes.
     pub fn selects_namespace(&self, namespace: &NamespacePath) -> bool {
         let mut selected = self.namespaces.iter();

@@ -28,6 +28,8 @@ test("each state of a rollout offers its decisions, and skipping takes two peopl
   expect(offered(rollout({}, { stage: "canary" }))).toBe("Skip the soak (2), Skip all stages (2), Abort");
   expect(offered(rollout({}, { stage: "canary", hasSoaked: true }))).toBe("Promote, Skip all stages (2), Abort");
   expect(offered(rollout({ state: "Baking" }, {}))).toBe("Skip the bake (2), Abort");
+  expect(offered(rollout({}, { stage: "half", hasSoaked: true }))).toBe("Promote, Abort");
+  expect(offered(rollout({ state: "Baking" }, { hasSoaked: true, endsAt: "2020-01-02T12:00:00Z" }))).toBe("Promote");
   expect(offered(rollout({ state: "Failed" }))).toBe("Retry, Retry without stages (2)");
 });
 

@@ -13,6 +13,7 @@ use confman_core::proposal::{Command, DecideRollout, RolloutDecision};
 use confman_core::rollout::governing_rollout;
 use http::{Response, StatusCode};
 
+use self::view::Audience;
 use super::projection::namespace_parameter;
 use super::watch::check_readable;
 use super::write;
@@ -84,7 +85,7 @@ pub(in crate::http) async fn read_for_operator(app: &App, ctx: &RequestContext) 
     let path = namespace_parameter(ctx)?;
     let readers = fetch_readers(app, &path).await;
     app.read_barrier().await?;
-    let state = app.read_blocking(move |view| view::load(view, &path, readers));
+    let state = app.read_blocking(move |view| view::load(view, &path, readers, Audience::Operator));
     reply::json(&state.await?)
 }
 
@@ -93,7 +94,9 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
         .long_wait_without_slot(async { Ok(app.reader_lists.acquire().await) })
         .await?;
     let (owner, readers) = (path.clone(), fetch_readers(app, path).await);
-    let state = app.read_blocking(move |view| view::load(view, &owner, readers)).await?;
+    let state = app
+        .read_blocking(move |view| view::load(view, &owner, readers, Audience::Public))
+        .await?;
     let mut view = state.ok_or_else(|| no_rollout(path))?.view;
     view.readers.truncate(limits::PAGE_SIZE.value);
     Ok(view)

@@ -25,6 +25,25 @@ async fn skipping_soak_takes_two_publishers_and_is_audited() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn people_see_soak_as_nodes_time_it_and_operator_as_it_reported() {
+    let tree = Tree::new(roles(), json!({})).await;
+    let rules = json!([{"name": "canary", "readers": ["key:reader"], "soak": "0s"}]);
+    let path = tree.parent.clone();
+    let staged = Staged::enable(tree, path, rules).await;
+    staged.start(json!({"colour": "red"})).await;
+    let shown = staged.tree.user("pat").get(&format!("/rollouts{}", staged.path)).await;
+    let soak = shown.json()["attempt"].take();
+    assert_eq!(soak["hasSoaked"], true, "{soak}");
+    assert_eq!(soak["endsAt"], soak["since"]);
+    let reported = staged.state().await.view.attempt.expect("it runs");
+    assert_eq!((reported.ends_at, reported.has_soaked), (None, false));
+
+    let bake = staged.decide("pat", promote()).await.json()["attempt"].take();
+    assert!(bake["stage"].is_null() && bake["endsAt"].is_string(), "{bake}");
+    assert_eq!(bake["hasSoaked"], false);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn machine_may_abort_but_not_promote() {
     let mut governance = roles();
     governance["roles"]["publisher"] = json!(["user:corp/pat", "user:corp/pam", "key:reader"]);

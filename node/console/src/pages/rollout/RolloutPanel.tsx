@@ -44,7 +44,7 @@ export function RequestRollout({ request: { id, namespace } }: { request: Publis
 
 /** `children` end the header. */
 export function RolloutPanel({ rollout, children }: { rollout: Rollout; children?: ReactNode }): ReactNode {
-  const { namespace, stages, changes, attempt, blocked, promotedBy } = rollout;
+  const { namespace, stages, changes, attempt, blocked, promotedBy, isPromotedFully } = rollout;
   const hasFailed = changes.some(({ state }) => state === "Failed");
   return (
     <section className="panel" aria-label="Rollout">
@@ -88,7 +88,7 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
             </p>
           </Notice>
         )}
-        {promotedBy && (
+        {promotedBy && (isPromotedFully === true || !attempt?.hasSoaked) && (
           <Notice tone="info">
             <p>
               <Principal name={promotedBy} /> has asked to skip. Nothing moves until a second publisher does the same.

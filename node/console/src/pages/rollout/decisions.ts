@@ -38,16 +38,19 @@ const RETRIES: Decision[] = [
   },
 ];
 
-function whileRunning({ stage, hasSoaked }: Schemas["AttemptView"], stages: string[]): Decision[] {
+function whileRunning({ stage, hasSoaked, endsAt }: Schemas["AttemptView"], stages: string[]): Decision[] {
   const body = { action: "promote" } as const;
   const takesTwo = !hasSoaked;
   if (stage == null) {
     const effect = "The changes become the last good values, and can no longer be aborted.";
-    return [{ label: hasSoaked ? "Promote" : "Skip the bake", effect, body, takesTwo }, ABORT];
+    // The nodes refuse an abort after the bake.
+    const hasEnded = hasSoaked && endsAt != null && Date.parse(endsAt) <= Date.now();
+    return [{ label: hasSoaked ? "Promote" : "Skip the bake", effect, body, takesTwo }, ...(hasEnded ? [] : [ABORT])];
   }
   const next = stages[stages.indexOf(stage) + 1];
   const effect = next === undefined ? FULL.effect : `The applications of stage ${next} get the changes too.`;
-  return [{ label: hasSoaked ? "Promote" : "Skip the soak", effect, body, takesTwo }, FULL, ABORT];
+  const skips = hasSoaked && next === undefined ? [] : [FULL];
+  return [{ label: hasSoaked ? "Promote" : "Skip the soak", effect, body, takesTwo }, ...skips, ABORT];
 }
 
 export function decisionsFor({ attempt, changes, stages }: Rollout): Decision[] {

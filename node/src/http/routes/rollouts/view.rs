@@ -9,7 +9,7 @@ use confman_api::rollout::{
     RolloutView,
 };
 use confman_core::digest::Digest;
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
 use confman_core::rollout::{
     Attempt, HeldChange, HeldState, Rollout, direct_write_id, governing_rollout, waits_for_ancestor,
@@ -19,14 +19,25 @@ use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{iter_ancestry, lineage};
 use crate::readers::ReaderRecord;
+use crate::time::now;
 
 const MAX_LISTED_KEYS: usize = 10;
+
+/// Who asks for a rollout.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Audience {
+    /// Gets the soak as it last reported it, since it reports again whenever that differs from what it observes.
+    Operator,
+    /// Also gets the soak as the nodes time it, which decides how many publishers a promotion takes.
+    Public,
+}
 
 /// Returns the rollout of `path` itself, or `None` if it has none. `records` are the readers at and below `path`.
 pub(super) fn load(
     state: &SnapshotView<'_>,
     path: &NamespacePath,
     mut records: Vec<ReaderRecord>,
+    audience: Audience,
 ) -> Result<Option<RolloutState>, ReadError> {
     let lineage = lineage(state.namespaces(), path);
     let Some((owner, rollout)) = governing_rollout(iter_lineage(&lineage)).filter(|(it, _)| it.path == *path) else {
@@ -46,7 +57,11 @@ pub(super) fn load(
     for layer in inheritance_chain(iter_lineage(&lineage)) {
         content_revision = content_revision.max(state.content_revision(&layer.path)?);
     }
-    let stages = owner.settings.safeguards().rollout.unwrap_or_default().stages;
+    let rules = owner.settings.safeguards().rollout.unwrap_or_default();
+    let attempt = rollout.attempt.as_ref().map(|attempt| {
+        let timed_end = attempt.timed_end(&rules).filter(|_| audience == Audience::Public);
+        attempt_view(attempt, timed_end, &records)
+    });
     Ok(Some(RolloutState {
         enabled_at: rollout.enabled_at.unwrap_or(0),
         // The rows may be newer than `rollout`, and a change that it lacks would count as delivered.
@@ -59,9 +74,9 @@ pub(super) fn load(
         view: RolloutView {
             namespace: path.clone(),
             revision: rollout.revision,
-            stages: stages.into_iter().map(|stage| stage.name).collect(),
+            stages: rules.stages.into_iter().map(|stage| stage.name).collect(),
             changes,
-            attempt: rollout.attempt.as_ref().map(|it| attempt_view(it, &records)),
+            attempt,
             blocked: rollout.blocked.clone(),
             promoted_by: rollout.promotion.as_ref().map(|it| it.by.to_string()),
             is_promoted_fully: rollout.promotion.as_ref().is_some_and(|it| it.is_full),
@@ -130,7 +145,7 @@ fn automatic_undo(
     Ok(target.map(|(id, digest)| AutomaticUndo { index, id, digest }))
 }
 
-fn attempt_view(attempt: &Attempt, records: &[ReaderRecord]) -> AttemptView {
+fn attempt_view(attempt: &Attempt, timed_end: Option<Timestamp>, records: &[ReaderRecord]) -> AttemptView {
     let fetched = records.iter().filter(|it| it.attempt == attempt.id);
     let fetched = fetched.filter_map(|it| attempt.find_pod(it.pod_uid.as_deref(), it.address));
     let fetched: Vec<_> = fetched.map(|pod| &pod.uid).collect();
@@ -143,8 +158,8 @@ fn attempt_view(attempt: &Attempt, records: &[ReaderRecord]) -> AttemptView {
         id: attempt.id,
         stage: attempt.stage.clone(),
         since: attempt.since,
-        ends_at: attempt.ends_at,
-        has_soaked: attempt.has_soaked,
+        ends_at: attempt.ends_at.or(timed_end),
+        has_soaked: attempt.has_soaked || timed_end.is_some_and(|end| now() >= end),
         is_for_everyone: attempt.is_for_everyone,
         is_urgent: attempt.is_urgent,
         readers: attempt.readers.iter().map(ToString::to_string).collect(),

@@ -59,7 +59,13 @@ impl Report<'_> {
             fields.push(("State:", "held; all applications get the last good values".to_owned()));
         }
         fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
-        if let Some(person) = &view.promoted_by {
+        // Once the soak is over, a request to skip only that needs no second publisher.
+        let has_soaked = view.attempt.as_ref().is_some_and(|attempt| attempt.has_soaked);
+        if let Some(person) = view
+            .promoted_by
+            .as_ref()
+            .filter(|_| view.is_promoted_fully || !has_soaked)
+        {
             let text = format!("{person} asks to skip; a second publisher repeats their command");
             fields.push(("Promotion:", text));
         }
@@ -201,11 +207,16 @@ impl Report<'_> {
                 (false, false) => "To skip the bake, two publishers each run",
             };
             steps.push((purpose, promote("")));
-            if attempt.stage.is_some() {
+            let is_last_stage = attempt.stage.as_ref() == self.view.stages.last();
+            if attempt.stage.is_some() && !(attempt.has_soaked && is_last_stage) {
                 steps.push(full);
             }
-            let abort = format!("rollout abort {target}");
-            steps.push(("To return all applications to the last good values", abort));
+            let has_ended = attempt.has_soaked && attempt.ends_at.is_some_and(|end| to_jiff(end) <= self.now);
+            // The nodes refuse an abort after the bake.
+            if attempt.stage.is_some() || !has_ended {
+                let abort = format!("rollout abort {target}");
+                steps.push(("To return all applications to the last good values", abort));
+            }
         } else if queued.iter().any(|change| change.message.is_none()) {
             steps.push(("To start without waiting for the operator", promote("")));
             steps.push(full);
@@ -354,6 +365,21 @@ To return all applications to the last good values:
         let text = render(&view, true);
         assert!(text.contains("Waits for: a promotion; the soak is over"), "{text}");
         assert!(text.contains("To move on:\n"), "{text}");
+        assert!(!text.contains("Promotion:"), "{text}");
+    }
+
+    #[test]
+    fn nothing_is_left_to_skip_after_the_last_soak_or_to_abort_after_the_bake() {
+        let mut view = canary();
+        view["attempt"]["stage"] = json!("half");
+        view["attempt"]["hasSoaked"] = json!(true);
+        view["attempt"]["endsAt"] = json!("2026-01-02T11:59:00Z");
+        assert_eq!(
+            commands(&render(&view, false)),
+            ["rollout promote shop", "rollout abort shop"]
+        );
+        view["attempt"]["stage"] = Value::Null;
+        assert_eq!(commands(&render(&view, false)), ["rollout promote shop"]);
     }
 
     #[test]
