@@ -94,8 +94,13 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let promote = format!("{KUBECTL_CONFMAN} rollout promote {target}");
     let Some(attempt) = &view.attempt else {
         let blocked = view.blocked.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
+        let start = if has_kubernetes {
+            "the operator to start its rollout"
+        } else {
+            "its rollout to start"
+        };
         return Some(format!(
-            "{name} waits for the operator to start its rollout{blocked}. A publisher can start it: {promote}"
+            "{name} waits for {start}{blocked}. A publisher can start it: {promote}"
         ));
     };
     let phase = attempt.stage.as_deref().map_or_else(|| "the bake".to_owned(), soak_in);
@@ -104,6 +109,11 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let owner = comma_separated(running.map(name_of));
     let (end, who) = if attempt.has_soaked {
         ("which is over".to_owned(), "A publisher can move on")
+    } else if attempt.ends_at.is_some() && !has_kubernetes {
+        (
+            describe_end(attempt.ends_at),
+            "One publisher can move on then, or two can skip it",
+        )
     } else {
         (describe_end(attempt.ends_at), "Two publishers can skip it")
     };
@@ -226,6 +236,18 @@ mod tests {
             "rollout promote /shop",
         ] {
             assert!(note.contains(part), "{note}");
+        }
+    }
+
+    #[test]
+    fn only_kubernetes_has_an_operator_to_wait_for() {
+        let view = json!({"namespace": "/shop", "revision": 12, "stages": [], "readers": [],
+            "changes": [{"index": 14, "namespace": "/shop", "requestId": "pr-13", "keys": [], "state": "Queued"}]});
+        let view: RolloutView = serde_json::from_value(view).expect("a rollout");
+        for has_kubernetes in [false, true] {
+            let note = describe_reader_wait(&view, &view.changes[0], has_kubernetes).expect("it waits");
+            assert_eq!(note.contains("operator"), has_kubernetes, "{note}");
+            assert!(note.ends_with("rollout promote /shop"), "{note}");
         }
     }
 

@@ -201,6 +201,9 @@ impl Report<'_> {
         let failed = self.changes_in(RolloutChangeState::Failed);
         let mut steps = Vec::new();
         if let Some(attempt) = &self.view.attempt {
+            if !self.has_kubernetes && !attempt.has_soaked && attempt.ends_at.is_some() {
+                steps.push(("To move on when the time is up", promote("")));
+            }
             let purpose = match (attempt.has_soaked, attempt.stage.is_some()) {
                 (true, _) => "To move on",
                 (false, true) => "To skip the soak, two publishers each run",
@@ -218,7 +221,12 @@ impl Report<'_> {
                 steps.push(("To return all applications to the last good values", abort));
             }
         } else if queued.iter().any(|change| change.message.is_none()) {
-            steps.push(("To start without waiting for the operator", promote("")));
+            let purpose = if self.has_kubernetes {
+                "To start without waiting for the operator"
+            } else {
+                "To start the rollout"
+            };
+            steps.push((purpose, promote("")));
             steps.push(full);
         }
         // Newest first, because a later change of the same key keeps an earlier one from being undone.
@@ -409,6 +417,17 @@ To return all applications to the last good values:
         let text = render(&view, true);
         assert!(text.contains("limit-2000: waits for the rollout of /\n"), "{text}");
         assert!(commands(&text).is_empty(), "{text}");
+    }
+
+    #[test]
+    fn without_kubernetes_a_publisher_moves_the_rollout() {
+        for (view, step) in [
+            (held("Queued"), "To start the rollout:"),
+            (canary(), "To move on when the time is up:"),
+        ] {
+            let text = render(&view, false);
+            assert!(text.contains(step) && !text.contains("operator"), "{text}");
+        }
     }
 
     #[test]
