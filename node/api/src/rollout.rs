@@ -151,6 +151,9 @@ pub struct RolloutReaderView {
     pub has_changes: bool,
     /// True if it has read since its values last switched. If not, it may still have a failed change.
     pub current: bool,
+    /// True if some changes have failed, and it has never fetched any of them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_spared: bool,
 }
 
 /// A publisher's decision on a rollout.

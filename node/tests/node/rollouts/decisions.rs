@@ -80,6 +80,25 @@ async fn aborted_change_stays_held_until_retried_and_abort_ends_with_bake() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn abort_spares_only_readers_that_never_had_the_change() {
+    let staged = Staged::new(json!({})).await;
+    staged.start(json!({"colour": "red"})).await;
+    for application in [staged.canary(), staged.other()] {
+        application
+            .get(&format!("/effective{}", staged.path))
+            .await
+            .assert_status(200);
+    }
+    staged
+        .decide("pat", json!({"action": "abort"}))
+        .await
+        .assert_status(200);
+    let readers = staged.state().await.view.readers;
+    let is_spared = |name: &str| readers.iter().find(|it| it.principal == name).map(|it| it.is_spared);
+    assert_eq!(["key:reader", "key:stranger"].map(is_spared), [Some(false), Some(true)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn abort_works_during_freeze() {
     let staged = Staged::new(json!({})).await;
     staged.start(json!({"colour": "red"})).await;

@@ -62,15 +62,19 @@ function Readers({ rollout: { readers, changes } }: { rollout: Rollout }): React
   const [shown, setShown] = useState(ROWS);
   if (readers.length === 0) return <p className="muted">No application has read in the last 24 hours.</p>;
   const running = changes.filter(({ state }) => state === "RollingOut" || state === "Baking").map(nameOf);
-  const valuesOf = ({ hasChanges, current }: Schemas["RolloutReaderView"]): ReactNode => {
+  const valuesOf = ({ hasChanges, current, isSpared }: Schemas["RolloutReaderView"]): ReactNode => {
     if (hasChanges && running.length > 0) return <Visible text={running.join(", ")} />;
     if (current) return <Label>{changes.length > 0 ? "Last good values" : "Published values"}</Label>;
+    if (isSpared) return <Label>Values without the failed changes</Label>;
     if (changes.some(({ state }) => state === "Failed")) return <Label tone="danger">Perhaps a failed change</Label>;
     return <Label tone="warning">Older values</Label>;
   };
   // Those with the changes come first, then the outdated ones.
   const sorted = readers.toSorted(
-    (a, b) => Number(b.hasChanges) - Number(a.hasChanges) || Number(a.current) - Number(b.current),
+    (a, b) =>
+      Number(b.hasChanges) - Number(a.hasChanges) ||
+      Number(a.current) - Number(b.current) ||
+      Number(a.isSpared ?? false) - Number(b.isSpared ?? false),
   );
   return (
     <>

@@ -171,6 +171,9 @@ fn attempt_view(attempt: &Attempt, timed_end: Option<Timestamp>, records: &[Read
 /// Merges the records of each pod or address, and sorts the most recent first.
 fn reader_views(rollout: &Rollout, records: Vec<ReaderRecord>) -> Vec<RolloutReaderView> {
     let (attempt, mut merged) = (rollout.attempt.as_ref(), BTreeMap::new());
+    let changes = rollout.changes.iter();
+    let failed = changes.filter(|it| matches!(it.state, HeldState::Failed(_)));
+    let first_failed = failed.map(|it| it.first_index).min();
     for record in records {
         let address = record.address.filter(|_| record.pod_uid.is_none());
         let selected = attempt.and_then(|it| it.find_pod(record.pod_uid.as_deref(), address));
@@ -182,10 +185,13 @@ fn reader_views(rollout: &Rollout, records: Vec<ReaderRecord>) -> Vec<RolloutRea
             last_read: record.last_read,
             has_changes: false,
             current: false,
+            is_spared: true,
         });
         view.last_read = view.last_read.max(record.last_read);
         view.has_changes |= attempt.is_some_and(|it| it.id == record.attempt);
         view.current |= record.index >= rollout.switched_at;
+        // An attempt's ID is the log index at which it began, so it carried no later change.
+        view.is_spared &= first_failed.is_some_and(|index| record.attempt < index);
     }
     let mut views: Vec<_> = merged.into_values().collect();
     views.sort_by_key(|view| Reverse(view.last_read));

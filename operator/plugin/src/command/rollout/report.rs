@@ -144,7 +144,7 @@ impl Report<'_> {
             return line("No application has read in the last 24 hours.");
         }
         // Those with the changes come first, then the outdated ones, so that a shortened list keeps them.
-        readers.sort_by_key(|reader| (!reader.has_changes, reader.current));
+        readers.sort_by_key(|reader| (!reader.has_changes, reader.current, reader.is_spared));
         let rows = readers.iter().map(|reader| {
             let address = reader.address.map(|address| address.to_string());
             let pod = reader.pod.clone().or(address);
@@ -169,6 +169,8 @@ impl Report<'_> {
             Cell::from("published values")
         } else if reader.current {
             Cell::from("last good values")
+        } else if reader.is_spared {
+            Cell::from("values without the failed changes")
         } else if self.changes_in(RolloutChangeState::Failed).is_empty() {
             Cell::styled("outdated values", WARNING)
         } else {
@@ -407,6 +409,17 @@ To return all applications to the last good values:
         let (retry, full) = ("rollout promote shop --retry", "rollout promote shop --retry --full");
         assert_eq!(commands(&text), ["undo limit-2000", "revert limit-2000", retry, full]);
         assert_eq!(commands(&render(&held("Failed"), false)), ["undo id-1", retry, full]);
+    }
+
+    #[test]
+    fn reader_that_never_had_the_failed_change_is_not_suspected() {
+        let mut view = held("Failed");
+        view["readers"][1]["isSpared"] = json!(true);
+        let text = render(&view, true);
+        assert!(
+            text.contains("values without the failed changes") && !text.contains("perhaps"),
+            "{text}"
+        );
     }
 
     #[test]
