@@ -120,7 +120,10 @@ pub(crate) async fn connect_to_location(
         ));
     }
     let connection = Connection::open(options)?;
-    let location = ConfigLocation::find_or_default(&connection, path).await?;
+    let location = match path {
+        Some(path) => ConfigLocation::find(&connection, path).await?,
+        None => ConfigLocation::find_or_default(&connection, None).await?,
+    };
     Ok((NodeConnection::for_location(&connection, &location).await?, location))
 }
 

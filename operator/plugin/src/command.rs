@@ -128,30 +128,30 @@ pub(crate) enum Command {
 }
 
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
-    let connection = || Connection::open(&options);
+    let connection = |instead: &str| open_or_suggest(&options, instead);
     if options.output == Format::Markdown && !matches!(&command, Command::Diff(args) if args.has_files()) {
         return Err(FailureKind::Usage.with_message("only `diff -f` prints Markdown"));
     }
     match command {
-        Command::Status => Box::pin(status::run(&connection()?)).await,
-        Command::Tree(args) => tree::run(&connection()?, &args).await,
-        Command::Diff(args) => Box::pin(diff::run(&connection()?, &args)).await,
-        Command::Edit(args) => Box::pin(edit::run(&connection()?, &args)).await,
-        Command::Resubmit(args) => Box::pin(resubmit::run(&connection()?, &args)).await,
-        Command::History(args) => history::run(&connection()?, &args).await,
-        Command::Rollback(args) => rollback::run(&connection()?, &args).await,
-        Command::Revert(args) => Box::pin(restore::revert(&connection()?, &args)).await,
-        Command::Restore(args) => Box::pin(restore::restore(&connection()?, &args)).await,
-        Command::Audit(args) => audit::run(&connection()?, &args).await,
-        Command::Explain(args) => Box::pin(explain::run(&connection()?, &args)).await,
-        Command::Watch(args) => watch::run(&connection()?, &args).await,
-        Command::Ui(args) => Box::pin(ui::run(connection()?, &args)).await,
-        Command::Onboard(args) => Box::pin(onboard::run(&connection()?, &args)).await,
-        Command::Doctor(args) => Box::pin(doctor::run(&connection()?, &args)).await,
+        Command::Diff(args) => Box::pin(diff::run(&connection("`review REQUEST` or `history KEY`")?, &args)).await,
+        Command::Edit(args) => Box::pin(edit::run(&connection("`export`, then `import`")?, &args)).await,
+        Command::Resubmit(args) => Box::pin(resubmit::run(&connection("`import`")?, &args)).await,
+        Command::Rollback(args) => rollback::run(&connection("`history KEY`, then `submit`")?, &args).await,
+        Command::Revert(args) => Box::pin(restore::revert(&connection("`undo` or `submit`")?, &args)).await,
+        Command::Restore(args) => Box::pin(restore::restore(&connection("`history KEY`, then `submit`")?, &args)).await,
+        Command::Explain(args) => Box::pin(explain::run(&connection("`review REQUEST`")?, &args)).await,
+        Command::Watch(args) => watch::run(&connection("`audit --follow`")?, &args).await,
+        Command::Ui(args) => Box::pin(ui::run(connection("the nodes' own console at /ui/")?, &args)).await,
+        Command::Onboard(args) => Box::pin(onboard::run(&connection("`import`")?, &args)).await,
+        Command::Doctor(args) => Box::pin(doctor::run(&connection("`status` and `whoami`")?, &args)).await,
         // These commands can use several contexts.
         Command::Compare(args) => Box::pin(compare::run(&options, &args)).await,
         Command::Promote(args) => Box::pin(promote::run(&options, &args)).await,
         // These commands can also work without Kubernetes.
+        Command::Status => Box::pin(status::run(&options)).await,
+        Command::Tree(args) => Box::pin(tree::run(&options, &args)).await,
+        Command::History(args) => Box::pin(history::run(&options, &args)).await,
+        Command::Audit(args) => Box::pin(audit::run(&options, &args)).await,
         Command::Render(args) => Box::pin(render::run(&options, &args)).await,
         Command::Import(args) => Box::pin(import::run(&options, &args)).await,
         Command::Export(args) => Box::pin(export::run(&options, &args)).await,
@@ -174,5 +174,33 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Publish(args) => decide::run(&options, args.to_input(Decision::Publish)).await,
         Command::Withdraw(args) => decide::run(&options, args.to_input()).await,
         Command::Undo(args) => decide::run(&options, args.decision.to_input(Decision::Undo)).await,
+    }
+}
+
+/// Connects to Kubernetes for a command that needs it. If there is none, the failure says what to use `instead`.
+fn open_or_suggest(options: &Options, instead: &str) -> Result<Connection, Failure> {
+    Connection::open(options).map_err(|failure| {
+        if failure.kind == FailureKind::Usage && (options.no_kubernetes || !options.url.is_empty()) {
+            FailureKind::Usage.with_message(format!("{}.\nWithout Kubernetes, use {instead}", failure.message))
+        } else {
+            failure
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_that_needs_kubernetes_names_an_alternative() {
+        let options = Options {
+            no_kubernetes: true,
+            ..Options::default()
+        };
+        let message = open_or_suggest(&options, "`review`")
+            .err()
+            .map(|failure| failure.message);
+        assert!(message.is_some_and(|it| it.ends_with("Without Kubernetes, use `review`")));
     }
 }

@@ -8,19 +8,19 @@ use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventView, AuditLine, VerifiedChain};
-use confman_api::client::{AuditOrder, AuditQuery};
+use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::listing::Paging;
 use confman_translate::pull_requests;
 use serde_json::json;
 
-use crate::candidates;
-use crate::client::connection::Connection;
+use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::{Cell, DIM, SUCCESS, Table};
 use crate::text::excerpt;
+use crate::{backend, candidates};
 
 /// Arguments of `audit`.
 #[derive(Clone, Debug, clap::Args)]
@@ -45,30 +45,36 @@ pub(crate) struct Audit {
     state_file: Option<PathBuf>,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &Audit) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.location.as_deref()).await?;
+pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> {
+    let path = args.location.as_deref();
     if args.follow {
         let (after, state_file) = (args.after.unwrap_or_default(), args.state_file.as_deref());
-        return Box::pin(follow::run(connection, location, after, state_file)).await;
+        return Box::pin(follow::run(options, path, after, state_file)).await;
     }
-    let nodes = NodeConnection::for_location(connection, &location).await?;
+    let (nodes, location) = Box::pin(backend::connect_to_location(options, path)).await?;
     if args.verify {
-        return verify_chain(connection, &nodes, &location).await;
+        return Box::pin(verify_chain(options, &nodes, &location)).await;
     }
     let limit = usize::from(args.limit);
-    let mut events = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await?;
-    if let (true, Some(_), Ok(namespace)) = (events.is_empty(), &location.key, location.as_namespace()) {
+    let mut found = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await;
+    let is_missing = found
+        .as_ref()
+        .map_or_else(|failure| failure.kind == FailureKind::NotFound, Vec::is_empty);
+    if let (true, Some(_), Ok(namespace)) = (is_missing, &location.key, location.as_namespace()) {
         // The last path segment, parsed as a key, may really be a namespace that has no `ConfigNamespace` here. If it
         // is neither, the nodes return an error.
-        events = fetch_newest_events(&nodes, &namespace, None, limit).await?;
+        found = fetch_newest_events(&nodes, &namespace, None, limit).await;
     }
+    let events = found?;
     if events.is_empty() {
         return Err(
             FailureKind::NotFound.with_message(format!("there is no event of {} that you may see", location.path()))
         );
     }
-    let wide = connection.options.output.is_wide();
-    connection.print(&json!({"items": events}), || format_table(&events, wide))
+    let wide = options.output.is_wide();
+    options
+        .output
+        .print(&json!({"items": events}), || format_table(&events, wide))
 }
 
 /// Fetches the newest events of one key, or of a namespace and its descendants.
@@ -106,16 +112,15 @@ async fn fetch_newest_events(
 }
 
 /// Verifies the audit log's hash chain on the client, so that a dishonest node would have to break SHA-256 to forge it.
-async fn verify_chain(
-    connection: &Connection,
-    nodes: &NodeConnection,
-    location: &ConfigLocation,
-) -> Result<(), Failure> {
+async fn verify_chain(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
     let what = "read the audit log";
-    let export = nodes
-        .client
-        .export_audit(&location.namespace, &AuditQuery::default())
-        .await;
+    let query = AuditQuery::default();
+    let mut export = nodes.client.export_audit(&location.namespace, &query).await;
+    let is_missing = export.as_ref().is_err_and(ClientError::is_not_found);
+    if let (true, Some(_), Ok(namespace)) = (is_missing, &location.key, location.as_namespace()) {
+        // The caller may hold a role only in the namespace that was parsed as a key.
+        export = nodes.client.export_audit(&namespace, &query).await;
+    }
     let mut export = export.map_err(|error| nodes.to_failure(what, &error))?;
     let mut chain = VerifiedChain::default();
     let broken = |error: &dyn std::error::Error| {
@@ -130,13 +135,13 @@ async fn verify_chain(
             AuditLine::Begin(_) => {}
             AuditLine::Event(event) => chain.push(&event).map_err(|error| broken(&error))?,
             AuditLine::Hidden(stub) => chain.push_hidden(&stub).map_err(|error| broken(&error))?,
-            AuditLine::End(end) => return check_chain_end(connection, &chain, &end),
+            AuditLine::End(end) => return check_chain_end(options, &chain, &end),
         }
     }
     Err(FailureKind::Runtime.with_message("the audit log download was interrupted: try again"))
 }
 
-fn check_chain_end(connection: &Connection, chain: &VerifiedChain, end: &AuditEnd) -> Result<(), Failure> {
+fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> Result<(), Failure> {
     if (chain.count(), chain.hash()) != (end.count, end.hash) {
         let message = format!(
             "the audit log ends after {} events, the cluster has {}",
@@ -145,7 +150,7 @@ fn check_chain_end(connection: &Connection, chain: &VerifiedChain, end: &AuditEn
         );
         return Err(FailureKind::Integrity.with_message(message));
     }
-    connection.print(end, || {
+    options.output.print(end, || {
         format!(
             "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
              {DIM}Save this hash: if a later log verifies but no longer contains it, the log was rewritten.{DIM:#}\n",

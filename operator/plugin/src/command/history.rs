@@ -11,14 +11,13 @@ use confman_api::listing::Page;
 use confman_api::principal::Principal;
 use serde_json::json;
 
-use crate::candidates;
-use crate::client::connection::Connection;
-use crate::client::location::ConfigLocation;
+use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::{Cell, SUCCESS, Table};
 use crate::output::write;
 use crate::text::{comma_separated, excerpt};
+use crate::{backend, candidates};
 
 /// Arguments of `history`.
 #[derive(Clone, Debug, clap::Args)]
@@ -28,10 +27,9 @@ pub(crate) struct History {
     key: String,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), Failure> {
-    let location = ConfigLocation::find(connection, &args.key).await?;
+pub(crate) async fn run(options: &Options, args: &History) -> Result<(), Failure> {
+    let (nodes, location) = Box::pin(backend::connect_to_location(options, Some(&args.key))).await?;
     let key = location.require_key()?;
-    let nodes = NodeConnection::for_location(connection, &location).await?;
     let versions = collect_pages(async |paging| {
         let page = nodes
             .client
@@ -46,7 +44,7 @@ pub(crate) async fn run(connection: &Connection, args: &History) -> Result<(), F
         return Err(FailureKind::NotFound
             .with_message(format!("{} never had a value, or you may not read it", location.path())));
     }
-    let output = connection.options.output;
+    let output = options.output;
     if output.is_machine_readable() {
         return output.print(&json!({"items": versions}), String::new);
     }

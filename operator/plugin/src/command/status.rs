@@ -1,9 +1,11 @@
 //! `status`: shows cluster health, config namespaces, open requests, queued and temporary changes, and standby changes.
 
+mod direct;
+
 use std::collections::BTreeSet;
 
 use confman_api::client::ClientError;
-use confman_api::cluster::ClusterStatusView;
+use confman_api::cluster::{ClusterMemberView, ClusterStatusView};
 use confman_api::ids::NamespacePath;
 use confman_api::publish_request::PublishRequestItem;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
@@ -13,9 +15,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
+use crate::backend::{self, Target};
 use crate::change::terms;
 use crate::client::cluster::refers_to;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
@@ -27,6 +30,8 @@ use crate::request::view::{format_object_table, format_response_table};
 use crate::request::{erasure, format_target, is_final, waiting};
 use crate::standby::{self, Standby};
 use crate::text::{format_bytes, sanitize};
+
+const NODE_HEADINGS: [&str; 5] = ["NODE", "ROLE", "LAG", "DISK FREE", "VERSION"];
 
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -61,7 +66,14 @@ struct ClusterReport {
     note: Option<String>,
 }
 
-pub(crate) async fn run(connection: &Connection) -> Result<(), Failure> {
+pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
+    if backend::is_direct_mode(options, Target::Any).await {
+        return Box::pin(direct::run(options)).await;
+    }
+    Box::pin(run_in_kubernetes(&Connection::open(options)?)).await
+}
+
+async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
     let namespaces = connection.list::<ConfigNamespace>().await?;
     let objects = if connection.options.confman.is_some() {
         vec![connection.select_cluster(None).await?]
@@ -153,7 +165,10 @@ async fn fetch_node_status(connection: &Connection, cluster: &ConfmanCluster) ->
         object: None,
     };
     let nodes = NodeConnection::for_cluster(connection, cluster, Some(&root)).await;
-    let nodes = nodes.map_err(unavailable)?;
+    query_node_status(&nodes.map_err(unavailable)?).await
+}
+
+async fn query_node_status(nodes: &NodeConnection) -> Result<ClusterStatusView, String> {
     let response = nodes.client.get_cluster_status().await;
     response.map_err(
         |error: ClientError| match error.problem().map(|problem| problem.status) {
@@ -239,28 +254,37 @@ fn ready_cells(conditions: &[Condition]) -> [Cell; 2] {
 }
 
 fn node_table(cluster: &ClusterReport) -> String {
-    let mut table = Table::new(&["NODE", "ROLE", "LAG", "DISK FREE", "VERSION"]);
+    let mut table = Table::new(&NODE_HEADINGS);
     let status = cluster.object.status.as_ref();
     for member in status.iter().flat_map(|status| &status.members) {
         let mut views = cluster.nodes.iter().flat_map(|nodes| &nodes.members);
         let view = views.find(|view| view.node_id == member.id);
-        let report = view.and_then(|view| view.report.as_ref());
-        let lag = match report.map(|report| report.lag) {
-            Some(0) => Cell::styled("0", SUCCESS),
-            Some(lag) => Cell::styled(lag.to_string(), WARNING),
-            None if view.is_some() => Cell::styled("does not answer", ERROR),
-            None => "".into(),
-        };
+        let [lag, disk] = health_cells(view);
         table.add_row([
             member.name.as_str().into(),
             member.role.as_str().into(),
             lag,
-            Cell::optional(report.map(|report| format_bytes(report.disk.free_bytes))),
+            disk,
             member.version.clone().unwrap_or_default().into(),
         ]);
     }
     let note = cluster.note.as_ref().map(|note| format!("{DIM}{note}{DIM:#}\n"));
     table.to_string() + &note.unwrap_or_default()
+}
+
+/// Returns the LAG and DISK FREE cells.
+fn health_cells(view: Option<&ClusterMemberView>) -> [Cell; 2] {
+    let report = view.and_then(|view| view.report.as_ref());
+    let lag = match report.map(|report| report.lag) {
+        Some(0) => Cell::styled("0", SUCCESS),
+        Some(lag) => Cell::styled(lag.to_string(), WARNING),
+        None if view.is_some() => Cell::styled("does not answer", ERROR),
+        None => "".into(),
+    };
+    [
+        lag,
+        Cell::optional(report.map(|report| format_bytes(report.disk.free_bytes))),
+    ]
 }
 
 fn namespace_table(namespaces: &[ConfigNamespace]) -> String {

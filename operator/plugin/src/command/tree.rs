@@ -8,12 +8,11 @@ use confman_api::client::KeyFilter;
 use confman_api::config::KeyView;
 use serde_json::json;
 
-use crate::candidates;
-use crate::client::connection::Connection;
-use crate::client::location::ConfigLocation;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::connection::Options;
+use crate::client::nodes::collect_pages;
 use crate::failure::Failure;
 use crate::output::table::{BOLD, DIM};
+use crate::{backend, candidates};
 
 /// Arguments of `tree`.
 #[derive(Clone, Debug, clap::Args)]
@@ -23,10 +22,9 @@ pub(crate) struct Tree {
     root: Option<String>,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.root.as_deref()).await?;
+pub(crate) async fn run(options: &Options, args: &Tree) -> Result<(), Failure> {
+    let (nodes, location) = Box::pin(backend::connect_to_location(options, args.root.as_deref())).await?;
     let root = location.as_namespace()?;
-    let nodes = NodeConnection::for_location(connection, &location).await?;
     let failed = |error| nodes.to_failure(&format!("read what is below {root}"), &error);
     let below = KeyFilter {
         prefix: None,
@@ -46,7 +44,7 @@ pub(crate) async fn run(connection: &Connection, args: &Tree) -> Result<(), Fail
         branches.entry(key.namespace.to_string()).or_default().push(key);
     }
     let data = json!({"namespaces": paths, "keys": keys});
-    connection.print(&data, || render_tree(root.as_str(), &branches))
+    options.output.print(&data, || render_tree(root.as_str(), &branches))
 }
 
 /// Renders the tree below namespace `root`: its keys first, then its child namespaces.

@@ -13,8 +13,8 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::source::Source;
 use super::state::State;
-use crate::client::connection::Connection;
-use crate::client::location::ConfigLocation;
+use crate::backend;
+use crate::client::connection::Options;
 use crate::failure::{Failure, FailureKind};
 use crate::output::write_raw;
 
@@ -23,8 +23,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const PAGE_SIZE: usize = 500;
 
 pub(super) async fn run(
-    connection: &Connection,
-    location: ConfigLocation,
+    options: &Options,
+    path: Option<&str>,
     after: AuditBookmark,
     state_file: Option<&Path>,
 ) -> Result<(), Failure> {
@@ -34,7 +34,7 @@ pub(super) async fn run(
     let (mut interrupt, mut terminate) = (listen(SignalKind::interrupt())?, listen(SignalKind::terminate())?);
     // Nothing is awaited between printing a page and saving the state, so stopping repeats no line.
     tokio::select! {
-        result = Box::pin(follow(connection, location, after, state_file)) => result,
+        result = Box::pin(follow(options, path, after, state_file)) => result,
         _ = interrupt.recv() => Ok(()),
         _ = terminate.recv() => Ok(()),
         () = output_closed() => Ok(()),
@@ -53,13 +53,14 @@ async fn output_closed() {
 }
 
 async fn follow(
-    connection: &Connection,
-    location: ConfigLocation,
+    options: &Options,
+    path: Option<&str>,
     after: AuditBookmark,
     state_file: Option<&Path>,
 ) -> Result<(), Failure> {
+    let (nodes, location) = Box::pin(backend::connect_to_location(options, path)).await?;
     let mut state = State::load(state_file, &location.path(), after)?;
-    let mut source = Source::connect(connection, location).await?;
+    let mut source = Source::open(options, nodes, location).await?;
     loop {
         let after = state.after();
         let mut next = Some(Paging {

@@ -33,10 +33,13 @@ pub(super) struct Source {
 }
 
 impl Source {
-    pub(super) async fn connect(connection: &Connection, location: ConfigLocation) -> Result<Self, Failure> {
-        let nodes = NodeConnection::for_location(connection, &location).await?;
+    pub(super) async fn open(
+        options: &Options,
+        nodes: NodeConnection,
+        location: ConfigLocation,
+    ) -> Result<Self, Failure> {
         let mut source = Self {
-            options: connection.options.clone(),
+            options: options.clone(),
             principal: nodes.whoami().await?.principal,
             namespace: location.namespace.clone(),
             query: AuditQuery::default(),
@@ -105,6 +108,10 @@ impl Source {
 
     /// Reads the kubeconfig again for its newest token, chooses a ready pod, and logs in.
     async fn reconnect(&mut self) -> Result<(), Failure> {
+        if self.nodes.object_uid.is_none() {
+            // Without Kubernetes, neither the address nor the credential can change.
+            return Ok(());
+        }
         self.nodes.close_port_forward();
         let connection = Connection::open(&self.options)?;
         self.nodes = NodeConnection::for_location(&connection, &self.location).await?;

@@ -1,0 +1,73 @@
+//! `status` without Kubernetes: the nodes' health, the open requests and the standby changes.
+
+use confman_api::client::RequestFilter;
+use confman_api::cluster::ClusterStatusView;
+use confman_api::publish_request::PublishRequestItem;
+use serde_json::json;
+
+use super::{NODE_HEADINGS, health_cells, query_node_status};
+use crate::client::connection::Options;
+use crate::client::nodes::NodeConnection;
+use crate::failure::Failure;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::table::{Cell, DIM, Table};
+use crate::request::inbox;
+use crate::request::view::format_response_table;
+use crate::standby::{self, Standby};
+
+pub(super) async fn run(options: &Options) -> Result<(), Failure> {
+    let nodes = NodeConnection::connect_direct(options)?;
+    let health = query_node_status(&nodes).await;
+    let (requests, on_standby) = match Box::pin(list_changes(&nodes)).await {
+        Ok(changes) => changes,
+        Err(failure) => {
+            // The nodes' health may explain the failure.
+            if let Ok(status) = &health {
+                options.output.print_aside(&node_table(status))?;
+            }
+            return Err(failure);
+        }
+    };
+    let (status, note) = (health.as_ref().ok(), health.as_ref().err());
+    let data = json!({"nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
+    options.output.print(&data, || {
+        let mut parts = Vec::new();
+        parts.extend(status.map(node_table));
+        parts.extend(note.map(|note| format!("{DIM}{note}{DIM:#}\n")));
+        parts.push(if requests.is_empty() {
+            "No request is open.\n".to_owned()
+        } else {
+            format_response_table(&requests)
+        });
+        if !on_standby.is_empty() {
+            parts.push(standby::format_table(&on_standby));
+        }
+        parts.push(format!(
+            "{DIM}`{KUBECTL_CONFMAN} rollout status NAMESPACE` shows the changes that a rollout holds back.{DIM:#}\n"
+        ));
+        parts.join("\n")
+    })
+}
+
+/// Lists the open requests and, apart from them, the approved standby changes.
+async fn list_changes(nodes: &NodeConnection) -> Result<(Vec<PublishRequestItem>, Vec<Standby>), Failure> {
+    let mut requests = inbox::list_open(nodes, RequestFilter::default()).await?;
+    let on_standby = standby::list_with_details(nodes, None).await?;
+    requests.retain(|request| on_standby.iter().all(|it| it.id != request.id));
+    Ok((requests, on_standby))
+}
+
+fn node_table(status: &ClusterStatusView) -> String {
+    let mut table = Table::new(&NODE_HEADINGS);
+    for member in &status.members {
+        let [lag, disk] = health_cells(Some(member));
+        table.add_row([
+            Cell::from(member.address.as_str()),
+            Cell::from(format!("{:?}", member.role)),
+            lag,
+            disk,
+            Cell::optional(member.report.as_ref().map(|report| &report.version)),
+        ]);
+    }
+    table.to_string()
+}
