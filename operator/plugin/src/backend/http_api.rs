@@ -114,10 +114,17 @@ pub(crate) async fn send_decision(
     Ok(decided)
 }
 
-/// Returns the ID of the one open request on which the caller can make `decision`. Fails if there are none or several.
+/// Returns the ID of the one request on which the caller can make `decision`. Fails if there are none or several.
 pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
     if decision == Decision::Undo {
-        return Err(FailureKind::Usage.with_message("without Kubernetes, name the request to undo, such as pr-12"));
+        let filter = RequestFilter {
+            state: Some(RequestState::Published),
+            ..RequestFilter::default()
+        };
+        let mut items = inbox::list(nodes, &filter).await?;
+        items.retain(|item| item.undo_until.is_some() && !item.undone);
+        let advice = format!("`{KUBECTL_CONFMAN} history KEY` shows the earlier values, which you can submit");
+        return exactly_one(&items, "can be undone", &advice);
     }
     let mut filter = RequestFilter::default();
     let description = if decision == Decision::Withdraw {
@@ -130,11 +137,14 @@ pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decisi
     let mut items = inbox::list_open(nodes, filter).await?;
     let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;
     items.retain(|item| decision == Decision::Withdraw || is_approved(item) == (decision == Decision::Publish));
-    match items.as_slice() {
+    let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
+    exactly_one(&items, description, &advice)
+}
+
+fn exactly_one(items: &[PublishRequestItem], description: &str, advice: &str) -> Result<String, Failure> {
+    match items {
         [only] => Ok(only.id.to_string()),
-        [] => Err(FailureKind::NotFound.with_message(format!(
-            "no request {description}.\n`{KUBECTL_CONFMAN} review --all` lists every open one"
-        ))),
+        [] => Err(FailureKind::NotFound.with_message(format!("no request {description}.\n{advice}"))),
         several => Err(FailureKind::Usage.with_message(format!(
             "more than one request {description}: name one of {}",
             comma_separated(several.iter().map(|item| &item.id))

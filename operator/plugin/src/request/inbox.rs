@@ -67,6 +67,12 @@ impl<'a> Inbox<'a> {
     }
 }
 
+/// Lists the requests that match `filter`, newest first.
+pub(crate) async fn list(nodes: &NodeConnection, filter: &RequestFilter) -> Result<Vec<PublishRequestItem>, Failure> {
+    let found = collect_pages(async |paging| nodes.client.list_publish_requests(filter, &paging).await).await;
+    found.map_err(|error| nodes.to_failure("list the requests", &error))
+}
+
 /// Lists the open requests that match `filter`, oldest first.
 pub(crate) async fn list_open(
     nodes: &NodeConnection,
@@ -75,8 +81,7 @@ pub(crate) async fn list_open(
     let mut items = Vec::new();
     for state in [RequestState::PendingReview, RequestState::Approved] {
         filter.state = Some(state);
-        let found = collect_pages(async |paging| nodes.client.list_publish_requests(&filter, &paging).await).await;
-        items.extend(found.map_err(|error| nodes.to_failure("list the requests", &error))?);
+        items.extend(list(nodes, &filter).await?);
     }
     items.sort_by_key(|item| item.submitted_at);
     Ok(items)
