@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["assets/CodeEditor-BYCQMCbZ.js","assets/rolldown-runtime-Dl_DZoUm.js","assets/index-Z0zAoTCq.js","assets/index-BzueyOUy.css","assets/syntax-CYbpyUYb.js"])))=>i.map(i=>d[i]);
-import{At as e,Zn as t}from"./index-Z0zAoTCq.js";var n=e(`editor`,async()=>(await t(async()=>{let{CodeEditor:e}=await import(`./CodeEditor-BYCQMCbZ.js`);return{CodeEditor:e}},__vite__mapDeps([0,1,2,3,4]))).CodeEditor);export{n as t};
