@@ -10,9 +10,8 @@ use crate::audit::AuditAction;
 use crate::ids::Timestamp;
 use crate::outcome::Rejection;
 use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
-use crate::publish_request::Terms;
 use crate::rollout::{HeldState, Promotion};
-use crate::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK, ReaderStageRules};
+use crate::safeguards::DEFAULT_BAKE;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 
@@ -76,22 +75,13 @@ fn abort<V: StateView>(
 }
 
 /// Whether the running stage has had its soak. The nodes can tell that themselves if there is no health to observe.
-fn has_soaked<V: StateView>(context: &Context<'_, V>, moving: &MovingRollout<'_, '_, V>, position: usize) -> bool {
+fn has_soaked<V: StateView>(context: &Context<'_, V>, moving: &MovingRollout<'_, '_, V>) -> bool {
     let Some(attempt) = &moving.rollout.attempt else {
         return false;
     };
-    if attempt.is_urgent && attempt.stage.is_some() {
-        return context.time >= Terms::URGENT_SOAK.end_from(attempt.since);
-    }
-    let soak = moving
-        .rules
-        .stages
-        .get(position)
-        .map(|it| it.soak.unwrap_or(DEFAULT_SOAK));
-    let end = soak.map(|soak| soak.end_from(attempt.since)).or(end_of_bake(moving));
-    // The workloads and checks of earlier stages still count.
-    let mut stages = moving.rules.stages.iter().take(position + 1);
-    attempt.has_soaked || (!stages.any(ReaderStageRules::needs_operator) && end.is_some_and(|end| context.time >= end))
+    let is_urgent_stage = attempt.is_urgent && attempt.stage.is_some();
+    let end = attempt.timed_end(&moving.rules);
+    (attempt.has_soaked && !is_urgent_stage) || end.is_some_and(|end| context.time >= end)
 }
 
 fn promote<V: StateView>(
@@ -106,7 +96,7 @@ fn promote<V: StateView>(
         Some(_) if is_retry => return Err(refuse("another change is being rolled out; promote or abort it first")),
         Some(at) => (
             moving.rollout.running(),
-            !has_soaked(context, moving, at) || (is_full && at + 1 < bake),
+            !has_soaked(context, moving) || (is_full && at + 1 < bake),
         ),
         None => (moving.check_batch(command.batch.as_ref(), is_retry)?, is_full),
     };
