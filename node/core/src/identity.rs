@@ -339,6 +339,11 @@ impl Identity {
     ///
     /// Pass all logins of a decision at once: the requester, the contributors and the approvers.
     pub fn check_comparable(&self, logins: &[&Principal]) -> Result<(), Principal> {
+        // The usual case needs no matching of names.
+        let has_same_realm = |pair: &[&Principal]| self.person_of(pair[0]).realm == self.person_of(pair[1]).realm;
+        if logins.windows(2).all(has_same_realm) {
+            return Ok(());
+        }
         let people: Vec<Principal> = logins
             .iter()
             .filter(|login| self.may_be_human(login))
@@ -364,6 +369,10 @@ pub fn glob_matches(pattern: &str, text: &str) -> bool {
     if differs(pattern.bytes().next(), text.bytes().next())
         || differs(pattern.bytes().next_back(), text.bytes().next_back())
     {
+        return false;
+    }
+    // Most of the others have a longer literal than the text.
+    if pattern.bytes().filter(|byte| *byte != b'*').count() > text.len() {
         return false;
     }
     let Some((first, rest)) = pattern.split_once('*') else {

@@ -153,17 +153,18 @@ impl Principal {
 impl fmt::Display for Principal {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let prefix = match self.kind {
-            PrincipalKind::User => "user",
-            PrincipalKind::Group => "group",
+            PrincipalKind::User => "user:",
+            PrincipalKind::Group => "group:",
             PrincipalKind::ServiceAccount => return write!(formatter, "serviceaccount:{}", self.name),
             PrincipalKind::ApiKey => return write!(formatter, "key:{}", self.name),
         };
         // A slash in a default-realm name would read as a realm, so the realm is then spelled out.
-        if self.realm == KUBERNETES_REALM && !self.name.contains('/') {
-            write!(formatter, "{prefix}:{}", self.name)
-        } else {
-            write!(formatter, "{prefix}:{}/{}", self.realm, self.name)
+        formatter.write_str(prefix)?;
+        if self.realm != KUBERNETES_REALM || self.name.contains('/') {
+            formatter.write_str(&self.realm)?;
+            formatter.write_str("/")?;
         }
+        formatter.write_str(&self.name)
     }
 }
 

@@ -1,6 +1,7 @@
 //! Decides whether a login counts as a person, and so may review. If it does not, explains which setting would fix
 //! that.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -92,9 +93,13 @@ impl Identity {
     /// Resolves a login to its person through aliases and trusted AWS sessions. Returns the login itself if neither
     /// applies.
     pub fn resolve_person(&self, login: &Principal) -> Principal {
-        let session = self.session_user(login);
-        let login = session.as_ref().unwrap_or(login);
-        self.aliases.get(login).unwrap_or(login).clone()
+        self.person_of(login).into_owned()
+    }
+
+    /// Like [`Self::resolve_person`], without a copy.
+    pub(super) fn person_of<'a>(&'a self, login: &'a Principal) -> Cow<'a, Principal> {
+        let login = self.session_user(login).map_or(Cow::Borrowed(login), Cow::Owned);
+        self.aliases.get(&login).map_or(login, Cow::Borrowed)
     }
 
     /// Resolves the actor's principal like `resolve_person`, keeping its groups and address. A trusted AWS session
@@ -136,7 +141,7 @@ impl Identity {
 
     /// Checks that `login`, a member of `groups`, counts as a person and so may review.
     pub fn check_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> Result<(), NonPersonReason> {
-        let person = self.resolve_person(login);
+        let person = self.person_of(login);
         if let Some(session) = self.assumed_role(login) {
             if !self.trusts_role(&session) {
                 return Err(NonPersonReason::UntrustedRole(session.role));
@@ -146,7 +151,7 @@ impl Identity {
             }
         }
         self.check_name_can_be_person(&person)?;
-        if self.preset.is_some() {
+        if self.preset.is_some() && *person != *login {
             self.check_name_can_be_person(login)?;
         }
         let subject = person.to_string();
@@ -159,19 +164,19 @@ impl Identity {
         }
         let included: Vec<&String> = self.humans.include.iter().filter(matches).collect();
         if included.is_empty() {
-            return Err(NonPersonReason::NotIncluded(person));
+            return Err(NonPersonReason::NotIncluded(person.into_owned()));
         }
         // Accept the name unless it is ambiguous and no explicit rule covers it. An alias or a trusted AWS role counts
         // as an explicit rule.
-        if person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit_pattern(pattern))
+        if *person != *login || !self.is_ambiguous(login) || included.iter().any(|pattern| is_explicit_pattern(pattern))
         {
             return Ok(());
         }
         if self.preset == Some(Preset::Eks) && login.realm == KUBERNETES_REALM && !login.name.starts_with("arn:") {
-            return Err(NonPersonReason::CustomName(person));
+            return Err(NonPersonReason::CustomName(person.into_owned()));
         }
         Err(NonPersonReason::Ambiguous {
-            subject: person,
+            subject: person.into_owned(),
             has_default: included.iter().any(|pattern| *pattern == ALL_USERS),
         })
     }

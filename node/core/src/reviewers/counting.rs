@@ -32,6 +32,9 @@ impl<'a> Approval<'a> {
     }
 
     pub(super) fn is_by_person(self, identity: &Identity) -> bool {
+        if self.actor == self.login && identity.is_human(self.login) {
+            return true;
+        }
         // The recorded actor may have come from an alias or a session, so its name alone may be ambiguous.
         identity.check_person(self.login, self.groups).is_ok() && identity.may_be_human(self.actor)
     }
