@@ -3,7 +3,8 @@
 use std::error::Error;
 
 /// Fields generated as `Bytes`, so that they share the buffer that they are decoded from.
-const SHARED_BYTES: [&str; 3] = [
+const SHARED_BYTES: [&str; 4] = [
+    "ValueBody.canonical",
     "InlineLiveRowBody.inline",
     "EntryBody.normal",
     "SnapshotChunkBody.bytes",

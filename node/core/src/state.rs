@@ -70,6 +70,16 @@ pub trait StateView {
             None => Ok(found),
         }
     }
+    /// Like [`Self::version`], but `None` unless the version is temporary. Every request asks this about its base, so a
+    /// store should answer without reading the value.
+    fn temporary_version(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Option<Version>, Self::Error> {
+        Ok(self.version(namespace, key, number)?.filter(|it| it.expiry.is_some()))
+    }
     /// The version that `version` returns to, if it is temporary. Nothing returns from a namespace that was deleted.
     fn returns_to(&self, version: &Version) -> Result<Option<u64>, Self::Error> {
         let Some(expiry) = version.expiry else { return Ok(None) };

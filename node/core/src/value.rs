@@ -299,7 +299,8 @@ impl ConfigValue {
     }
 
     fn canonical_text(&self) -> Cow<'_, str> {
-        String::from_utf8_lossy(&self.canonical)
+        // `from_utf8` is many times faster.
+        std::str::from_utf8(&self.canonical).map_or_else(|_| String::from_utf8_lossy(&self.canonical), Cow::Borrowed)
     }
 
     /// SHA-256 over the type and canonical bytes, or the keyed digest of a protected value.

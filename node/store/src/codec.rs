@@ -41,6 +41,7 @@ pub mod wire;
 
 pub use applied::AppliedRow;
 pub use cluster::NonceUse;
+pub(crate) use live::PermanentLiveVersion;
 pub use live::{InlineLiveRow, LiveRow, LiveRowHead};
 pub use namespace::ClaimedPath;
 pub use publish_request::AppliedSpec;

@@ -44,7 +44,7 @@ impl From<&ConfigValue> for ValueBody {
     fn from(value: &ConfigValue) -> Self {
         Self {
             value_type: value.value_type().tag(),
-            canonical: value.canonical_bytes().to_vec(),
+            canonical: value.canonical_bytes().to_vec().into(),
             protection: value.protection().map(Into::into),
         }
     }
@@ -54,7 +54,7 @@ impl TryFrom<ValueBody> for ConfigValue {
     type Error = CodecError;
     fn try_from(body: ValueBody) -> Result<Self, CodecError> {
         let value_type = ValueType::from_tag(body.value_type)?;
-        let parts = Self::from_parts(value_type, body.canonical, decode_optional(body.protection)?);
+        let parts = Self::from_parts(value_type, body.canonical.into(), decode_optional(body.protection)?);
         map_field_error(parts, "value.canonical")
     }
 }

@@ -4,7 +4,9 @@ use bytes::Bytes;
 use confman_core::entry::{Version, VersionHead};
 
 use super::field::{decode_optional_digest, encode_digest, required};
-use super::proto::{InlineLiveRowBody, LiveRowBody, LiveRowHeadBody, VersionHeadBody};
+use super::proto::{
+    InlineLiveRowBody, LiveRowBody, LiveRowExpiryBody, LiveRowHeadBody, VersionExpiryBody, VersionHeadBody,
+};
 use super::{CodecError, HEADER_BYTES, Kind, Record};
 
 /// The row for a key's live value: the version itself, or only the version number if the value is large.
@@ -135,6 +137,26 @@ impl Record for LiveRowHead {
     }
 }
 
+/// A [`LiveRow`] decoded only to its version number, or to `None` unless the row shows that the version never expires.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct PermanentLiveVersion(pub(crate) Option<u64>);
+
+impl Record for PermanentLiveVersion {
+    const KIND: Kind = Kind::LiveRow;
+    type Body = LiveRowExpiryBody;
+
+    fn to_body(&self) -> LiveRowExpiryBody {
+        let expires_at = None;
+        let inline = self.0.map(|number| VersionExpiryBody { number, expires_at });
+        LiveRowExpiryBody { inline }
+    }
+
+    fn from_body(body: LiveRowExpiryBody) -> Result<Self, CodecError> {
+        let permanent = body.inline.filter(|version| version.expires_at.is_none());
+        Ok(Self(permanent.map(|version| version.number)))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use confman_store_samples as samples;
@@ -147,6 +169,26 @@ mod tests {
         let version = samples::version("/a", "key", 7, "value");
         let row = encode(&InlineLiveRow::from_encoded_version(&encode(&version)));
         assert_eq!(row, encode(&LiveRow::Inline(Box::new(version))));
+    }
+
+    #[test]
+    fn only_inline_version_without_expiry_is_known_to_be_permanent() {
+        let permanent = samples::version("/a", "key", 7, "value");
+        let expiry = Some(confman_core::entry::Expiry {
+            at: permanent.published_at,
+            returns_to: 6,
+        });
+        let temporary = Version {
+            expiry,
+            ..permanent.clone()
+        };
+        for (row, expected) in [
+            (LiveRow::Inline(Box::new(permanent)), Some(7)),
+            (LiveRow::Inline(Box::new(temporary)), None),
+            (LiveRow::Stored(7), None),
+        ] {
+            assert_eq!(decode_slice(&encode(&row)), Ok(PermanentLiveVersion(expected)));
+        }
     }
 
     #[test]

@@ -18,7 +18,7 @@ use confman_core::rollout::HeldValues;
 use confman_core::state::{Occupant, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
-use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, Record, Revision};
+use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Record, Revision};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
 use crate::state::NamespaceMap;
@@ -338,6 +338,22 @@ impl<R: RowSource> StateView for View<R> {
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, ReadError> {
         self.0
             .get_record(Family::History, &keys::version_key(namespace, key, number))
+    }
+
+    fn temporary_version(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Option<Version>, ReadError> {
+        // The live row is cached, unlike the history.
+        let live = self
+            .0
+            .get_record(Family::State, &keys::live_value_key(namespace, key))?;
+        if live == Some(PermanentLiveVersion(Some(number))) {
+            return Ok(None);
+        }
+        Ok(self.version(namespace, key, number)?.filter(|it| it.expiry.is_some()))
     }
 
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {

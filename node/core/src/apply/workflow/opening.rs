@@ -140,8 +140,10 @@ fn reconsider_unchanged_keys<V: StateView>(
     // An edit of a `ConfigSet` lists all of its keys, and must not end a temporary change of one that it leaves alone.
     let keeps_temporary = submission.object.is_some() && submission.spec.is_change_set() && !relates_keys;
     for key in keys.iter_mut() {
-        let last = context.view.version(namespace, &key.change.key, key.state.base_version);
-        if last.map_err(ApplyError::Storage)?.is_some_and(|it| it.expiry.is_some()) {
+        let last = context
+            .view
+            .temporary_version(namespace, &key.change.key, key.state.base_version);
+        if last.map_err(ApplyError::Storage)?.is_some() {
             let digest = key.value().map(ConfigValue::digest);
             key.state.is_unchanged =
                 keeps_temporary && permanent_digest(context, namespace, &key.change.key)? == digest;

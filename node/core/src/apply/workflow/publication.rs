@@ -191,10 +191,8 @@ fn replaced_inherited_values<V: StateView>(
     for change in request.effective_changes() {
         let base = context
             .view
-            .version(&request.namespace, change.key, change.base_version);
-        let temporary = base
-            .map_err(ApplyError::Storage)?
-            .filter(|it| it.expiry.is_some() && it.value.is_some());
+            .temporary_version(&request.namespace, change.key, change.base_version);
+        let temporary = base.map_err(ApplyError::Storage)?.filter(|it| it.value.is_some());
         let Some(id) = temporary.and_then(|it| it.request_id) else {
             continue;
         };
