@@ -85,7 +85,7 @@ impl MemoryBudget {
         self.limit / 64
     }
 
-    /// The default limit on concurrent streams and long polls. A long poll with its connection takes up to 50 KiB.
+    /// The default limit on concurrent streams and long polls. A long poll takes up to 50 KiB while it is answered.
     pub fn max_watches(self) -> usize {
         limits::WATCHES.value.min(self.limit / (64 << 10))
     }

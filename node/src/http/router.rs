@@ -22,6 +22,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
 use confman_core::outcome::Rejection;
 use futures::FutureExt as _;
+use futures::future::BoxFuture;
 use http::request::Parts;
 use http::{HeaderMap, Request, Response};
 use tokio::time::timeout;
@@ -199,17 +200,7 @@ async fn handle(
         let principal = ctx.authenticated()?.person.principal.clone();
         ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
-    // Call the hottest handlers directly, to avoid allocating and copying the large future of `dispatch`.
-    let handler = if route.id == RouteId::ReadConfig {
-        config::read(app, &ctx).boxed()
-    } else if route.id == RouteId::Effective {
-        effective::read(app, &ctx).boxed()
-    } else if route.id == RouteId::ConsulKv {
-        consul::read(app, &ctx).boxed()
-    } else {
-        dispatch(app, &ctx, body).boxed()
-    };
-    handler.await
+    dispatch(app, &ctx, body).await
 }
 
 async fn admit(
@@ -256,97 +247,100 @@ fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<Request
     RequestSlot::acquire_within(quota, limiter, address).map(Some)
 }
 
-async fn dispatch(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+/// Boxes each handler by itself. One future for all routes would have the size of the largest, and copying it is slow.
+fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<'a, Result<Response<Body>, Problem>> {
     match ctx.route.id {
-        RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).await,
-        RouteId::WriteConfig => config::write(app, ctx, body).await,
-        RouteId::DeleteConfig => config::delete::delete(app, ctx, body).await,
-        RouteId::DescribeConfig => config::meta::patch(app, ctx, body).await,
-        RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).await,
-        RouteId::Spring | RouteId::SpringLabelled | RouteId::SpringFile => spring::read(app, ctx).await,
-        RouteId::ConsulRoot | RouteId::ConsulKv => consul::read(app, ctx).await,
-        RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices => consul::read_status(app, ctx),
-        RouteId::AzureList | RouteId::AzureKey => azure::read(app, ctx).await,
-        RouteId::ReadersRoot | RouteId::Readers => readers::list(app, ctx).await,
-        RouteId::RolloutRoot | RouteId::Rollout => rollouts::read(app, ctx).await,
-        RouteId::DecideRolloutRoot | RouteId::DecideRollout => rollouts::decide(app, ctx, body).await,
-        RouteId::RolloutState => rollouts::read_for_operator(app, ctx).await,
-        RouteId::MoveRollout => internal::move_rollout(app, ctx, body).await,
-        RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).await,
-        RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).await,
-        RouteId::ActivateStandby => publish_requests::decide::activate(app, ctx, body).await,
-        RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).await,
-        RouteId::AddComment => comments::add(app, ctx, body).await,
-        RouteId::ListComments => comments::list(app, ctx).await,
-        RouteId::ListRevisions => publish_requests::revisions::read(app, ctx).await,
-        RouteId::Merge => merge::merge(app, ctx, body).await,
-        RouteId::History => history::read(app, ctx).await,
-        RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).await,
-        RouteId::WriteDraft => drafts::write(app, ctx, body).await,
-        RouteId::DeleteDraft => drafts::delete(app, ctx, body).await,
-        RouteId::ListPublishRequests => publish_requests::list::read(app, ctx).await,
-        RouteId::OpenPublishRequest => publish_requests::open::open(app, ctx, body).await,
-        RouteId::DecidePublishRequest => publish_requests::decide::decide(app, ctx, body).await,
-        RouteId::Parse => parse::parse(app, ctx, body).await,
-        RouteId::RollBack => rollback::roll_back(app, ctx, body).await,
-        RouteId::AdminRollBack => rollback::roll_back_from_body(app, ctx, body).await,
-        RouteId::ListNamespaces => namespaces::list(app, ctx).await,
-        RouteId::CreateNamespace => namespaces::create(app, ctx, body).await,
-        RouteId::ReadNamespace => namespaces::read(app, ctx).await,
-        RouteId::WriteNamespace => namespaces::write(app, ctx, body).await,
-        RouteId::DeleteNamespace => namespaces::delete(app, ctx, body).await,
-        RouteId::ReadSchema => schemas::read(app, ctx).await,
-        RouteId::WriteSchema => schemas::write(app, ctx, body).await,
-        RouteId::ReadPublishRequest => publish_requests::read(app, ctx).await,
-        RouteId::AuditRoot | RouteId::Audit | RouteId::AdminAuditRoot | RouteId::AdminAudit => {
-            audit::read(app, ctx).await
+        RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).boxed(),
+        RouteId::WriteConfig => config::write(app, ctx, body).boxed(),
+        RouteId::DeleteConfig => config::delete::delete(app, ctx, body).boxed(),
+        RouteId::DescribeConfig => config::meta::patch(app, ctx, body).boxed(),
+        RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).boxed(),
+        RouteId::Spring | RouteId::SpringLabelled | RouteId::SpringFile => spring::read(app, ctx).boxed(),
+        RouteId::ConsulRoot | RouteId::ConsulKv => consul::read(app, ctx).boxed(),
+        RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices => {
+            async move { consul::read_status(app, ctx) }.boxed()
         }
-        RouteId::WatchRoot | RouteId::Watch => watch::open(app, ctx).await,
-        RouteId::VerifyAudit => audit::verify::verify(app, ctx).await,
-        RouteId::IssueKey => keys::issue(app, ctx, body).await,
-        RouteId::ListKeys => keys::list(app, ctx).await,
-        RouteId::RevokeKey => keys::revoke(app, ctx, body).await,
-        RouteId::ClusterStatus => admin::read_status(app, ctx).await,
-        RouteId::ReadIdentity => identity::read(app, ctx).await,
-        RouteId::WriteIdentity => identity::write(app, ctx, body).await,
-        RouteId::ReadStampKeys => stamp_keys::read(app, ctx).await,
-        RouteId::AddStampKey => stamp_keys::add(app, ctx, body).await,
-        RouteId::Erase => erasures::erase(app, ctx, body).await,
-        RouteId::EncryptionKeys => encryption_keys::list(app, ctx).await,
-        RouteId::Reencrypt => encryption_keys::reencrypt(app, ctx, body).await,
-        RouteId::ChangeMembership => admin::change_membership(app, ctx, body).await,
-        RouteId::TransferLeader => admin::transfer_leader(app, ctx, body).await,
-        RouteId::TakeSnapshot => admin::take_snapshot(app, ctx, body).await,
-        RouteId::TakeBackup => backups::take(app, ctx, body).await,
-        RouteId::ListBackups => backups::list(app, ctx).await,
-        RouteId::Whoami => whoami::read(app, ctx),
-        RouteId::OpenApi => Ok(health::serve_openapi()),
-        RouteId::Health => health::liveness_probe(),
-        RouteId::Ready => health::readiness_probe(app, ctx).await,
-        RouteId::Metrics => health::serve_metrics(app),
-        RouteId::InternalStatus => internal::read_status(app).await,
-        RouteId::Initialise => Box::pin(internal::initialise(app, ctx, body)).await,
-        RouteId::ChangeMembers => internal::change_membership(app, ctx, body).await,
-        RouteId::BeginBackup => internal::begin_backup(app).await,
-        RouteId::LeaveService => internal::leave_service(app).await,
-        RouteId::MoveLeader => internal::transfer_leader(app, ctx, body).await,
-        RouteId::RegisterStampKey => internal::register_stamp_key(app, ctx, body).await,
-        RouteId::RetireStampKey => internal::retire_stamp_key(app, ctx, body).await,
-        RouteId::StampKeys => internal::list_stamp_keys(app).await,
-        RouteId::GovernCluster => internal::govern_cluster(app, ctx, body).await,
-        RouteId::ClusterStanding => internal::read_cluster_status(app).await,
-        RouteId::DeclareNamespace => internal::declare_namespace(app, ctx, body).await,
-        RouteId::Namespaces => internal::list_namespaces(app, ctx).await,
-        RouteId::NamespaceStanding => projection::namespace_status(app, ctx).await,
-        RouteId::CompareValues => super::routes::compare::compare(app, ctx, body).await,
-        RouteId::Projection => projection::read(app, ctx).await,
-        RouteId::Publications => publications::list(app, ctx).await,
-        RouteId::Follow => watch::open_for_operator(app, ctx).await,
-        RouteId::ReleaseNamespace => internal::release_namespace(app, ctx, body).await,
-        RouteId::SubmitRequest => internal::submit(app, ctx, body).await,
-        RouteId::PublishRequests => internal::list_publish_requests(app, ctx).await,
-        RouteId::PublishRequest => internal::read_publish_request(app, ctx).await,
-        RouteId::ActOnRequest => internal::act_on_request(app, ctx, body).await,
+        RouteId::AzureList | RouteId::AzureKey => azure::read(app, ctx).boxed(),
+        RouteId::ReadersRoot | RouteId::Readers => readers::list(app, ctx).boxed(),
+        RouteId::RolloutRoot | RouteId::Rollout => rollouts::read(app, ctx).boxed(),
+        RouteId::DecideRolloutRoot | RouteId::DecideRollout => rollouts::decide(app, ctx, body).boxed(),
+        RouteId::RolloutState => rollouts::read_for_operator(app, ctx).boxed(),
+        RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
+        RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
+        RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).boxed(),
+        RouteId::ActivateStandby => publish_requests::decide::activate(app, ctx, body).boxed(),
+        RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).boxed(),
+        RouteId::AddComment => comments::add(app, ctx, body).boxed(),
+        RouteId::ListComments => comments::list(app, ctx).boxed(),
+        RouteId::ListRevisions => publish_requests::revisions::read(app, ctx).boxed(),
+        RouteId::Merge => merge::merge(app, ctx, body).boxed(),
+        RouteId::History => history::read(app, ctx).boxed(),
+        RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).boxed(),
+        RouteId::WriteDraft => drafts::write(app, ctx, body).boxed(),
+        RouteId::DeleteDraft => drafts::delete(app, ctx, body).boxed(),
+        RouteId::ListPublishRequests => publish_requests::list::read(app, ctx).boxed(),
+        RouteId::OpenPublishRequest => publish_requests::open::open(app, ctx, body).boxed(),
+        RouteId::DecidePublishRequest => publish_requests::decide::decide(app, ctx, body).boxed(),
+        RouteId::Parse => parse::parse(app, ctx, body).boxed(),
+        RouteId::RollBack => rollback::roll_back(app, ctx, body).boxed(),
+        RouteId::AdminRollBack => rollback::roll_back_from_body(app, ctx, body).boxed(),
+        RouteId::ListNamespaces => namespaces::list(app, ctx).boxed(),
+        RouteId::CreateNamespace => namespaces::create(app, ctx, body).boxed(),
+        RouteId::ReadNamespace => namespaces::read(app, ctx).boxed(),
+        RouteId::WriteNamespace => namespaces::write(app, ctx, body).boxed(),
+        RouteId::DeleteNamespace => namespaces::delete(app, ctx, body).boxed(),
+        RouteId::ReadSchema => schemas::read(app, ctx).boxed(),
+        RouteId::WriteSchema => schemas::write(app, ctx, body).boxed(),
+        RouteId::ReadPublishRequest => publish_requests::read(app, ctx).boxed(),
+        RouteId::AuditRoot | RouteId::Audit | RouteId::AdminAuditRoot | RouteId::AdminAudit => {
+            audit::read(app, ctx).boxed()
+        }
+        RouteId::WatchRoot | RouteId::Watch => watch::open(app, ctx).boxed(),
+        RouteId::VerifyAudit => audit::verify::verify(app, ctx).boxed(),
+        RouteId::IssueKey => keys::issue(app, ctx, body).boxed(),
+        RouteId::ListKeys => keys::list(app, ctx).boxed(),
+        RouteId::RevokeKey => keys::revoke(app, ctx, body).boxed(),
+        RouteId::ClusterStatus => admin::read_status(app, ctx).boxed(),
+        RouteId::ReadIdentity => identity::read(app, ctx).boxed(),
+        RouteId::WriteIdentity => identity::write(app, ctx, body).boxed(),
+        RouteId::ReadStampKeys => stamp_keys::read(app, ctx).boxed(),
+        RouteId::AddStampKey => stamp_keys::add(app, ctx, body).boxed(),
+        RouteId::Erase => erasures::erase(app, ctx, body).boxed(),
+        RouteId::EncryptionKeys => encryption_keys::list(app, ctx).boxed(),
+        RouteId::Reencrypt => encryption_keys::reencrypt(app, ctx, body).boxed(),
+        RouteId::ChangeMembership => admin::change_membership(app, ctx, body).boxed(),
+        RouteId::TransferLeader => admin::transfer_leader(app, ctx, body).boxed(),
+        RouteId::TakeSnapshot => admin::take_snapshot(app, ctx, body).boxed(),
+        RouteId::TakeBackup => backups::take(app, ctx, body).boxed(),
+        RouteId::ListBackups => backups::list(app, ctx).boxed(),
+        RouteId::Whoami => async move { whoami::read(app, ctx) }.boxed(),
+        RouteId::OpenApi => async move { Ok(health::serve_openapi()) }.boxed(),
+        RouteId::Health => async move { health::liveness_probe() }.boxed(),
+        RouteId::Ready => health::readiness_probe(app, ctx).boxed(),
+        RouteId::Metrics => async move { health::serve_metrics(app) }.boxed(),
+        RouteId::InternalStatus => internal::read_status(app).boxed(),
+        RouteId::Initialise => internal::initialise(app, ctx, body).boxed(),
+        RouteId::ChangeMembers => internal::change_membership(app, ctx, body).boxed(),
+        RouteId::BeginBackup => internal::begin_backup(app).boxed(),
+        RouteId::LeaveService => internal::leave_service(app).boxed(),
+        RouteId::MoveLeader => internal::transfer_leader(app, ctx, body).boxed(),
+        RouteId::RegisterStampKey => internal::register_stamp_key(app, ctx, body).boxed(),
+        RouteId::RetireStampKey => internal::retire_stamp_key(app, ctx, body).boxed(),
+        RouteId::StampKeys => internal::list_stamp_keys(app).boxed(),
+        RouteId::GovernCluster => internal::govern_cluster(app, ctx, body).boxed(),
+        RouteId::ClusterStanding => internal::read_cluster_status(app).boxed(),
+        RouteId::DeclareNamespace => internal::declare_namespace(app, ctx, body).boxed(),
+        RouteId::Namespaces => internal::list_namespaces(app, ctx).boxed(),
+        RouteId::NamespaceStanding => projection::namespace_status(app, ctx).boxed(),
+        RouteId::CompareValues => super::routes::compare::compare(app, ctx, body).boxed(),
+        RouteId::Projection => projection::read(app, ctx).boxed(),
+        RouteId::Publications => publications::list(app, ctx).boxed(),
+        RouteId::Follow => watch::open_for_operator(app, ctx).boxed(),
+        RouteId::ReleaseNamespace => internal::release_namespace(app, ctx, body).boxed(),
+        RouteId::SubmitRequest => internal::submit(app, ctx, body).boxed(),
+        RouteId::PublishRequests => internal::list_publish_requests(app, ctx).boxed(),
+        RouteId::PublishRequest => internal::read_publish_request(app, ctx).boxed(),
+        RouteId::ActOnRequest => internal::act_on_request(app, ctx, body).boxed(),
     }
 }
 

@@ -69,8 +69,8 @@ impl Trace {
         CURRENT.try_with(|trace| trace.span.clone()).unwrap_or_default()
     }
 
-    pub async fn scope<T>(self, work: impl Future<Output = T>) -> T {
-        CURRENT.scope(self, work).await
+    pub fn scope<T>(self, work: impl Future<Output = T>) -> impl Future<Output = T> {
+        CURRENT.scope(self, work)
     }
 
     /// The trace ID, as 32 hex digits.

@@ -12,7 +12,7 @@ use super::table::WatchScope;
 /// A subscription that wakes when a namespace or one of its ancestors changes.
 pub struct Listener {
     feed: Feed,
-    scopes: Vec<WatchScope>,
+    namespace: NamespacePath,
     receivers: Vec<watch::Receiver<()>>,
     _permit: WatchPermit,
 }
@@ -20,17 +20,10 @@ pub struct Listener {
 impl Listener {
     /// Subscribes to changes from now on.
     pub fn new(feed: Feed, permit: WatchPermit, namespace: &NamespacePath) -> Self {
-        let scopes: Vec<_> = namespace
-            .self_and_ancestors()
-            .map(|namespace| WatchScope {
-                namespace,
-                recursive: false,
-            })
-            .collect();
-        let receivers = scopes.iter().map(|scope| feed.subscribe(scope)).collect();
+        let receivers = scopes(namespace).map(|scope| feed.subscribe(&scope)).collect();
         Self {
             feed,
-            scopes,
+            namespace: namespace.clone(),
             receivers,
             _permit: permit,
         }
@@ -49,8 +42,15 @@ impl Listener {
 
 impl Drop for Listener {
     fn drop(&mut self) {
-        for scope in &self.scopes {
-            self.feed.unsubscribe(scope);
+        for scope in scopes(&self.namespace) {
+            self.feed.unsubscribe(&scope);
         }
     }
+}
+
+fn scopes(namespace: &NamespacePath) -> impl Iterator<Item = WatchScope> {
+    namespace.self_and_ancestors().map(|namespace| WatchScope {
+        namespace,
+        recursive: false,
+    })
 }
