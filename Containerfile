@@ -21,7 +21,7 @@ RUN set -eu; for binary in confman-node confman-operator; do \
 FROM scratch AS runtime
 USER 65532:65532
 WORKDIR /
-ENV PATH=/ MIMALLOC_PURGE_DELAY=0
+ENV PATH=/
 
 FROM runtime AS operator
 COPY --from=build /rootfs/confman-operator /

@@ -48,9 +48,7 @@ func image(_ options, words []string) error {
 	return nil
 }
 
-// The node's allocator releases free memory at once, so that a series of large requests stays within the memory limit. It reads
-// this variable before the program starts.
-var environment = []string{"PATH=/", "MIMALLOC_PURGE_DELAY=0"}
+var environment = []string{"PATH=/"}
 
 // writeImage writes an archive that `docker load`, `ctr images import` and kind read. The same program gives the same bytes.
 func writeImage(reference, program, archive string) error {

@@ -14,7 +14,6 @@ use super::application::{self, get_request};
 use super::clients::{fill, open_clients, open_publishers};
 use super::drive::{Client, Plan, drive};
 use super::http::Operation;
-use super::namespaces::DIRECT_NAMESPACE;
 use super::options::{LoadOptions, MAX_OPERATIONS, Target};
 use super::report::{median, table};
 use super::{etcd, wrapper};
@@ -31,7 +30,8 @@ const READS_PER_WRITE: u32 = 10;
 /// Limit for one batch of operations; a node is about 50 times slower under callgrind.
 const TIMEOUT: Duration = Duration::from_mins(20);
 /// Counting is off at first, so that the node starts within the usual timeouts.
-const LAUNCH: &str = "exec valgrind --tool=callgrind --instr-atstart=no --callgrind-out-file=\"${0%/*}/callgrind.out\"";
+const LAUNCH: &str = "exec valgrind --tool=callgrind --trace-children=yes --instr-atstart=no \
+                      --callgrind-out-file=\"${0%/*}/callgrind.out\"";
 
 #[derive(Clone, Debug, Args)]
 pub struct InstructionOptions {
@@ -186,7 +186,7 @@ async fn run_scenario(
     first_sequence: u64,
     operations: u64,
 ) -> anyhow::Result<()> {
-    let (path, accept) = match scenario {
+    let path = match scenario {
         Scenario::Write => {
             let writers = open_clients(target, CLIENTS, load.work(Operation::Put)).await?;
             return run_operations(writers, first_sequence, operations).await;
@@ -196,13 +196,13 @@ async fn run_scenario(
             return run_operations(publishers, first_sequence, operations).await;
         }
         Scenario::Read => {
-            let key = super::key(0, load.keys);
-            (format!("/api/v1/config{DIRECT_NAMESPACE}/{key}"), "accept: text/plain")
+            let readers = open_clients(target, CLIENTS, load.work(Operation::GetStale)).await?;
+            return run_operations(readers, first_sequence, operations).await;
         }
-        Scenario::ConsulKey => (format!("/v1/kv{APP}/{}", super::key(KEYS - 1, KEYS)), "accept: */*"),
-        Scenario::ConsulView => (format!("/v1/kv{APP}/?recurse"), "accept: */*"),
+        Scenario::ConsulKey => format!("/v1/kv{APP}/{}", super::key(KEYS - 1, KEYS)),
+        Scenario::ConsulView => format!("/v1/kv{APP}/?recurse"),
     };
-    let requests: Arc<[String]> = [get_request(&path, target.api_key, accept)].into();
+    let requests: Arc<[String]> = [get_request(&path, target.api_key, "accept: */*")].into();
     let readers = application::open_readers(&target.http[0], &requests, CLIENTS).await?;
     run_operations(readers, first_sequence, operations).await
 }

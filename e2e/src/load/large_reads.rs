@@ -73,7 +73,6 @@ pub async fn measure(options: &LargeReadOptions, dir: &Path) -> anyhow::Result<S
 
 async fn take_sample(options: &LargeReadOptions, keeps_memory: bool, dir: &Path) -> anyhow::Result<Sample> {
     let dir = tempfile::tempdir_in(dir).context("create a directory for a round")?;
-    // The harness gives a node the same environment as the images do.
     let mut node = Options::new(dir.path(), 1)?;
     if keeps_memory {
         node.program = wrapper::write(&node.program, dir.path(), "exec env MIMALLOC_PURGE_DELAY=-1")?;

@@ -24,6 +24,8 @@ const FATAL_EXIT_CODE: u8 = 70;
 
 /// How long to wait for blocking tasks after the node has stopped or failed.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
+/// The allocator keeps what a blocking thread has freed until the thread ends.
+const IDLE_THREAD_TIMEOUT: Duration = Duration::from_millis(20);
 
 /// A storage or Raft failure that stopped the node. It should be investigated before a restart.
 #[derive(Debug, thiserror::Error)]
@@ -133,7 +135,8 @@ fn node_options(args: RunArgs, egress_proxy: Option<EgressProxy>) -> NodeOptions
 }
 
 pub fn block_on(work: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
+    let mut builder = tokio::runtime::Builder::new_multi_thread();
+    let runtime = builder.thread_keep_alive(IDLE_THREAD_TIMEOUT).enable_all().build()?;
     let result = runtime.block_on(work);
     // A thread stuck on a broken disk must not keep the process alive.
     runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);

@@ -76,8 +76,6 @@ impl ClusterFixture {
         command.arg("run").args(config.into_flags());
         let issuer_dir = self.dir.join(SERVICE_ACCOUNTS_DIR);
         command.env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", issuer_dir);
-        // Same setting as in the images; e2e/kube/local/image.go explains it.
-        command.env("MIMALLOC_PURGE_DELAY", "0");
         Ok(command)
     }
 
