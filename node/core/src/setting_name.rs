@@ -5,10 +5,14 @@
 
 use crate::identity::glob_matches;
 
+/// Stands for a slash in a key, which cannot contain one. Consul's readers get a slash again. It is one character, the
+/// broken bar, because real keys contain every ASCII separator.
+pub const FOLDER_SEPARATOR: &str = "¦";
+
 /// How a family of clients compares names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Naming {
-    /// Relaxed binding: `maxSize`, `max-size` and `max_size` are one name. `.` and `[index]` nest.
+    /// Relaxed binding: `maxSize`, `max-size` and `max_size` are one name. `.`, `[index]` and Consul's folders nest.
     Spring,
     /// Case is ignored, and `:` nests.
     DotNet,
@@ -35,7 +39,9 @@ impl SettingName {
     }
 
     fn parse_relaxed(text: &str, is_pattern: bool) -> Self {
-        let (mut elements, mut list_start, mut rest) = (String::new(), None, text);
+        // Spring Cloud Consul joins folders with dots.
+        let joined = (!text.is_ascii()).then(|| text.replace(FOLDER_SEPARATOR, "."));
+        let (mut elements, mut list_start, mut rest) = (String::new(), None, joined.as_deref().unwrap_or(text));
         while !rest.is_empty() {
             if let Some((inner, after)) = rest.strip_prefix('[').and_then(|it| it.split_once(']')) {
                 if !inner.is_empty() && inner.bytes().all(|byte| byte.is_ascii_digit()) {
@@ -161,8 +167,19 @@ mod tests {
 
     #[test]
     fn pattern_matches_every_spelling() {
-        for name in ["db.url", "DB.URL", "Db:Url", "d-b.url", "db[url]", "db.pool.size"] {
-            assert!(matches("db.*", name) && matches("Db:*", name), "{name}");
+        for name in [
+            "db.url",
+            "DB.URL",
+            "Db:Url",
+            "d-b.url",
+            "db[url]",
+            "db¦url",
+            "db.pool.size",
+        ] {
+            assert!(
+                matches("db.*", name) && matches("Db:*", name) && matches("db¦*", name),
+                "{name}"
+            );
         }
         for (pattern, name) in [
             ("pool.max-size", "pool.maxSize"),

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::ids::ConfigKey;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::{Map, Value, json};
 
 pub use self::ini::{to_ini, to_ini_sections};
 pub use self::toml::to_toml;
 use crate::flatten::{Flattening, separator_offsets};
-use crate::options::FOLDER_SEPARATOR;
 use crate::read::consul::normalize_folder;
 use crate::write::to_flat_text;
 

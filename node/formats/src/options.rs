@@ -1,5 +1,6 @@
 //! The options of an import. Each is both a flag of the plugin and a query parameter of the node, under the same name.
 
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use std::num::NonZeroUsize;
 use std::str::FromStr;
 
@@ -8,10 +9,6 @@ use strum::{EnumString, VariantNames};
 
 pub use crate::compat::options::*;
 use crate::format::Format;
-
-/// Stands for a slash in a key, which cannot contain one. Consul's readers get a slash again. It is one character, the
-/// broken bar, because real keys contain every ASCII separator.
-pub const FOLDER_SEPARATOR: &str = "¦";
 
 /// The options of an import. If an unset option matters for a file, a message suggests setting it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

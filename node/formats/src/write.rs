@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::ConfigKey;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::ConfigValue;
 
 use self::dotenv::Dialect;
 pub use crate::compat::write::*;
-use crate::options::FOLDER_SEPARATOR;
 
 pub type Entry<'e> = (&'e ConfigKey, &'e ConfigValue);
 

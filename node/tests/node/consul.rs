@@ -207,3 +207,27 @@ async fn spring_profile_omits_nested_spellings_of_final_keys() {
     let keys = tree.user("pat").get_from_root(&format!("/v1/kv/{folder}?keys")).await;
     assert_eq!(keys.json(), json!([format!("{folder}tls/own")]));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn final_key_is_overridden_by_no_nested_spelling_and_no_namespace() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"tls.version": 3, "http¦rule": 3}))
+        .await;
+    for key in ["tls.version", "http%C2%A6rule"] {
+        tree.approve_if_pending(tree.set_final(key, true).await).await;
+    }
+    tree.publish(&tree.child, json!({"tls¦version": 1, "tls¦own": 1})).await;
+    let folder = format!("{}/", &tree.child[1..]);
+    let keys = tree.user("pat").get_from_root(&format!("/v1/kv/{folder}?keys")).await;
+    let expected = ["http/rule", "tls.version", "tls/own"].map(|key| format!("{folder}{key}"));
+    assert_eq!(keys.json(), json!(expected));
+
+    let hiding = tree.create(&format!("{}/http", tree.child), json!({})).await;
+    assert!(
+        hiding.text.contains("would hide the final key http¦rule"),
+        "{}",
+        hiding.text
+    );
+    let other = tree.create(&format!("{}/https", tree.child), json!({})).await;
+    other.assert_status(200);
+}

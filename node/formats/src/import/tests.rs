@@ -305,7 +305,7 @@ fn consul_folders_survive_import_and_export() {
     assert_eq!(imported.messages, []);
     let stored = imported.entries.into_iter().map(|(key, entry)| (key, entry.value));
     let stored: crate::export::Values = stored.collect();
-    for separator in [None, Some(crate::options::FOLDER_SEPARATOR)] {
+    for separator in [None, Some(confman_core::setting_name::FOLDER_SEPARATOR)] {
         assert_eq!(crate::export::to_consul(&stored, "lb", separator), json!(entries));
     }
     for (value, warnings) in [("", 0), ("z", 1)] {

@@ -2,10 +2,11 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 
 use crate::flatten::Flattening;
 use crate::message::{Message, Report, excerpt};
-use crate::options::{ArrayStyle, FOLDER_SEPARATOR, Options};
+use crate::options::{ArrayStyle, Options};
 use crate::tree::{Members, Node, Value};
 
 const KEEPS_FOLDERS: &str = "keeps the folders for Consul's readers";

@@ -13,6 +13,7 @@ use confman_api::routes::RouteId;
 use confman_api::{limits, target};
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::state::StateView as _;
 use confman_formats::spring::FinalLocks;
 use confman_store::{ReadError, SnapshotView};
@@ -175,7 +176,8 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     // Listing the keys does not fetch a change.
     let served = Some(&query.served).filter(|_| query.shape != Shape::Keys);
     // Trying a folder that is not there, as Spring does, makes no one a reader of the namespace above it.
-    let missing = query.missing.as_ref().filter(|_| !rendered.status.is_success());
+    let is_empty_folder = query.pattern.is_prefix && !rendered.status.is_success();
+    let missing = query.missing.as_ref().filter(|_| is_empty_folder);
     adapter::record_read(
         app,
         ctx,
@@ -214,6 +216,15 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
             let mut selection = adapter::select_values(view, &namespace, &patterns, None, &mut budget)?;
             if is_profile {
                 retain_profile_keys(view, &namespace, &mut selection.versions)?;
+            } else if selection
+                .versions
+                .iter()
+                .any(|it| it.key.as_str().contains(FOLDER_SEPARATOR))
+            {
+                // Spring reads `tls/version` after `tls.version`, and would let it win.
+                for layer in namespace.self_and_ancestors() {
+                    drop_overrides_of_final_keys(view, &layer, &mut selection.versions)?;
+                }
             }
             Ok(selection)
         })?;
@@ -261,27 +272,40 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
     run_blocking(render).await?
 }
 
-/// Keeps what Spring may layer over its other folders. Inherited keys would undo another profile's overrides, and another
-/// spelling of a final key would override it.
+/// Keeps what Spring may layer over its other folders. Inherited keys would undo another profile's overrides.
 fn retain_profile_keys(
     view: &SnapshotView<'_>,
     profile: &NamespacePath,
     versions: &mut Vec<Version>,
 ) -> Result<(), ReadError> {
+    drop_overrides_of_final_keys(view, profile, versions)?;
+    versions.retain(|version| version.namespace == *profile);
+    Ok(())
+}
+
+/// Drops the keys of `layer` that are, to Spring, another spelling of a final key from above it.
+fn drop_overrides_of_final_keys(
+    view: &SnapshotView<'_>,
+    layer: &NamespacePath,
+    versions: &mut Vec<Version>,
+) -> Result<(), ReadError> {
     let (mut locks, none) = (FinalLocks::default(), FinalLocks::default());
-    for inherited in versions.extract_if(.., |version| version.namespace != *profile) {
-        let is_final = view
-            .entry(&inherited.namespace, &inherited.key)?
-            .is_some_and(|entry| entry.meta.is_final);
-        if is_final && let Some(value) = &inherited.value {
-            locks.add_key(&folders::spring_name(&inherited.key), value);
+    for inherited in versions.iter().filter(|version| layer.is_below(&version.namespace)) {
+        let entry = view.described_entry(&inherited.namespace, &inherited.key)?;
+        if let Some(value) = inherited
+            .value
+            .as_ref()
+            .filter(|_| entry.is_some_and(|it| it.meta.is_final))
+        {
+            locks.add_key(&inherited.key, value);
         }
     }
-    versions.retain(|own| {
+    let is_locked = |own: &Version| {
         own.value
             .as_ref()
-            .is_some_and(|value| !locks.locks_more_than(&none, &folders::spring_name(&own.key), value))
-    });
+            .is_some_and(|value| locks.locks_more_than(&none, &own.key, value))
+    };
+    versions.retain(|version| version.namespace != *layer || locks.is_empty() || !is_locked(version));
     Ok(())
 }
 

@@ -4,7 +4,7 @@
 use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_formats::options::FOLDER_SEPARATOR;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 
 use super::{KvQuery, parse_folder};
 use crate::auth::access::{Namespaces, is_allowed};
@@ -65,9 +65,4 @@ impl KvQuery {
         names.dedup();
         names
     }
-}
-
-/// Returns the property that Spring Cloud Consul makes of `key`: it joins folders with dots.
-pub(super) fn spring_name(key: &ConfigKey) -> ConfigKey {
-    ConfigKey::parse(&key.as_str().replace(FOLDER_SEPARATOR, ".")).unwrap_or_else(|_| key.clone())
 }
