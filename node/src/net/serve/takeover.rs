@@ -228,6 +228,14 @@ impl<S: AsyncRead + Unpin> LentSocket<S> {
     }
 }
 
+impl<S> Drop for LentSocket<S> {
+    /// A long poll refers to its `Takeover`, so one that was never taken over would stay there for good.
+    fn drop(&mut self) {
+        let waiting = self.takeover.waiting.lock().take();
+        drop(waiting);
+    }
+}
+
 impl<S: AsyncRead + Unpin> AsyncRead for LentSocket<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
@@ -271,5 +279,27 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LentSocket<S> {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.socket).poll_shutdown(context)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_poll_ends_with_a_connection_that_broke_before_the_takeover() {
+        let takeover = Arc::<Takeover>::default();
+        let socket = LentSocket::new(tokio::io::empty(), Arc::clone(&takeover));
+        let own = Arc::clone(&takeover);
+        let response = async move {
+            let _own = own;
+            std::future::pending().await
+        };
+        takeover.request(Waiting::LongPoll {
+            response: response.boxed(),
+            is_last: false,
+        });
+        drop(socket);
+        assert_eq!(Arc::strong_count(&takeover), 1);
     }
 }
