@@ -143,7 +143,8 @@ fn has_left_all_pods(rollout: &RolloutStatus, live: &Range<i64>) -> bool {
         let is_replaced = |it: &WorkloadStatus| matches!(it.state, DeliveryState::Soaking | DeliveryState::Delivered);
         !live.contains(&stage.revision) && (stage.restart.is_none() || stage.workloads.iter().all(is_replaced))
     };
-    has_undo && rollout.stages.iter().all(is_without_change)
+    // A change that overtook others is also in content with a lower revision.
+    has_undo && !rollout.delivered_early.contains(&live.start) && rollout.stages.iter().all(is_without_change)
 }
 
 /// Adds the `Delivered` condition and `delivery` of the latest edit to `status`, the next status of `set`. They are

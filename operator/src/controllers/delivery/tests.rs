@@ -211,4 +211,7 @@ fn undo_waits_only_for_stages_that_had_the_change() {
         let report = undo_report(String::new(), &live, Some(&status_in_canary(canary, None)));
         assert_eq!(report.reason, expected, "{live:?} {canary}");
     }
+    let mut status = status_in_canary("Soaking", None);
+    status.rollouts[0].delivered_early = vec![6];
+    assert_eq!(undo_report(String::new(), &(6..7), Some(&status)).reason, Soaking);
 }
