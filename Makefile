@@ -18,6 +18,7 @@ override WORKSPACE_VERSION := $(shell sed -n 's/^version = "\(.*\)"$$/\1/p' Carg
 PREFIX ?= $(HOME)/.local
 LOAD := $(CARGO_TARGET_DIR)/release/load
 FLUX := $(HOME)/.cache/confman/flux
+BUILT_CONSUL := $(HOME)/.cache/confman/consul/consul
 NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 
 ##@ Getting started
@@ -259,7 +260,8 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd a
 	@$(LOAD) activity
 	@$(LOAD) views
 	@ulimit -n hard; $(LOAD) pods
-	@ulimit -n hard; consul=$${CONSUL:-$$(e2e/scripts/tool --path consul)}; $(LOAD) consul --consul "$$consul"
+	@$(if $(CONSUL),,$(STEP) "Consul" e2e/scripts/go -C e2e/consul build -ldflags "-s -w" -o "$(BUILT_CONSUL)" tool)
+	@ulimit -n hard; $(LOAD) consul --consul "$(or $(CONSUL),$(BUILT_CONSUL))"
 	@$(LOAD) large-reads
 	@if command -v valgrind >/dev/null; then $(LOAD) instructions; else echo "skipped, needs valgrind: load instructions"; fi
 	@$(LOAD) memory
