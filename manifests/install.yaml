@@ -5777,6 +5777,10 @@ spec:
               reviews: []
             description: 'The observed state of a request: its reviews, and its progress as recorded in the Raft log.'
             properties:
+              autoUndo:
+                description: 'Whether reviewers approve an automatic undo: `spec.autoUndo`, or the namespace''s default.'
+                nullable: true
+                type: boolean
               availableUntil:
                 description: When a standby change can no longer be activated.
                 maxLength: 32

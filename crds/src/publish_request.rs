@@ -321,6 +321,9 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub undo_window: Option<String>,
+    /// Whether reviewers approve an automatic undo: `spec.autoUndo`, or the namespace's default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub auto_undo: Option<bool>,
     /// End of the undo window of a published request. The undo becomes impossible earlier if one of the request's keys
     /// gets a newer version.
     #[serde(default, skip_serializing_if = "Option::is_none")]

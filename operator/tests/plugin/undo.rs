@@ -134,3 +134,16 @@ async fn approved_requests_wait_for_schedule_and_freeze() {
     requests.wait_reason(&held, "Published").await;
     requests.wait_reason(&later, "Scheduled").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reviewer_sees_and_approves_the_default_automatic_undo() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    tighten(&cluster, json!({"workflow": {"autoUndo": true}})).await;
+    for (change, has_undo) in [("payments/limit 1", true), ("payments/limit 2 --undo-window 0s", false)] {
+        let name = submit(&terminal, change);
+        let approved = terminal.capture_confirmed(&format!("kubectl confman approve {name} --context bob"));
+        assert_shows(&approved, 0, &["published as version"]);
+        assert_eq!(approved.0.contains("automatic undo"), has_undo, "{}", approved.0);
+    }
+}

@@ -24,8 +24,8 @@ pub fn from_request(spec: &PublishRequestSpec) -> Result<Terms, FieldError> {
     parse(&spec.terms())
 }
 
-/// Returns the terms that reviewers approve: those in the spec, with the undo window from the status if the spec has
-/// none, and with the defaults of a standby change.
+/// Returns the terms that reviewers approve: those in the spec, with the undo window and `autoUndo` from the status if
+/// the spec has none, and with the defaults of a standby change.
 pub fn effective_terms(request: &PublishRequest) -> Result<Terms, FieldError> {
     let requested = from_request(&request.spec)?;
     let reported = request.status.as_ref().and_then(|status| status.undo_window.as_deref());
@@ -33,6 +33,7 @@ pub fn effective_terms(request: &PublishRequest) -> Result<Terms, FieldError> {
     let standby = requested.standby;
     Ok(Terms {
         undo_window: window.filter(|window| *window != Period::ZERO),
+        auto_undo: requested.auto_undo || request.status.as_ref().is_some_and(|it| it.auto_undo == Some(true)),
         expires_after: requested.expires_after.or(standby.map(|_| Terms::DEFAULT_ACTIVATION)),
         available_for: requested.available_for.or(standby.map(|_| Terms::DEFAULT_AVAILABILITY)),
         ..requested

@@ -143,6 +143,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     status.pull_requests = approvals::pull_requests(request);
     status.published_version = request.published_version.map(saturating_i64);
     status.undo_window = request.undo_window.map(|window| window.to_string());
+    status.auto_undo = request.auto_undo.then_some(true);
     status.undo_until = request.undo_until.map(|until| until.to_string());
     let temporary = request.temporary.as_ref();
     status.expires_at = temporary.and_then(|it| it.expires_at).map(|end| end.to_string());
