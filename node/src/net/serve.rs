@@ -1,6 +1,7 @@
 //! The accept loop used by every port: connection limits, optional TLS, and graceful shutdown.
 
 pub mod connections;
+mod direct_response;
 mod http_connection;
 mod response_body;
 pub(crate) mod takeover;

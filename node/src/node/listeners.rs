@@ -74,7 +74,7 @@ impl Components {
         options: &NodeOptions,
     ) -> Result<(), StartError> {
         let router = build_router(Arc::clone(&self.app), Port::Public);
-        let pool = ConnectionPool::new(options.connection_limits);
+        let pool = ConnectionPool::new(options.connection_limits).with_reserve(options.watch_limits.total);
         let second = second.zip(options.https.as_ref());
         let second = second.map(|(socket, port)| ("https", socket, Some(port.tls_dir.clone())));
         let first = ("http", first, options.http_tls_dir.clone());

@@ -38,6 +38,9 @@ impl Default for ConnectionLimits {
 #[derive(Clone, Debug)]
 pub(crate) struct ConnectionPool {
     slots: Shares<IpAddr>,
+    /// For connections between two long polls that find no slot. Closing them would make every change cost each reader
+    /// a new connection.
+    reserve: Shares<IpAddr>,
     limits: ConnectionLimits,
 }
 
@@ -53,17 +56,27 @@ impl ConnectionPool {
     pub(crate) fn new(limits: ConnectionLimits) -> Self {
         Self {
             slots: Shares::new(limits.total),
+            reserve: Shares::new(0),
             limits,
         }
     }
 
-    fn try_acquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
-        let quota = if peer.is_proxy {
+    /// Keeps up to `count` more connections open between two long polls.
+    pub(crate) fn with_reserve(self, count: usize) -> Self {
+        let reserve = Shares::new(count);
+        Self { reserve, ..self }
+    }
+
+    fn quota(&self, peer: Peer) -> Quota {
+        if peer.is_proxy {
             Quota::Unlimited
         } else {
             self.limits.per_address.map_or(Quota::Fair, Quota::AtMost)
-        };
-        self.slots.take_within(quota, peer.address, 1)
+        }
+    }
+
+    fn try_acquire(&self, peer: Peer) -> Option<Share<IpAddr>> {
+        self.slots.take_within(self.quota(peer), peer.address, 1)
     }
 
     /// Returns `true` once more than three quarters of the slots are taken.
@@ -137,6 +150,17 @@ struct Inner {
 struct ConnectionSlot {
     share: Option<Share<IpAddr>>,
     watches: usize,
+    /// Whether the connection will wait for its next request without hyper's buffers.
+    may_use_reserve: bool,
+    reserved: Option<Reservation>,
+}
+
+/// A place in the pool's reserve, which lasts until the next request.
+#[derive(Debug)]
+struct Reservation {
+    _share: Share<IpAddr>,
+    /// How many requests the connection had started when it got the place.
+    requests_started: usize,
 }
 
 impl Connection {
@@ -147,7 +171,12 @@ impl Connection {
             pool: pool.clone(),
             peer,
             is_over_limit: share.is_none(),
-            slot: Mutex::new(ConnectionSlot { share, watches: 0 }),
+            slot: Mutex::new(ConnectionSlot {
+                share,
+                watches: 0,
+                may_use_reserve: false,
+                reserved: None,
+            }),
             evicted: CancellationToken::new(),
             requests_started: AtomicUsize::new(0),
             requests_finished: AtomicUsize::new(0),
@@ -168,9 +197,19 @@ impl Connection {
     /// instead.
     pub fn park(&self) -> ParkGuard {
         let mut slot = self.0.slot.lock();
-        slot.share = None;
+        (slot.share, slot.reserved) = (None, None);
         slot.watches += 1;
         ParkGuard(self.clone())
+    }
+
+    /// Lets the connection stay in the pool's reserve after its current watch, a long poll that was taken over.
+    pub(super) fn expect_next_poll(&self) {
+        self.0.slot.lock().may_use_reserve = true;
+    }
+
+    /// Returns whether the connection has a slot, and so may hold hyper's buffers for a request that is incomplete.
+    pub(super) fn has_slot(&self) -> bool {
+        self.0.slot.lock().share.is_some()
     }
 
     pub(super) fn is_parked(&self) -> bool {
@@ -219,8 +258,7 @@ impl Connection {
     }
 }
 
-/// Marks a watch as active on a connection. When the last guard is dropped, the connection reacquires a slot or is
-/// closed.
+/// Marks a watch as active on a connection. When the last guard is dropped, the connection needs a slot again.
 #[derive(Debug)]
 pub struct ParkGuard(Connection);
 
@@ -230,10 +268,30 @@ impl Drop for ParkGuard {
         let mut slot = connection.slot.lock();
         slot.watches -= 1;
         if slot.watches == 0 {
-            slot.share = connection.pool.reacquire(connection.peer);
-            if slot.share.is_none() {
-                connection.evicted.cancel();
-            }
+            connection.find_slot(&mut slot);
+        }
+    }
+}
+
+impl Inner {
+    /// Gives a connection that has no slot a new one or a place in the reserve, or else evicts it.
+    fn find_slot(&self, slot: &mut ConnectionSlot) {
+        let may_use_reserve = std::mem::take(&mut slot.may_use_reserve);
+        (slot.share, slot.reserved) = (self.pool.reacquire(self.peer), None);
+        if slot.share.is_some() {
+            return;
+        }
+        let share = may_use_reserve.then(|| {
+            self.pool
+                .reserve
+                .take_within(self.pool.quota(self.peer), self.peer.address, 1)
+        });
+        slot.reserved = share.flatten().map(|share| Reservation {
+            _share: share,
+            requests_started: self.requests_started.load(Ordering::Relaxed),
+        });
+        if slot.reserved.is_none() {
+            self.evicted.cancel();
         }
     }
 }
@@ -249,12 +307,18 @@ impl InFlightRequest {
 
     /// Whether the connection should close after this request.
     pub(super) fn should_close_connection(&self) -> bool {
+        let connection = &self.0.0;
+        let (mut slot, started) = (
+            connection.slot.lock(),
+            connection.requests_started.load(Ordering::Relaxed),
+        );
+        if slot.reserved.as_ref().is_some_and(|it| it.requests_started != started) {
+            connection.find_slot(&mut slot);
+        }
         // On a nearly full port, close a connection after its first request. Otherwise pods that read once and keep
         // their connection open would lock out pods that start later.
-        let connection = &self.0.0;
-        let is_first =
-            || connection.requests_started.load(Ordering::Relaxed) == 1 && connection.slot.lock().share.is_some();
-        self.0.eviction_token().is_cancelled() || (is_first() && connection.pool.is_nearly_full())
+        let is_first = started == 1 && slot.share.is_some();
+        connection.evicted.is_cancelled() || (is_first && connection.pool.is_nearly_full())
     }
 }
 
@@ -315,6 +379,30 @@ mod tests {
         assert_eq!(others.len(), 4);
         drop(parked);
         assert!(connection.eviction_token().is_cancelled());
+    }
+
+    #[test]
+    fn reserve_keeps_a_connection_only_from_one_long_poll_to_the_next() {
+        let limits = ConnectionLimits {
+            total: 2,
+            per_address: None,
+        };
+        let pool = ConnectionPool::new(limits).with_reserve(1);
+        let [first, second] = [(); 2].map(|()| Connection::new(&pool, peer(true)));
+        let closes_after_poll = |connection: &Connection| {
+            let (request, parked) = (connection.begin_request(), connection.park());
+            let _others = fill(&pool, peer(true));
+            connection.expect_next_poll();
+            drop(parked);
+            request.should_close_connection()
+        };
+        assert!(!closes_after_poll(&first));
+        assert!(!closes_after_poll(&first));
+        assert!(closes_after_poll(&second), "the reserve is full");
+
+        let _others = fill(&pool, peer(true));
+        assert!(first.begin_request().should_close_connection(), "it is no long poll");
+        assert_eq!(pool.reserve.in_use(), 0);
     }
 
     #[tokio::test]

@@ -16,12 +16,13 @@ use hyper::body::Incoming;
 use hyper::server::conn::{http1, http2};
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
-use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio_util::sync::CancellationToken;
 use tower::Service as _;
 
 use super::FlowControlWindows;
 use super::connections::Connection;
+use super::direct_response::{send_body, send_response};
 use super::response_body::{ResponseBody, StreamExecutor};
 use super::takeover::{self, LentSocket, LongLived, Takeover, Waiting};
 use super::write_timeout::WriteTimeout;
@@ -130,7 +131,7 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         (socket, waiting) = take_over(served.into_parts());
         match waiting {
             None => return Ok(result?),
-            Some(Waiting::Stream(body)) => return Ok(Box::pin(takeover::send_body(socket, body)).await?),
+            Some(Waiting::Stream(body)) => return Ok(Box::pin(send_body(socket, body)).await?),
             Some(Waiting::LongPoll { response, is_last }) => {
                 drop(result);
                 let response = tokio::select! {
@@ -138,7 +139,12 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
                     response = response => response,
                     () = socket.disconnected() => return Ok(()),
                 };
-                socket.resume(response, is_last || session.stop.is_cancelled());
+                let is_last = is_last || session.stop.is_cancelled();
+                if !Box::pin(send_response(&mut socket, response, is_last)).await?
+                    || !Box::pin(session.wait_for_request(&mut socket)).await
+                {
+                    return Ok(());
+                }
             }
         }
     }
@@ -169,6 +175,22 @@ impl Session {
         }
     }
 
+    /// Returns `true` once the next request has arrived, or else closes `socket`.
+    async fn wait_for_request<S: AsyncRead + AsyncWrite + Unpin>(&self, socket: &mut LentSocket<S>) -> bool {
+        let has_request = tokio::select! {
+            biased;
+            head = socket.read_next_head() => head.is_some_and(|is_whole| is_whole || self.client.connection.has_slot()),
+            () = self.stop.cancelled() => false,
+            () = self.client.connection.eviction_token().cancelled() => false,
+            () = tokio::time::sleep(self.client.idle_timeout) => false,
+        };
+        if !has_request {
+            // The client may be gone already.
+            let _ = socket.shutdown().await;
+        }
+        has_request
+    }
+
     /// Runs hyper's connection `served` to its end, and calls `shut_down` once it should close.
     async fn run<C: Future<Output = hyper::Result<()>>>(
         &self,
@@ -176,7 +198,7 @@ impl Session {
         shut_down: fn(Pin<&mut C>),
     ) -> hyper::Result<()> {
         tokio::select! {
-            // A connection that is shut down before it has read the placeholder of a long poll would not answer it.
+            // A connection that is shut down before it has read a request that has begun would not answer it.
             biased;
             result = served.as_mut() => result,
             () = self.stop.cancelled() => {
@@ -196,16 +218,13 @@ impl Session {
         if request.version() != Version::HTTP_11 || request.method() != Method::GET {
             return Either::Left(self.respond(request, None));
         }
-        if let Some(response) = self.takeover.take_resumed() {
-            return Either::Right(async { *response }.boxed());
-        }
         let takeover = Arc::clone(&self.takeover);
         if !takeover::may_be_long_poll(&request) {
             return Either::Left(self.respond(request, Some(takeover)));
         }
         takeover::copy_head(&mut request);
         let (connection, is_last) = (self.client.connection.clone(), takeover::is_last_request(&request));
-        let response = self.respond(request, Some(Arc::clone(&takeover))).boxed();
+        let response = self.respond(request, None).boxed();
         Either::Right(async move { takeover.take_if_parked(&connection, response, is_last).await }.boxed())
     }
 

@@ -2,8 +2,8 @@
 //! most of the memory of an idle stream or a long poll.
 //!
 //! - A stream is taken over once the head of its response is sent. Its body is then written directly.
-//! - A long poll is taken over while its handler waits. The connection then goes to a new instance of hyper, which
-//!   reads a placeholder request and answers it with the handler's response.
+//! - A long poll is taken over while its handler waits. Its response is written directly, and a new instance of hyper
+//!   gets the connection once the next request has arrived.
 //!
 //! Meanwhile hyper waits for a body or response that never comes. It flushes the socket only when its own buffer is
 //! empty, so the next flush is the moment to take over. That flush fails, which ends hyper's connection future.
@@ -17,22 +17,18 @@ use std::task::{Context, Poll, ready};
 
 use axum::body::{Body, HttpBody};
 use bytes::Bytes;
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use futures::{FutureExt as _, StreamExt as _};
 use http::header::CONNECTION;
 use http::{HeaderValue, Request, Response, Uri};
 use parking_lot::Mutex;
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 
 use super::connections::Connection;
 use super::response_body::ResponseBody;
 
-/// Frames that are ready together are sent in one write, until it has this size.
-const BATCH_BYTES: usize = 16 << 10;
-/// A client has nothing to send during the response, and is disconnected once it has sent this much.
-const MAX_IGNORED_BYTES: usize = 64 << 10;
-const PLACEHOLDER_REQUEST: &[u8] = b"GET / HTTP/1.1\r\n\r\n";
-const LAST_PLACEHOLDER_REQUEST: &[u8] = b"GET / HTTP/1.1\r\nconnection: close\r\n\r\n";
+/// How much of a request is read between two instances of hyper.
+const MAX_READ_AHEAD_BYTES: usize = 8 << 10;
 /// How every HTTP/2 connection begins.
 const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -55,8 +51,6 @@ pub(super) enum Waiting {
 pub(super) struct Takeover {
     is_requested: AtomicBool,
     waiting: Mutex<Option<Waiting>>,
-    /// The answer to the placeholder request.
-    resumed: Mutex<Option<Box<Response<ResponseBody>>>>,
 }
 
 impl Takeover {
@@ -87,13 +81,9 @@ impl Takeover {
         if let Some(response) = until_parked.await {
             return response;
         }
+        connection.expect_next_poll();
         self.request(Waiting::LongPoll { response, is_last });
         std::future::pending().await
-    }
-
-    /// Returns the response of a long poll, if the request that hyper has just read is its placeholder.
-    pub(super) fn take_resumed(&self) -> Option<Box<Response<ResponseBody>>> {
-        self.resumed.lock().take()
     }
 }
 
@@ -118,48 +108,6 @@ pub(super) fn copy_head<B>(request: &mut Request<B>) {
             *value = copy;
         }
     }
-}
-
-/// Sends `body` in chunked encoding until it ends or the client disconnects.
-pub(super) async fn send_body(mut socket: impl AsyncRead + AsyncWrite + Unpin, body: Body) -> io::Result<()> {
-    let mut frames = body.into_data_stream().fuse();
-    let (mut ignored, mut ignored_bytes) = ([0; 32], 0);
-    while !frames.is_done() {
-        let mut next = tokio::select! {
-            frame = frames.next() => frame,
-            read = socket.read(&mut ignored) => match read? {
-                count if count == 0 || ignored_bytes > MAX_IGNORED_BYTES => return Ok(()),
-                count => {
-                    ignored_bytes += count;
-                    continue;
-                }
-            },
-        };
-        let mut batch = Vec::new();
-        while let Some(frame) = next.take() {
-            append_chunk(&mut batch, &frame.map_err(io::Error::other)?)?;
-            if batch.len() < BATCH_BYTES {
-                next = frames.next().now_or_never().flatten();
-            }
-        }
-        if frames.is_done() {
-            batch.extend_from_slice(b"0\r\n\r\n");
-        }
-        socket.write_all(&batch).await?;
-        socket.flush().await?;
-    }
-    socket.shutdown().await
-}
-
-fn append_chunk(batch: &mut Vec<u8>, data: &[u8]) -> io::Result<()> {
-    // An empty chunk would end the body.
-    if !data.is_empty() {
-        batch.reserve(data.len() + 16);
-        io::Write::write_fmt(batch, format_args!("{:X}\r\n", data.len()))?;
-        batch.extend_from_slice(data);
-        batch.extend_from_slice(b"\r\n");
-    }
-    Ok(())
 }
 
 /// A socket that hyper uses between takeovers.
@@ -204,35 +152,41 @@ impl<S: AsyncRead + Unpin> LentSocket<S> {
         self.takeover.waiting.lock().take()
     }
 
-    /// Completes if the client disconnects. Like hyper, it stops reading once the client has begun its next request.
-    pub(super) async fn disconnected(&mut self) {
+    /// Waits for the first byte of the next request. Returns `false` if the client disconnects instead.
+    async fn has_next_request(&mut self) -> bool {
         if self.unread.is_empty() {
             let mut next = [0; 1];
             if !matches!(self.socket.read(&mut next).await, Ok(1)) {
-                return;
+                return false;
             }
             self.unread = Bytes::copy_from_slice(&next);
         }
-        std::future::pending::<()>().await;
+        true
     }
 
-    /// Makes `response` the first thing that the next instance of hyper sends.
-    pub(super) fn resume(&mut self, response: Response<ResponseBody>, is_last: bool) {
-        let request = if is_last {
-            LAST_PLACEHOLDER_REQUEST
-        } else {
-            PLACEHOLDER_REQUEST
+    /// Waits for the whole head of the next request, or for [`MAX_READ_AHEAD_BYTES`] of it. Returns whether it is whole,
+    /// or `None` if the client disconnects.
+    pub(super) async fn read_next_head(&mut self) -> Option<bool> {
+        self.has_next_request().await.then_some(())?;
+        let mut head = Vec::with_capacity(MAX_READ_AHEAD_BYTES.max(self.unread.len()));
+        head.extend_from_slice(&self.unread);
+        // Like hyper, accept lines that end without a carriage return.
+        let is_whole = |head: &[u8]| {
+            let mut lines = head.trim_ascii_start().split_inclusive(|byte| *byte == b'\n');
+            lines.any(|line| matches!(line, b"\r\n" | b"\n"))
         };
-        self.unread = [request, &self.unread].concat().into();
-        *self.takeover.resumed.lock() = Some(Box::new(response));
+        while !is_whole(&head) && head.len() < MAX_READ_AHEAD_BYTES {
+            self.socket.read_buf(&mut head).await.ok().filter(|count| *count > 0)?;
+        }
+        self.unread = Bytes::copy_from_slice(&head);
+        Some(is_whole(&head))
     }
-}
 
-impl<S> Drop for LentSocket<S> {
-    /// A long poll refers to its `Takeover`, so one that was never taken over would stay there for good.
-    fn drop(&mut self) {
-        let waiting = self.takeover.waiting.lock().take();
-        drop(waiting);
+    /// Completes if the client disconnects. Like hyper, it stops reading once the client has begun its next request.
+    pub(super) async fn disconnected(&mut self) {
+        if self.has_next_request().await {
+            std::future::pending::<()>().await;
+        }
     }
 }
 
@@ -279,27 +233,5 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for LentSocket<S> {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.socket).poll_shutdown(context)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_poll_ends_with_a_connection_that_broke_before_the_takeover() {
-        let takeover = Arc::<Takeover>::default();
-        let socket = LentSocket::new(tokio::io::empty(), Arc::clone(&takeover));
-        let own = Arc::clone(&takeover);
-        let response = async move {
-            let _own = own;
-            std::future::pending().await
-        };
-        takeover.request(Waiting::LongPoll {
-            response: response.boxed(),
-            is_last: false,
-        });
-        drop(socket);
-        assert_eq!(Arc::strong_count(&takeover), 1);
     }
 }

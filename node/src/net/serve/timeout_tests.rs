@@ -220,6 +220,72 @@ async fn long_polls_keep_their_connection_and_the_order_of_responses() {
     }
 }
 
+/// Requests `path` with hyper's client, and answers once the long poll has been taken over.
+async fn poll_with_hyper(
+    client: &mut hyper::client::conn::http1::SendRequest<Empty<bytes::Bytes>>,
+    events: &Semaphore,
+    path: &str,
+) -> http::Response<bytes::Bytes> {
+    client.ready().await.expect("it is open");
+    let wake = async {
+        await_idle_timeout().await;
+        events.add_permits(1);
+    };
+    let (response, ()) = tokio::join!(client.send_request(get_request(path)), wake);
+    let (head, body) = response.expect("a response").into_parts();
+    http::Response::from_parts(head, body.collect().await.expect("a whole body").to_bytes())
+}
+
+#[tokio::test]
+async fn long_poll_responses_are_framed_like_any_other() {
+    let events = Arc::new(Semaphore::new(0));
+    let awaited = Arc::clone(&events);
+    let poll = async move |head: http::request::Parts| {
+        let _parked = head.extensions.get::<Connection>().map(Connection::park);
+        awaited.acquire().await.expect("it is open").forget();
+        let chunks = stream::iter([b"a".to_vec(), b"b".to_vec()]);
+        match head.uri.path() {
+            "/unchanged" => (StatusCode::NOT_MODIFIED, Body::empty()),
+            "/missing" => (StatusCode::NOT_FOUND, Body::empty()),
+            "/large" => (StatusCode::OK, Body::from(vec![b'~'; 200_000])),
+            _ => (StatusCode::OK, tracked_body(chunks, CancellationToken::new())),
+        }
+    };
+    let stream = TokioIo::new(connect(&Router::new().route("/{name}", get(poll))));
+    let (mut client, connection) = hyper::client::conn::http1::handshake(stream).await.expect("it is open");
+    let connection = tokio::spawn(connection);
+    for (path, status, length_header, length) in [
+        ("/unchanged", 304, None, 0),
+        ("/missing", 404, Some("0"), 0),
+        ("/large", 200, Some("200000"), 200_000),
+        ("/streamed", 200, None, 2),
+    ] {
+        let response = poll_with_hyper(&mut client, &events, &format!("{path}?index=1")).await;
+        let header = |name| response.headers().get(name).and_then(|it| it.to_str().ok());
+        let found = (
+            response.status().as_u16(),
+            header("content-length"),
+            response.body().len(),
+        );
+        assert_eq!(found, (status, length_header, length), "{path}");
+        assert!(header("date").is_some_and(|date| date.ends_with(" GMT")), "{path}");
+    }
+    connection.await.expect("it does not panic").expect("it ends cleanly");
+}
+
+#[tokio::test]
+async fn connection_closes_when_idle_after_a_long_poll() {
+    let events = Arc::new(Semaphore::new(0));
+    let mut stream = connect(&long_poll_router(&events, &CancellationToken::new()));
+    let sent = stream.write_all(b"GET /poll?index=1 HTTP/1.1\r\n\r\n").await;
+    sent.expect("it is open");
+    await_idle_timeout().await;
+    events.add_permits(1);
+    let mut text = String::new();
+    stream.read_to_string(&mut text).await.expect("a response");
+    assert!(!text.contains("close") && text.ends_with("[/poll?index=1]"), "{text}");
+}
+
 #[tokio::test]
 async fn long_poll_ends_when_its_client_disconnects() {
     let ended = CancellationToken::new();
