@@ -340,10 +340,12 @@ impl BlockingQuery {
         if Box::pin(self.is_from_other_history(app)).await? {
             return Ok(());
         }
-        while !Box::pin(self.is_outdated(app, ctx)).await? && timeout_at(deadline, listener.changed()).await == Ok(true)
-        {
+        loop {
+            if Box::pin(self.is_outdated(app, ctx)).await? || timeout_at(deadline, listener.changed()).await != Ok(true)
+            {
+                return Ok(());
+            }
         }
-        Ok(())
     }
 
     /// Whether the index is from another log, such as the Consul that the client read before, or from entries that a

@@ -106,6 +106,14 @@ impl Feed {
         self.inner.table.lock().unsubscribe(scope);
     }
 
+    pub(super) fn listen(&self, namespace: &NamespacePath) -> watch::Receiver<()> {
+        self.inner.table.lock().listen(namespace)
+    }
+
+    pub(super) fn stop_listening(&self, namespace: &NamespacePath, receiver: watch::Receiver<()>) {
+        self.inner.table.lock().stop_listening(namespace, receiver);
+    }
+
     pub(super) fn is_closed(&self) -> bool {
         self.inner.table.lock().is_closed()
     }

@@ -2,55 +2,44 @@
 //! on each signal.
 
 use confman_core::ids::NamespacePath;
-use futures::future::select_all;
 use tokio::sync::watch;
 
 use super::feed::Feed;
 use super::permits::WatchPermit;
-use super::table::WatchScope;
 
 /// A subscription that wakes when a namespace or one of its ancestors changes.
 pub struct Listener {
     feed: Feed,
     namespace: NamespacePath,
-    receivers: Vec<watch::Receiver<()>>,
+    /// `None` only while the listener is dropped.
+    receiver: Option<watch::Receiver<()>>,
     _permit: WatchPermit,
 }
 
 impl Listener {
     /// Subscribes to changes from now on.
     pub fn new(feed: Feed, permit: WatchPermit, namespace: &NamespacePath) -> Self {
-        let receivers = scopes(namespace).map(|scope| feed.subscribe(&scope)).collect();
         Self {
+            receiver: Some(feed.listen(namespace)),
             feed,
             namespace: namespace.clone(),
-            receivers,
             _permit: permit,
         }
     }
 
     /// Waits for a change; spurious wakeups are possible. Returns `false` once the feed is closed.
     pub async fn changed(&mut self) -> bool {
-        if self.feed.is_closed() {
+        let Some(receiver) = self.receiver.as_mut().filter(|_| !self.feed.is_closed()) else {
             return false;
-        }
-        let changes = self.receivers.iter_mut().map(|receiver| Box::pin(receiver.changed()));
-        let (result, ..) = select_all(changes).await;
-        result.is_ok() && !self.feed.is_closed()
+        };
+        receiver.changed().await.is_ok() && !self.feed.is_closed()
     }
 }
 
 impl Drop for Listener {
     fn drop(&mut self) {
-        for scope in scopes(&self.namespace) {
-            self.feed.unsubscribe(&scope);
+        if let Some(receiver) = self.receiver.take() {
+            self.feed.stop_listening(&self.namespace, receiver);
         }
     }
-}
-
-fn scopes(namespace: &NamespacePath) -> impl Iterator<Item = WatchScope> {
-    namespace.self_and_ancestors().map(|namespace| WatchScope {
-        namespace,
-        recursive: false,
-    })
 }

@@ -1,7 +1,7 @@
 //! The in-memory subscription table: watchers grouped by scope, and a bounded buffer of recent changes. A change wakes
 //! only the groups that it affects.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use confman_api::watch::{ChangeKind, ClosedReason};
@@ -61,6 +61,8 @@ pub(super) struct SubscriptionTable {
     head: AuditPosition,
     recent: VecDeque<Arc<Change>>,
     groups: BTreeMap<WatchScope, WatcherGroup>,
+    /// Signals any change in a namespace or its ancestors.
+    listeners: BTreeMap<NamespacePath, watch::Sender<()>>,
     closed: Option<ClosedReason>,
 }
 
@@ -72,6 +74,7 @@ impl SubscriptionTable {
             head,
             recent: VecDeque::new(),
             groups: BTreeMap::new(),
+            listeners: BTreeMap::new(),
             closed: None,
         }
     }
@@ -81,7 +84,7 @@ impl SubscriptionTable {
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.groups.is_empty()
+        self.groups.is_empty() && self.listeners.is_empty()
     }
 
     pub(super) fn is_closed(&self) -> bool {
@@ -114,6 +117,18 @@ impl SubscriptionTable {
         }
     }
 
+    pub(super) fn listen(&mut self, namespace: &NamespacePath) -> watch::Receiver<()> {
+        self.listeners.entry(namespace.clone()).or_default().subscribe()
+    }
+
+    /// Takes back a receiver of [`Self::listen`].
+    pub(super) fn stop_listening(&mut self, namespace: &NamespacePath, receiver: watch::Receiver<()>) {
+        drop(receiver);
+        if self.listeners.get(namespace).is_some_and(watch::Sender::is_closed) {
+            self.listeners.remove(namespace);
+        }
+    }
+
     /// Buffers `events`, the changes since the previous head, and advances to `head`. Returns the notifiers to signal
     /// after the table's lock is released.
     pub(super) fn publish(&mut self, events: &[AuditEvent], head: AuditPosition) -> Vec<watch::Sender<()>> {
@@ -122,7 +137,19 @@ impl SubscriptionTable {
             self.add_event(event, &mut touched);
         }
         self.head = self.head.max(head);
-        touched.into_values().collect()
+        let changed: BTreeSet<_> = events.iter().map(|event| &event.resource.namespace).collect();
+        let listeners: BTreeMap<_, _> = changed.into_iter().flat_map(|it| self.listeners_under(it)).collect();
+        touched.into_values().chain(listeners.into_values().cloned()).collect()
+    }
+
+    fn listeners_under<'a>(
+        &'a self,
+        changed: &'a NamespacePath,
+    ) -> impl Iterator<Item = (&'a NamespacePath, &'a watch::Sender<()>)> {
+        let candidates = self.listeners.range(changed.clone()..);
+        candidates
+            .take_while(|(path, _)| path.as_str().starts_with(changed.as_str()))
+            .filter(move |(path, _)| *path == changed || path.is_below(changed))
     }
 
     fn add_event(&mut self, event: &AuditEvent, touched: &mut BTreeMap<WatchScope, watch::Sender<()>>) {
@@ -192,7 +219,8 @@ impl SubscriptionTable {
     /// Closes the table, and returns the notifiers to signal after its lock is released.
     pub(super) fn close(&mut self, reason: ClosedReason) -> Vec<watch::Sender<()>> {
         self.closed.get_or_insert(reason);
-        self.groups.values().map(|group| group.notifier.clone()).collect()
+        let groups = self.groups.values().map(|group| &group.notifier);
+        groups.chain(self.listeners.values()).cloned().collect()
     }
 }
 
@@ -206,8 +234,6 @@ fn scopes_from(namespace: &NamespacePath) -> std::ops::RangeFrom<WatchScope> {
 
 #[cfg(test)]
 pub(super) mod tests {
-    use std::collections::BTreeSet;
-
     use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditResource};
     use confman_core::digest::Digest;
     use confman_core::ids::{ConfigKey, LogPosition, Timestamp};
@@ -341,6 +367,29 @@ pub(super) mod tests {
             receiver.has_changed().expect("the table lives"),
             "everything is below the root"
         );
+    }
+
+    #[test]
+    fn listener_wakes_for_its_namespace_and_ancestors_only() {
+        let paths = ["/", "/a", "/a-b", "/a/b", "/a/b/c", "/a/bc"].map(|it| NamespacePath::parse(it).expect("a path"));
+        for (changed, expected) in [
+            ("/", [true; 6]),
+            ("/a", [false, true, false, true, true, true]),
+            ("/a/b", [false, false, false, true, true, false]),
+        ] {
+            let mut table = table();
+            let receivers = paths.each_ref().map(|path| table.listen(path));
+            let leaving = table.listen(&paths[3]);
+            table.stop_listening(&paths[3], leaving);
+            publish(&mut table, event(11, 0, changed, Some("key")));
+            let woken = receivers.each_ref().map(|it| it.has_changed().expect("it is listed"));
+            assert_eq!(woken, expected, "{changed}");
+            for (path, receiver) in paths.iter().zip(receivers) {
+                assert!(!table.is_idle());
+                table.stop_listening(path, receiver);
+            }
+            assert!(table.is_idle());
+        }
     }
 
     #[test]
