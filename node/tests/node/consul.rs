@@ -230,4 +230,9 @@ async fn final_key_is_overridden_by_no_nested_spelling_and_no_namespace() {
     );
     let other = tree.create(&format!("{}/https", tree.child), json!({})).await;
     other.assert_status(200);
+
+    tree.publish(&tree.parent, json!({"HTTPS¦rule": 3})).await;
+    let hidden = tree.set_final("HTTPS%C2%A6rule", true).await;
+    hidden.assert_field("final");
+    hidden.assert_contains("/child/https hides HTTPS¦rule");
 }
