@@ -11,12 +11,11 @@ use confman_node::cli::{audit, dev, healthcheck, keys, recover, recover_admins, 
 
 fn main() -> ExitCode {
     let command = Args::parse().command;
-    let limit = if let Command::Run(args) = &command {
-        args.memory_limit
-    } else {
-        None
-    };
-    allocator::configure(limit.map_or_else(MemoryBudget::detect, MemoryBudget::new));
+    if let Command::Run(args) = &command {
+        allocator::configure(args.memory_limit.map_or_else(MemoryBudget::detect, MemoryBudget::new));
+    } else if !matches!(command, Command::Healthcheck(_) | Command::Keys(_)) {
+        allocator::configure(MemoryBudget::detect());
+    }
     let result = match command {
         Command::Run(args) => run::run(args),
         Command::Dev(args) => dev::run(args),

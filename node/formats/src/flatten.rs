@@ -34,7 +34,7 @@ impl Flattening<'_> {
         if message.is_some() {
             return;
         }
-        if (lists::mask_brackets(name) + self.separator).find(self.separator) != Some(name.len()) {
+        if (lists::mask_brackets(name).into_owned() + self.separator).find(self.separator) != Some(name.len()) {
             let text = "a name contains the separator, so a nested export splits it";
             let note = Message::note(text).at_line(line).for_key(name);
             *message = Some(note.suggest_option("flatten", "chooses another separator"));

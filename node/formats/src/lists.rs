@@ -1,6 +1,7 @@
 //! Recognises lists that are flattened into one key per item, such as `hosts[0]` or `Hosts:0`. Keys are written and
 //! inherited one by one, so a shorter list would otherwise keep the tail of a longer one unnoticed.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::ids::ConfigKey;
@@ -28,7 +29,10 @@ pub(crate) fn positions<'k>(key: &'k str, separators: &[&str]) -> impl Iterator<
 
 /// Replaces each byte between brackets with a slash, which no separator has. As in Spring, `hosts[a.example]` then has
 /// no separator, and offsets stay valid for `name`.
-pub(crate) fn mask_brackets(name: &str) -> String {
+pub(crate) fn mask_brackets(name: &str) -> Cow<'_, str> {
+    if !name.contains(']') {
+        return name.into();
+    }
     let mut masked = String::with_capacity(name.len());
     for piece in name.split_inclusive(']') {
         match piece.strip_suffix(']').and_then(|it| it.rsplit_once('[')) {
@@ -36,7 +40,7 @@ pub(crate) fn mask_brackets(name: &str) -> String {
             None => masked.push_str(piece),
         }
     }
-    masked
+    masked.into()
 }
 
 pub(crate) fn parse_index(digits: &str) -> Option<usize> {
