@@ -334,6 +334,15 @@ pub(crate) fn could_lift_freeze(
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
 ) -> bool {
+    admins_missing_to_lift_freeze(request, lineage, identity) == [0, 0]
+}
+
+/// How many admins of the namespace, and how many of its parent, [`could_lift_freeze`] still needs.
+fn admins_missing_to_lift_freeze(
+    request: &PublishRequest,
+    lineage: &[Arc<ConfigNamespace>],
+    identity: &Identity,
+) -> [usize; 2] {
     let steps = request.steps.first().into_iter().chain(request.approvals());
     let candidates = Candidates {
         approvals: steps.map(Approval::from_step).collect(),
@@ -345,7 +354,8 @@ pub(crate) fn could_lift_freeze(
         let is_admin = |actor: &Actor| is_authorized(iter_lineage(lineage), actor, Action::Govern);
         candidates.count(&is_admin).0.len()
     };
-    admins_of(lineage) >= 2 && admins_of(parent_lineage(lineage).unwrap_or(lineage)) >= 1
+    let above = parent_lineage(lineage).unwrap_or(lineage);
+    [(2_usize, lineage), (1, above)].map(|(needed, lineage)| needed.saturating_sub(admins_of(lineage)))
 }
 
 fn native_candidates<'a>(request: &'a PublishRequest, identity: &'a Identity) -> Candidates<'a> {

@@ -69,11 +69,23 @@ async fn urgent_change_passes_freeze_once_those_who_could_lift_it_approve() {
     let ordinary = tree.open(&tree.parent, changes(json!({"size": 1}))).await;
     let urgent = with_terms(json!({"level": "debug"}), json!({"urgent": true}));
     let urgent = tree.open(&tree.parent, urgent).await;
-    for name in ["pat", "amy", "abe"] {
+    let id = urgent["id"].as_str().expect("an ID");
+    let prospect = async |name: &str| {
+        let request = tree.user(name).get(&format!("/publish-requests/{id}")).await.json();
+        let inbox = tree.user(name).get("/publish-requests?waiting-for=me").await;
+        let own = &request["review"]["ownApproval"];
+        json!([own["wouldCount"], own["missingAfter"], inbox.text.contains(id)])
+    };
+    // Counts, how many more are needed then, and whether it awaits them.
+    let prospects = [json!([true, 2, true]), json!([true, 1, true]), json!([true, 1, true])];
+    for (name, expected) in ["pat", "amy", "abe"].into_iter().zip(prospects) {
+        assert_eq!(prospect(name).await, expected, "{name}");
         let held = tree.approve_by(&urgent, &[name]).await;
         let message = held["review"]["waiting"]["message"].to_string();
         assert!(message.contains("one of them an admin of /"), "{held}");
     }
+    assert_eq!(prospect("pam").await, json!([false, 1, false]));
+    assert_eq!(prospect("ada").await, json!([true, 0, true]));
     assert_eq!(tree.approve_by(&urgent, &["ada"]).await["state"], "Published");
     for name in ["amy", "ada"] {
         assert_eq!(tree.approve_by(&ordinary, &[name]).await["state"], "Approved");

@@ -50,3 +50,14 @@ test("a standby change is reviewed, activated and ended by one person, and inval
   await node.publish("/standby", { limit: 6 });
   await expect(bob.getByRole("list", { name: "Standby changes" })).toContainText("submit it again");
 });
+
+test("an admin approves an urgent request through a freeze", async ({ node, open }) => {
+  await node.createNamespace("/frozen", { freeze: {}, roles: { publisher: ["user:dev/pat"] } });
+  const { id, digest } = await node.submit("/frozen", { limit: 1 }, undefined, { urgent: true });
+  await node.call("pat", "POST", `/publish-requests/${id}/approve`, { digest });
+  expect(await node.values("/frozen")).toEqual({});
+
+  const bob = await open("bob", `/requests/${id}`);
+  await button(bob, "Approve").click();
+  await expectState(bob, "Published");
+});

@@ -8,7 +8,7 @@ use crate::cluster::ClusterRecord;
 use crate::cluster_version::CURRENT_RULES_VERSION;
 use crate::digest::Digest;
 use crate::entry::Origin;
-use crate::hold::Hold;
+use crate::hold::{Hold, freeze_at};
 use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::reviewer_subjects;
@@ -72,6 +72,27 @@ impl PublishRequest {
         let views = effect.protected_views(cluster);
         let frozen = views.filter_map(|it| Some((it, self.freeze(it.lineage(), &cluster.identity, time)?)));
         frozen.max_by_key(|(_, hold)| (hold.until().is_none(), hold.until()))
+    }
+
+    /// The lineages of the frozen namespaces that this request passes with enough admins, because it is urgent: its
+    /// own and those above, and those of the protected views of `effect`.
+    pub fn freezes_to_pass<'a>(
+        &self,
+        lineage: &'a [Arc<ConfigNamespace>],
+        effect: Option<&'a Effect>,
+        cluster: &ClusterRecord,
+        now: Timestamp,
+    ) -> Vec<&'a [Arc<ConfigNamespace>]> {
+        if !self.terms.urgent {
+            return Vec::new();
+        }
+        let time = self.terms.publish_at.map_or(now, |later| later.max(now));
+        let protected = effect.into_iter().flat_map(|it| it.protected_views(cluster));
+        let lineages = protected.map(ViewEffect::lineage).chain([lineage]);
+        let tails = lineages.flat_map(|lineage| (0..lineage.len()).filter_map(|at| lineage.get(at..)));
+        tails
+            .filter(|tail| tail.get(..1).is_some_and(|own| freeze_at(own, time).is_some()))
+            .collect()
     }
 
     /// Computes the effect of publishing this request now, or returns `None` if it cannot alter a view. `lineage` is

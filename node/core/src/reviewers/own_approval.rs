@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use super::{
-    Approvals, can_review, check_distinguishable, count_approvals, find_contributor_name, missing_in_pull_requests,
-    parent_lineage, resolve_step_authors,
+    Approvals, admins_missing_to_lift_freeze, can_review, check_distinguishable, count_approvals,
+    find_contributor_name, missing_in_pull_requests, parent_lineage, resolve_step_authors,
 };
 use crate::access::Action;
 use crate::identity::Identity;
@@ -22,20 +22,29 @@ pub struct OwnApproval {
     pub missing_after: usize,
 }
 
-/// Tries an approval of the open `request` by `login`, and compares the counts.
+/// Tries an approval of the open `request` by `login`, and compares the counts. They include the admins that it needs
+/// for `freezes`; see [`PublishRequest::freezes_to_pass`].
 pub fn assess_approval(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
     login: &Actor,
+    freezes: &[&[Arc<ConfigNamespace>]],
 ) -> OwnApproval {
+    let missing_admins = |request: &PublishRequest| -> Vec<_> {
+        freezes
+            .iter()
+            .flat_map(|frozen| admins_missing_to_lift_freeze(request, frozen, identity))
+            .collect()
+    };
+    let admins_before = missing_admins(request);
     let actor = identity.resolve_actor(login);
     let before = count_approvals(request, lineage, identity);
     let mut approvals = request.approvals();
     let unchanged = OwnApproval {
         is_given: approvals.any(|step| resolve_step_authors(identity, step).contains(&actor.principal)),
         would_count: false,
-        missing_after: before.missing(),
+        missing_after: admins_before.iter().copied().fold(before.missing(), usize::max),
     };
     let has_role = can_review(request, lineage, &actor);
     let is_eligible = (has_role
@@ -73,9 +82,15 @@ pub fn assess_approval(
     let completes = has_role && request.state == RequestState::PendingReview && before.are_enough();
     let missing_in_all = |request| missing_in_pull_requests(request, lineage, identity);
     let helps_one = request.evidence().is_some() && missing_in_all(&approved) < missing_in_all(request);
+    let admins_after = missing_admins(&approved);
+    let helps_pass_freeze = admins_after != admins_before;
     OwnApproval {
-        would_count: shortfall(&after) < shortfall(&before) || helps_one || is_new_admin || completes,
-        missing_after: after.missing(),
+        would_count: shortfall(&after) < shortfall(&before)
+            || helps_one
+            || is_new_admin
+            || completes
+            || helps_pass_freeze,
+        missing_after: admins_after.into_iter().fold(after.missing(), usize::max),
         ..unchanged
     }
 }
@@ -95,7 +110,7 @@ pub fn is_waiting_for(
             !request.is_held && !request.is_standby() && may(Action::Publish)
         }
         RequestState::PendingReview | RequestState::Approved => {
-            assess_approval(request, lineage, identity, login).would_count
+            assess_approval(request, lineage, identity, login, &[]).would_count
         }
         RequestState::Published | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => false,
     }

@@ -326,7 +326,7 @@ fn execute_query(world: &World, query: &[&str], id: impl Fn(&str) -> String) -> 
         ["would", name, who] => {
             let request = world.request(&id(name)).expect("the request exists");
             let lineage = lineage(&world.state, &request.namespace);
-            let own = assess_approval(&request, &lineage, &world.cluster().identity, &caller(who));
+            let own = assess_approval(&request, &lineage, &world.cluster().identity, &caller(who), &[]);
             let verb = if own.would_count { "count" } else { "not count" };
             format!("{verb}, leaving {}", own.missing_after)
         }

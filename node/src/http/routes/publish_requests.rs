@@ -158,7 +158,8 @@ pub(super) async fn view_with_review(
             }
             let mut review = review::review_view(gate, &current, effect.as_ref(), &may_read)?;
             if let Some((caller, cluster)) = caller.as_ref().zip(cluster) {
-                let mut own = assess_approval(&current, &lineage, &cluster.identity, &caller.login);
+                let freezes = current.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
+                let mut own = assess_approval(&current, &lineage, &cluster.identity, &caller.login, &freezes);
                 own.would_count &= review.outdated.is_none();
                 review.own_approval = Some(own.into());
             }

@@ -32,7 +32,9 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
   const addComment = useAddComment(request.id, () => setComment(""));
   const decision = useDecision(request, comment, () => setComment(""));
   // A rule that was added after the last approval needs another one, although the state is still Approved.
-  const main = request.state === "Approved" && !review?.approvalsMissing ? "publish" : "approve";
+  // So does an urgent request that lacks the admins to pass a freeze.
+  const needsApproval = review?.approvalsMissing || review?.ownApproval?.wouldCount;
+  const main = request.state === "Approved" && !needsApproval ? "publish" : "approve";
   const [settled] = useDebouncedValue(main, BUTTON_CHANGE_MS);
   if (!isOpen(request.state)) return <ErrorAlert error={decision.error} />;
 

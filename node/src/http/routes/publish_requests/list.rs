@@ -15,7 +15,7 @@ use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::reviewers::{Approvals, count_approvals, is_waiting_for};
+use confman_core::reviewers::{Approvals, assess_approval, count_approvals, is_waiting_for};
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
@@ -159,7 +159,14 @@ impl RequestListQuery {
         let page = view.list_requests_in_subtree(range, limit, &mut budget, |request| {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && may_read_request(view, &self.actor, &request)
-                && self.has_words(&request)
+                && self.has_words(&request);
+            if is_listed && self.is_for_reviewer() {
+                match self.could_speed_up(view, &request) {
+                    Ok(false) => {}
+                    helps => return Some(helps.and_then(|_| self.build_item(view, &request))),
+                }
+            }
+            let is_listed = is_listed
                 && (!self.is_for_reviewer()
                     || self.awaits_caller(
                         &with_rules_naming(view, &self.actor, &request),
@@ -177,6 +184,21 @@ impl RequestListQuery {
             items: page.items.into_iter().collect::<Result<_, _>>()?,
             next: page.next,
         })
+    }
+
+    /// Whether `request` is urgent, and the caller's approval would help it pass a freeze.
+    fn could_speed_up(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<bool, ReadError> {
+        if !request.terms.urgent {
+            return Ok(false);
+        }
+        let Some(cluster) = view.cluster()? else {
+            return Ok(false);
+        };
+        let lineage = lineage(view.namespaces(), &request.namespace);
+        let effect = request.compute_effect(view, &lineage)?;
+        let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
+        let own = assess_approval(request, &lineage, &cluster.identity, &self.actor.login, &freezes);
+        Ok(!freezes.is_empty() && own.would_count)
     }
 
     /// Each page repeats the search, since a newer request can deal with an older one.
