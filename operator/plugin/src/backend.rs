@@ -10,7 +10,7 @@ use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
-use crate::client::connection::{Connection, Options};
+use crate::client::connection::{Connection, Options, is_uid};
 use crate::client::credential;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
@@ -94,8 +94,7 @@ pub(crate) async fn find_request_by_id(
     connection: &Connection,
     name: &str,
 ) -> Result<Option<(NodeConnection, PublishRequestView)>, Failure> {
-    let is_uid = name.split('-').map(str::len).eq([8, 4, 4, 4, 12]);
-    let Some(id) = RequestId::parse(name).ok().filter(|_| is_uid || is_http_id(name)) else {
+    let Some(id) = RequestId::parse(name).ok().filter(|_| is_uid(name) || is_http_id(name)) else {
         return Ok(None);
     };
     // An admin needs no access to these objects.

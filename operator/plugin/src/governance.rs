@@ -149,7 +149,7 @@ impl GovernedRef {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PendingLoosening {
     /// The object's qualified name, such as `namespace/payments`.
-    object: String,
+    pub(crate) object: String,
     path: String,
     /// The freeze message, if a freeze delays the approved change.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -59,8 +59,26 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
         &["urgent: ", "published as version 1"],
     );
 
+    assert_shows(&run("submit payments/retries 3 --urgent"), 0, &[]);
+    let held = confirm("approve --context bob");
+    assert_shows(&held, 0, &["1 other person must approve", "is frozen"]);
+    assert_shows(&run("explain"), 0, &["To let it pass the freeze", "approve retries-"]);
+    assert_shows(&run("review --context platform"), 0, &["retries-"]);
+    assert_shows(&confirm("approve --context platform"), 0, &["published as version 1"]);
+    assert_shows(
+        &run("activate payments-off --context cleo"),
+        3,
+        &["is frozen", "unfreeze"],
+    );
+
+    let (changes, _) = run("audit payments --values --limit 1 --context bob");
+    assert!(changes.contains("/retries") && changes.contains("REQUEST"), "{changes}");
+    let id = changes.split_whitespace().last().expect("a request ID");
+    assert_shows(&run(&format!("explain {id}")), 0, &["retries-", "published"]);
+
     let lifting = run("unfreeze payments --context platform");
     assert_shows(&lifting, 0, &["user:bob", "must approve", "approve namespace/payments"]);
+    assert_shows(&run("approve --context bob"), 4, &["give its name: namespace/payments"]);
     let lifted = confirm("approve namespace/payments --context bob");
     assert_shows(&lifted, 0, &["its spec is applied"]);
     eventually("the freeze is gone", async || {

@@ -135,8 +135,11 @@ pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decisi
         "awaits your review"
     };
     let mut items = inbox::list_open(nodes, filter).await?;
-    let is_approved = |item: &PublishRequestItem| item.state == RequestState::Approved;
-    items.retain(|item| decision == Decision::Withdraw || is_approved(item) == (decision == Decision::Publish));
+    let awaits_publisher = |item: &PublishRequestItem| {
+        let is_standby = item.temporary.as_ref().is_some_and(|it| it.standby.is_some());
+        item.state == RequestState::Approved && item.waiting.is_none() && !is_standby
+    };
+    items.retain(|item| decision == Decision::Withdraw || awaits_publisher(item) == (decision == Decision::Publish));
     let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
     exactly_one(&items, description, &advice)
 }

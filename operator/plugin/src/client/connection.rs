@@ -122,6 +122,10 @@ pub(crate) struct Connection {
     pub(crate) options: Options,
 }
 
+pub(crate) fn is_uid(name: &str) -> bool {
+    name.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+}
+
 impl Connection {
     /// Creates a client from the kubeconfig and the global options, without sending any request.
     pub(crate) fn open(options: &Options) -> Result<Self, Failure> {
@@ -165,9 +169,14 @@ impl Connection {
     pub(crate) async fn list<K: NamespacedObject>(&self) -> Result<Vec<K>, Failure> {
         let listed = self.api::<K>().list(&ListParams::default()).await;
         let what = format!("list {} in namespace {}", K::plural(&()), self.namespace);
-        listed
-            .map(|list| list.items)
-            .map_err(|error| kube_failure(&what, &error))
+        listed.map(|list| list.items).map_err(|error| {
+            let mut failure = kube_failure(&what, &error);
+            if failure.is_forbidden() && self.options.namespace.is_none() && self.namespace == "default" {
+                let advice = "\nName your team's Kubernetes namespace with -n. If it is default:\n";
+                failure.message = failure.message.replacen('\n', advice, 1);
+            }
+            failure
+        })
     }
 
     /// Returns advice on which other Kubernetes namespaces to try, as far as the caller can see them.
@@ -198,9 +207,17 @@ impl Connection {
         }
         let found = self.api::<PublishRequest>().get_opt(name).await;
         let found = found.map_err(|error| kube_failure(&format!("read publish request {name}"), &error))?;
+        let found = match found {
+            // The nodes, and therefore `history` and `audit`, know a request by its object's UID.
+            None if is_uid(name) => {
+                let mut all = self.list::<PublishRequest>().await?.into_iter();
+                all.find(|it| it.metadata.uid.as_deref() == Some(name))
+            }
+            found => found,
+        };
         found.ok_or_else(|| {
             FailureKind::NotFound.with_message(format!(
-                "there is no publish request {name} in namespace {}.\n`{KUBECTL_CONFMAN} review --all` lists those that are open; \
+                "there is no publish request {name} in namespace {}.\n`kubectl get publishrequests` lists them; \
                  -n chooses another namespace",
                 self.namespace
             ))

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use confman_api::causes::with_causes;
 use confman_api::client::{Client, ClientError, ClientOptions, Credential};
+use confman_api::internal::Rejection;
 use confman_api::limits;
 use confman_api::listing::{Page, Paging};
 use confman_api::login::PROBLEM_FIELD;
@@ -193,6 +194,24 @@ impl NodeConnection {
                 "cannot {action}: {detail}.\n`{KUBECTL_CONFMAN} status` shows the cluster's health"
             )),
         }
+    }
+
+    /// Like [`Self::to_failure`], with the advice that `advise` has for the nodes' rejection.
+    pub(crate) fn to_failure_with(
+        &self,
+        action: &str,
+        error: &ClientError,
+        advise: impl FnOnce(&Rejection) -> Option<String>,
+    ) -> Failure {
+        let mut failure = self.to_failure(action, error);
+        if let Some(advice) = error
+            .problem()
+            .and_then(|it| it.rejection.as_ref())
+            .and_then(|it| advise(it))
+        {
+            failure.message = format!("{}.\n{advice}", failure.message);
+        }
+        failure
     }
 
     /// Returns advice for a 401 response, according to the credential in use.

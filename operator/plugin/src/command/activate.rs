@@ -3,6 +3,7 @@
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::{NamespacePath, Period};
+use confman_api::internal::Rejection;
 use confman_api::temporary::ActivationBody;
 use serde_json::json;
 
@@ -56,7 +57,12 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     };
     let verb = if args.end { "end" } else { "activate" };
     let activation = nodes.client.activate(id, &body).await;
-    let activation = activation.map_err(|error| nodes.to_failure(&format!("{verb} {name}"), &error))?;
+    let activation = activation.map_err(|error| nodes.to_failure_with(&format!("{verb} {name}"), &error, |rejection| {
+        matches!(rejection, Rejection::Frozen { .. }).then(|| format!(
+            "Only an urgent standby change that two admins requested or approved passes a freeze; `{KUBECTL_CONFMAN} review \
+             {id}` shows this one. Otherwise two admins lift the freeze: {KUBECTL_CONFMAN} unfreeze NAMESPACE"
+        ))
+    }))?;
     let message = if args.end {
         format!("{name} has ended in {namespace}; it can be activated again.\n")
     } else {

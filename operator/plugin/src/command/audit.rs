@@ -10,7 +10,9 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventView, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::limits;
 use confman_api::listing::Paging;
+use confman_api::watch::ChangeKind;
 use confman_translate::pull_requests;
 use serde_json::json;
 
@@ -31,6 +33,9 @@ pub(crate) struct Audit {
     /// Maximum number of events, newest first.
     #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=1000))]
     limit: u16,
+    /// List only changes of values, each with its request.
+    #[arg(long, conflicts_with_all = ["verify", "follow"])]
+    values: bool,
     /// Verify the hash chain of the whole audit log: no event was altered, dropped or moved.
     #[arg(long, conflicts_with = "limit")]
     verify: bool,
@@ -55,15 +60,14 @@ pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> 
     if args.verify {
         return Box::pin(verify_chain(options, &nodes, &location)).await;
     }
-    let limit = usize::from(args.limit);
-    let mut found = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), limit).await;
+    let mut found = fetch_newest_events(&nodes, &location.namespace, location.key.as_ref(), args).await;
     let is_missing = found
         .as_ref()
         .map_or_else(|failure| failure.kind == FailureKind::NotFound, Vec::is_empty);
     if let (true, Some(_), Ok(namespace)) = (is_missing, &location.key, location.as_namespace()) {
         // The last path segment, parsed as a key, may really be a namespace that has no `ConfigNamespace` here. If it
         // is neither, the nodes return an error.
-        found = fetch_newest_events(&nodes, &namespace, None, limit).await;
+        found = fetch_newest_events(&nodes, &namespace, None, args).await;
     }
     let events = found?;
     if events.is_empty() {
@@ -72,9 +76,9 @@ pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> 
         );
     }
     let wide = options.output.is_wide();
-    options
-        .output
-        .print(&json!({"items": events}), || format_table(&events, wide))
+    options.output.print(&json!({"items": events}), || {
+        format_table(&events, wide || args.values, wide)
+    })
 }
 
 /// Fetches the newest events of one key, or of a namespace and its descendants.
@@ -82,14 +86,15 @@ async fn fetch_newest_events(
     nodes: &NodeConnection,
     namespace: &NamespacePath,
     key: Option<&ConfigKey>,
-    limit: usize,
+    args: &Audit,
 ) -> Result<Vec<AuditEventView>, Failure> {
+    let limit = usize::from(args.limit);
     let query = AuditQuery {
         key: key.cloned(),
         ..AuditQuery::default()
     };
     let mut paging = Some(Paging {
-        limit: Some(limit),
+        limit: Some(if args.values { limits::PAGE_SIZE.value } else { limit }),
         cursor: None,
     });
     let mut events = Vec::new();
@@ -105,7 +110,10 @@ async fn fetch_newest_events(
         };
         let page = page.map_err(|error| nodes.to_failure(&format!("read the audit log of {}", what()), &error))?;
         paging = page.next_page();
-        events.extend(page.items);
+        let is_wanted = |AuditEventView(event): &AuditEventView| {
+            !args.values || (ChangeKind::from_action(event.action) == ChangeKind::Values && event.change.is_some())
+        };
+        events.extend(page.items.into_iter().filter(is_wanted));
     }
     events.truncate(limit);
     Ok(events)
@@ -159,9 +167,10 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
     })
 }
 
-fn format_table(events: &[AuditEventView], wide: bool) -> String {
+fn format_table(events: &[AuditEventView], has_requests: bool, wide: bool) -> String {
     let mut headings = vec!["TIME", "WHAT", "WHO", "WHERE", "VERSION", "COMMENT"];
-    headings.extend(wide.then_some(["REQUEST", "EVENT"]).into_iter().flatten());
+    headings.extend(has_requests.then_some("REQUEST"));
+    headings.extend(wide.then_some("EVENT"));
     let mut table = Table::new(&headings);
     for AuditEventView(event) in events {
         let resource = &event.resource;
@@ -180,10 +189,9 @@ fn format_table(events: &[AuditEventView], wide: bool) -> String {
             Cell::optional(version),
             comment.into(),
         ];
-        if wide {
-            let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
-            row.extend([Cell::optional(request), event.id.as_str().into()]);
-        }
+        let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
+        row.extend(has_requests.then(|| Cell::optional(request)));
+        row.extend(wide.then(|| event.id.as_str().into()));
         table.add_row(row);
     }
     table.to_string()

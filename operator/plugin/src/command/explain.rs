@@ -70,14 +70,9 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
                 ),
             ),
         },
-        (Some(Approved), _) if let Some(reason) = hold_reason(&status) => (
-            format!("{name} is {reason}."),
-            format!(
-                "To cancel it, {}: {} withdraw {name}",
-                requester(object),
-                prefix_for_other_user(object)
-            ),
-        ),
+        (Some(Approved), _) if let Some(reason) = hold_reason(&status) => {
+            (format!("{name} is {reason}."), explain_held(object, &status))
+        }
         (Some(Approved), _) => (
             format!("{name} is approved and not live: its namespace leaves that to a publisher."),
             format!("A publisher or admin: {} publish {name}", prefix_for_other_user(object)),
@@ -127,6 +122,17 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
         why,
         facts: history_lines(&status),
         next,
+    }
+}
+
+fn explain_held(object: &PublishRequest, status: &PublishRequestStatus) -> String {
+    let (name, plugin) = (object.name_any(), prefix_for_other_user(object));
+    let cancel = format!("To cancel it, {}: {plugin} withdraw {name}", requester(object));
+    let is_frozen = conditions::find(&status.conditions, "Approved").is_some_and(|it| it.reason == "Frozen");
+    if object.spec.urgent && is_frozen {
+        format!("To let it pass the freeze, those admins: {plugin} approve {name}\n{cancel}")
+    } else {
+        cancel
     }
 }
 

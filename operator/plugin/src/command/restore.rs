@@ -2,6 +2,7 @@
 
 use confman_api::change_set::ChangeSetBody;
 use confman_api::ids::{NamespacePath, RequestId, Timestamp};
+use confman_api::internal::Rejection;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::ConfigNamespace;
 use kube::ResourceExt as _;
@@ -12,6 +13,7 @@ use crate::client::connection::Connection;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
@@ -80,7 +82,15 @@ async fn plan_and_submit(
     customize(&mut body);
     let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
     let plan = nodes.client.plan_change_set(&body).await;
-    let plan = plan.map_err(|error| nodes.to_failure(action, &error))?;
+    let plan = plan.map_err(|error| nodes.to_failure_with(action, &error, |rejection| {
+        let Rejection::VersionMismatch { key, .. } = rejection else {
+            return None;
+        };
+        let key = shell_quote(&format!("{}/{key}", namespace.name_any()));
+        Some(format!(
+            "It has changed since. Choose a version from `{KUBECTL_CONFMAN} history {key}`, then: {KUBECTL_CONFMAN} rollback {key} --to-version N"
+        ))
+    }))?;
     let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": planned_changes(&plan),
         "expectedRevision": plan.expected_revision});
     let request = args.to_request_args(Some(action)).build_request(spec)?;

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::publish_request::{GovernanceChange, ImpactView, KeyChange, PublishRequestView};
+use confman_api::safeguards::SAFEGUARDS_LABEL;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
@@ -202,8 +203,11 @@ pub(crate) fn format_unified(diff: &DiffView) -> String {
         }
         let before = format_side(entry.before.as_deref(), entry.before_binary);
         let after = format_side(entry.after.as_deref(), entry.after_binary);
+        let is_json_text = pointer.strip_prefix("/labels/") == Some(&SAFEGUARDS_LABEL.replace('/', "~1"));
         for (sign, side) in [('-', &before), ('+', &after)] {
             if let Some(side) = side {
+                let unquoted = is_json_text.then(|| unquote_json(side)).flatten();
+                let side = unquoted.as_ref().unwrap_or(side);
                 let _ = writeln!(text, "{sign}{side}");
             }
         }
@@ -245,6 +249,12 @@ pub(crate) fn format_review_settings(request: &PublishRequestView) -> String {
     pointers.iter().filter(is_partly_shown).filter_map(format).collect()
 }
 
+/// Returns the object that the JSON string `text` holds, on one line and without a second level of escapes.
+fn unquote_json(text: &str) -> Option<String> {
+    let inner: serde_json::Value = serde_json::from_str(&serde_json::from_str::<String>(text).ok()?).ok()?;
+    inner.is_object().then(|| inner.to_string())
+}
+
 fn format_side(json: Option<&RawValue>, binary: Option<BinaryView>) -> Option<String> {
     let bytes = || binary.map(|binary| format!("{} bytes, {}", binary.size, binary.digest));
     json.map(|json| json.get().to_owned()).or_else(bytes)
@@ -255,6 +265,14 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn safeguards_are_shown_without_escapes() {
+        let entry = json!({"op": "add", "path": "/labels/confman.io~1safeguards", "value": r#"{"bake":"1m"}"#});
+        let diff = json!({"truncated": false, "masked": false, "entries": [entry]});
+        let diff: DiffView = serde_json::from_str(&diff.to_string()).expect("a diff");
+        assert!(format_unified(&diff).ends_with("\n+{\"bake\":\"1m\"}\n"));
+    }
 
     #[test]
     fn unified_diff_shows_pointer_and_both_sides() {

@@ -81,27 +81,34 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
         let request = object.or_else(|| it.request_id.as_ref().map(ToString::to_string));
         request.unwrap_or_else(|| format!("write {}", it.index))
     };
+    let (name, target) = (name_of(change), shell_quote(view.namespace.as_str()));
     let is_queued = match change.state {
         RolloutChangeState::Queued => true,
         RolloutChangeState::RollingOut => false,
-        RolloutChangeState::Baking | RolloutChangeState::Failed => return None,
+        RolloutChangeState::Baking => return None,
+        RolloutChangeState::Failed => {
+            let why = change
+                .message
+                .as_ref()
+                .map(|why| format!(" ({why})"))
+                .unwrap_or_default();
+            return Some(format!(
+                "{name} is held back from all applications{why}. To take it back or retry, see: {KUBECTL_CONFMAN} \
+                 rollout status {target}"
+            ));
+        }
     };
-    let name = name_of(change);
     if let Some(why) = &change.message {
         return Some(format!("{name} is queued: {why}"));
     }
-    let target = shell_quote(view.namespace.as_str());
     let promote = format!("{KUBECTL_CONFMAN} rollout promote {target}");
     let Some(attempt) = &view.attempt else {
         let blocked = view.blocked.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
-        let start = if has_kubernetes {
-            "the operator to start its rollout"
+        return Some(if has_kubernetes && blocked.is_empty() {
+            format!("{name} rolls out next. If the operator is down, a publisher can start it: {promote}")
         } else {
-            "its rollout to start"
-        };
-        return Some(format!(
-            "{name} waits for {start}{blocked}. A publisher can start it: {promote}"
-        ));
+            format!("{name} waits for its rollout to start{blocked}. A publisher can start it: {promote}")
+        });
     };
     let phase = attempt.stage.as_deref().map_or_else(|| "the bake".to_owned(), soak_in);
     let running = view.changes.iter();
@@ -237,6 +244,18 @@ mod tests {
         ] {
             assert!(note.contains(part), "{note}");
         }
+    }
+
+    #[test]
+    fn failed_change_is_reported_with_its_reason() {
+        let view = json!({"namespace": "/shop", "revision": 12, "stages": [], "readers": [], "changes": [
+            {"index": 14, "namespace": "/shop", "requestId": "pr-13", "keys": [], "state": "Failed", "message": "aborted"}]});
+        let view: RolloutView = serde_json::from_value(view).expect("a rollout");
+        let note = describe_reader_wait(&view, &view.changes[0], false).expect("it is held back");
+        assert!(
+            note.contains("(aborted)") && note.ends_with("rollout status /shop"),
+            "{note}"
+        );
     }
 
     #[test]

@@ -26,6 +26,10 @@ pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanClust
             "you cannot list ConfigNamespaces",
         )];
     };
+    if objects.is_empty() && cluster.is_some_and(|it| it.namespace().as_ref() == Some(namespace)) {
+        let message = format!("{namespace} holds the cluster; check a team's namespace with -n");
+        return vec![Finding::skipped("config-namespaces", message)];
+    }
     if objects.is_empty() {
         let fix = format!(
             "a root admin runs: kubectl confman -n {namespace} onboard PATH WORKLOAD --editors GROUP --reviewers GROUP \
