@@ -21,17 +21,19 @@ use crate::client::connection::{Connection, NamespacedObject, Options};
 use crate::client::nodes::NodeConnection;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
-use crate::governance::GovernedRef;
+use crate::governance::{GovernedRef, pending_loosenings};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{confirm, print_notice, warnings, write};
 use crate::request::details::{self, Comments};
 use crate::request::difference::status_effective_lines;
 use crate::request::erasure::body_of;
+use crate::request::inbox::Inbox;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
     DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, verify_digest, waiting,
 };
+use crate::text::comma_separated;
 
 /// Arguments that select a request and confirm a decision on it.
 #[derive(Clone, Debug, clap::Args)]
@@ -145,7 +147,13 @@ pub(super) async fn run_in_kubernetes(connection: &Connection, input: &DecisionI
 }
 
 async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let object = select::find_waiting_request(connection, input.name, input.decision == Decision::Publish).await?;
+    let object = select::find_waiting_request(connection, input.name, input.decision == Decision::Publish).await;
+    let object = match object {
+        Err(failure) if failure.kind == FailureKind::NotFound && input.name.is_none() => {
+            return Err(Box::pin(name_waiting_governance(connection, failure)).await);
+        }
+        found => found?,
+    };
     let (name, digest) = (object.name_any(), status_digest(&object));
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     if is_final(&object) {
@@ -164,6 +172,24 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
         warnings::print_all(&warnings::from_object(&object));
     }
     submit_decision(connection, &object, &digest, input).await
+}
+
+/// Adds the governance changes that await the caller to `failure`, since they are decided only by name.
+async fn name_waiting_governance(connection: &Connection, failure: Failure) -> Failure {
+    let Ok(mut inbox) = Inbox::open(connection).await else {
+        return failure;
+    };
+    let namespaces = pending_loosenings::<ConfigNamespace>(connection, Some(&mut inbox)).await;
+    let clusters = pending_loosenings::<ConfmanCluster>(connection, Some(&mut inbox)).await;
+    let pending: Vec<_> = [namespaces, clusters].into_iter().flatten().flatten().collect();
+    if pending.is_empty() {
+        return failure;
+    }
+    let names = comma_separated(pending.iter().map(|it| &it.object));
+    failure.kind.with_message(format!(
+        "{}.\nTo decide on a governance change that awaits you, give its name: {names}",
+        failure.message
+    ))
 }
 
 async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), Failure> {

@@ -3,20 +3,19 @@
 use std::cmp::Reverse;
 
 use confman_api::internal::RequestState;
-use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
+use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
 use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
-use crate::governance::pending_loosenings;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::request::inbox::Inbox;
 use crate::request::outcome::live_publication;
 
 use crate::request::waiting::to_line;
 use crate::request::{format_target, hold_reason, is_final, is_undoable, standby, state};
-use crate::text::{comma_separated, excerpt};
+use crate::text::excerpt;
 
 /// Returns the request called `name`, or without a name the only request whose undo window is open.
 pub(crate) async fn find_undoable_request(
@@ -61,21 +60,9 @@ pub(crate) async fn find_waiting_request(
     if let Some(name) = name {
         return connection.get_request(name).await;
     }
-    let mut inbox = Inbox::open(connection).await?;
-    let mut requests = inbox.requests().await?;
+    let mut requests = Inbox::open(connection).await?.requests().await?;
     requests.retain(|request| awaits_publisher(request) == is_to_publish);
-    let mut advice = list_advice();
-    if requests.is_empty() && !is_to_publish {
-        // A governance change is decided only by name. Failing to list them must not hide the error below.
-        let namespaces = pending_loosenings::<ConfigNamespace>(connection, Some(&mut inbox)).await;
-        let clusters = pending_loosenings::<ConfmanCluster>(connection, Some(&mut inbox)).await;
-        let pending: Vec<_> = [namespaces, clusters].into_iter().flatten().flatten().collect();
-        if !pending.is_empty() {
-            let names = comma_separated(pending.iter().map(|it| &it.object));
-            advice = format!("To decide on a governance change that awaits you, give its name: {names}");
-        }
-    }
-    exactly_one(connection, requests, "awaits your review", &advice)
+    exactly_one(connection, requests, "awaits your review", &list_advice())
 }
 
 /// An approved request that is held or on standby can still lack the approvals that let it pass a freeze.
