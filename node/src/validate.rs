@@ -8,7 +8,6 @@
 //! secret.
 
 mod active_schemas;
-mod final_folders;
 mod gate;
 mod namespaces;
 mod plain_secrets;
@@ -267,7 +266,6 @@ impl Validator {
                 | Command::PutNamespace(PutNamespace { path, settings, .. }) = &*command
                 {
                     self.check_secret_exposure(view, command, path, &settings.governance)?;
-                    final_folders::check_hides_no_final_key(view, path)?;
                 }
             }
             Command::InitialiseCluster(_)

@@ -27,3 +27,5 @@ pub(crate) const SWEEPS_VERSION: u16 = 4;
 pub const CONTRIBUTION_VERSION: u16 = 4;
 /// From this cluster version on, a request can be amended, and the revisions of a request are linked both ways.
 pub(crate) const REVISIONS_VERSION: u16 = 4;
+/// From this version on, no namespace may hide a final nested key.
+pub(crate) const NESTED_KEYS_VERSION: u16 = 4;

@@ -244,6 +244,11 @@ impl StateView for MemoryState {
         Ok(self.entry(namespace, key)?.filter(|entry| !entry.is_plain()))
     }
 
+    fn described_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, Infallible> {
+        let own = self.entries.values().filter(|entry| entry.namespace == *namespace);
+        Ok(own.filter(|it| !it.is_plain()).map(|it| it.key.clone()).collect())
+    }
+
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Infallible> {
         let entry = self.entries.get(&(namespace.clone(), key.clone()));
         let version = |number| self.versions.get(&(namespace.clone(), key.clone(), number));

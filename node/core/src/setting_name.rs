@@ -4,10 +4,17 @@
 //! one setting.
 
 use crate::identity::glob_matches;
+use crate::ids::NamespacePath;
 
 /// Stands for a slash in a key, which cannot contain one. Consul's readers get a slash again. It is one character, the
 /// broken bar, because real keys contain every ASCII separator.
 pub const FOLDER_SEPARATOR: &str = "¦";
+
+/// Converts a Consul folder to its namespace. Spring Cloud Consul writes an application's profile as `orders,prod`.
+pub fn parse_folder(folder: &str) -> Option<NamespacePath> {
+    let path = folder.trim_end_matches('/').replace(',', "/").to_ascii_lowercase();
+    NamespacePath::parse(&format!("/{path}")).ok()
+}
 
 /// How a family of clients compares names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

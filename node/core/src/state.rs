@@ -42,6 +42,11 @@ pub trait StateView {
     fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
     /// Like `entry`, but needs a single lookup and returns `None` for a plain entry ([`ConfigEntry::is_plain`]).
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Self::Error>;
+    /// The keys that have a [`Self::described_entry`], in order. Defaulted for the same reason as [`Self::list_keys`].
+    fn described_keys(&self, _namespace: &NamespacePath) -> Result<Vec<ConfigKey>, Self::Error> {
+        Ok(Vec::new())
+    }
+
     /// The key's live version without its value; `None` if the key is deleted or never existed.
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Self::Error>;
     /// The first `limit` live keys of a namespace, in order.

@@ -79,9 +79,6 @@ impl Validator {
             // treats a verdict without its schemas as outdated.
             return Ok(None);
         };
-        if let Edit::Final(key, true) = edit {
-            super::final_folders::check_is_not_hidden(state, &effect, key)?;
-        }
         let schemas = ViewSchemas::new(self, state, &effect)?;
         if let Edit::Values(values) = edit {
             let rules = schemas.key_rules(values.iter().map(|(key, _)| *key));

@@ -236,3 +236,19 @@ async fn final_key_is_overridden_by_no_nested_spelling_and_no_namespace() {
     hidden.assert_field("final");
     hidden.assert_contains("/child/https hides HTTPS¦rule");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn concurrent_final_key_and_hiding_namespace_never_both_succeed() {
+    let tree = Tree::parent(json!({})).await;
+    for round in 0..20 {
+        let (key, path) = (format!("f{round}%C2%A6rule"), format!("{}/f{round}", tree.parent));
+        assert!(tree.write(&tree.parent, &key, json!(1)).await.status < 300);
+        let (marked, created) = tokio::join!(tree.set_final(&key, true), tree.create(&path, json!({})));
+        let (refused, field) = if created.status == 200 {
+            (marked, "final")
+        } else {
+            (created, "path")
+        };
+        refused.assert_field(field);
+    }
+}

@@ -7,6 +7,7 @@ pub(super) mod creation;
 pub(super) mod delegation;
 pub(super) mod deletion;
 pub(super) mod enact;
+mod final_folders;
 pub(super) mod identity;
 pub(super) mod initial_roles;
 pub(super) mod request;

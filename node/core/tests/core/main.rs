@@ -7,6 +7,7 @@ mod declarations;
 mod descendants;
 mod diffs;
 mod effective;
+mod final_folders;
 mod governance;
 mod guarantees;
 mod history_coverage;

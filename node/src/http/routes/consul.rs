@@ -13,7 +13,7 @@ use confman_api::routes::RouteId;
 use confman_api::{limits, target};
 use confman_core::entry::Version;
 use confman_core::ids::NamespacePath;
-use confman_core::setting_name::FOLDER_SEPARATOR;
+use confman_core::setting_name::{FOLDER_SEPARATOR, parse_folder};
 use confman_core::state::StateView as _;
 use confman_formats::spring::FinalLocks;
 use confman_store::{ReadError, SnapshotView};
@@ -119,12 +119,6 @@ impl KvQuery {
                 None => 0,
             }))
     }
-}
-
-/// Converts a folder to its namespace. Spring Cloud Consul writes an application's profile as `orders,prod`.
-fn parse_folder(folder: &str) -> Option<NamespacePath> {
-    let path = folder.trim_end_matches('/').replace(',', "/").to_ascii_lowercase();
-    NamespacePath::parse(&format!("/{path}")).ok()
 }
 
 /// Splits a path into its namespace, folder and key. A folder that no namespace can be named after stays part of the

@@ -304,6 +304,13 @@ impl<R: RowSource> StateView for View<R> {
         }
     }
 
+    fn described_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, ReadError> {
+        let prefix = keys::entries_prefix(namespace);
+        let rows = self.0.list_row_keys(Family::State, &prefix, usize::MAX)?;
+        let found = rows.iter().map(|row| config_key_from_row(namespace, row));
+        self.0.raise_fault_if_corrupt(found.collect())
+    }
+
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, ReadError> {
         if self.0.held_values().is_some() {
             return Ok(self.get_live_version(namespace, key)?.map(|version| version.head()));

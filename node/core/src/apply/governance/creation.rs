@@ -16,10 +16,10 @@ use crate::publish_request::GovernanceChange;
 use crate::state::StateView;
 
 use super::change::{DesiredNamespace, declared_outcome, write_namespace};
-use super::initial_roles;
 use super::request::open_governance_request;
 use super::rules::{self, check_workflow_in_hierarchy, find_loosenings, loosening_needs_approval};
 use super::update::without_loosenings;
+use super::{final_folders, initial_roles};
 
 /// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, and
 /// `workflow.pullRequests`, go into a governance request. So does every loosening at a path that was in use before,
@@ -93,6 +93,7 @@ pub(crate) fn create_namespace<V: StateView>(
         let reason = partial.map(|partial| partial.reason);
         reason.or_else(|| source.map(|_| format!("{} is new", desired.path)))
     };
+    final_folders::check_new_namespace(context, &namespace, ancestors)?;
     if reason.is_some() {
         // The claim and stamp take effect only with the approval, as they do when an object adopts an existing
         // namespace.

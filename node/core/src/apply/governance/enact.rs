@@ -97,7 +97,7 @@ pub(crate) fn apply_entry_meta<V: StateView>(
         namespace: namespace.path.clone(),
         key: key.clone(),
     })?;
-    check_pins(context, &entry, meta)?;
+    check_entry_meta(context, &entry, meta)?;
     let audit_change = write_entry_meta(context, journal, entry, meta);
     Ok(GovernanceAudit {
         action: AuditAction::EntryDescribed,
@@ -105,12 +105,15 @@ pub(crate) fn apply_entry_meta<V: StateView>(
     })
 }
 
-/// Rejects a new pin on a version that retention has already dropped.
-pub(crate) fn check_pins<V: StateView>(
+/// Rejects a new pin on a version that retention has already dropped, and `final` on a hidden key.
+pub(crate) fn check_entry_meta<V: StateView>(
     context: &Context<'_, V>,
     entry: &ConfigEntry,
     meta: &EntryMeta,
 ) -> ApplyResult<(), V> {
+    if meta.is_final && !entry.meta.is_final {
+        super::final_folders::check_new_final_key(context, entry)?;
+    }
     let mut pinned = meta.pins.difference(&entry.meta.pins);
     pinned.try_for_each(|number| load_retained_version(context, &entry.namespace, &entry.key, *number).map(drop))
 }

@@ -106,6 +106,9 @@ pub(super) fn check_update<V: StateView>(
         after.workflow,
         ancestors,
     )?;
+    if after.inherit && !current.settings.governance.inherit {
+        super::final_folders::check_new_inheritance(context, path, ancestors)?;
+    }
     let admins = after.roles.get(&Role::Admin);
     if path.is_root() && before.is_none_or(|before| before.roles.get(&Role::Admin) != admins) {
         check_root_admins("roles.admin", admins.into_iter().flatten(), &cluster.identity)?;

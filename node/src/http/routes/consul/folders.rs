@@ -4,9 +4,9 @@
 use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::setting_name::FOLDER_SEPARATOR;
+use confman_core::setting_name::{FOLDER_SEPARATOR, parse_folder};
 
-use super::{KvQuery, parse_folder};
+use super::KvQuery;
 use crate::auth::access::{Namespaces, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::routes::adapter::NamePattern;

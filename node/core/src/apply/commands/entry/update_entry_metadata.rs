@@ -37,7 +37,7 @@ pub(crate) fn apply<V: StateView>(
     if entry.meta == command.meta {
         return Ok(StateUpdate::unchanged(Outcome::EntryDescribed));
     }
-    enact::check_pins(context, &entry, &command.meta)?;
+    enact::check_entry_meta(context, &entry, &command.meta)?;
     let mut journal = Journal::new(context);
     let effect = effect_of_final_change(context, command, &entry, &lineage)?;
     if is_loosening(&entry.meta, &command.meta, effect.as_ref()) {
