@@ -63,6 +63,17 @@ pub fn freeze_at(lineage: &[Arc<ConfigNamespace>], time: Timestamp) -> Option<(&
         .max_by_key(|(_, freeze)| (freeze.until.is_none(), freeze.until))
 }
 
+/// Each namespace in `lineage` whose own freeze covers `time`, as its lineage and that freeze.
+pub(crate) fn frozen_lineages(
+    lineage: &[Arc<ConfigNamespace>],
+    time: Timestamp,
+) -> impl Iterator<Item = (&[Arc<ConfigNamespace>], Hold<'_>)> {
+    (0..lineage.len()).filter_map(move |at| {
+        let (path, freeze) = freeze_at(lineage.get(at..=at)?, time)?;
+        Some((lineage.get(at..)?, Hold::Frozen(path, freeze)))
+    })
+}
+
 impl PublishRequest {
     /// Like [`Self::current_hold`], as if the request were not urgent.
     pub fn hold<'a>(&self, lineage: &'a [Arc<ConfigNamespace>], now: Timestamp) -> Option<Hold<'a>> {
@@ -92,11 +103,8 @@ impl PublishRequest {
         identity: &Identity,
         time: Timestamp,
     ) -> Option<Hold<'a>> {
-        let binding = (0..lineage.len()).filter_map(|at| {
-            let (path, freeze) = freeze_at(lineage.get(at..=at)?, time)?;
-            let passes = self.terms.urgent && could_lift_freeze(self, lineage.get(at..)?, identity);
-            (!passes).then_some(Hold::Frozen(path, freeze))
-        });
+        let passes = |frozen| self.terms.urgent && could_lift_freeze(self, frozen, identity);
+        let binding = frozen_lineages(lineage, time).filter_map(|(frozen, hold)| (!passes(frozen)).then_some(hold));
         binding.max_by_key(|hold| (hold.until().is_none(), hold.until()))
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::cluster::Settings;
 use crate::http::HttpResponse;
 use crate::identity::{TokenIssuer, cluster_with_settings};
-use crate::inheritance::tree::{Tree, changes, frozen, merged, request_path, reviewed, schema};
+use crate::inheritance::tree::{Tree, changes, frozen, merged, request_path, reviewed, schema, users};
 use crate::metrics::wait_metric;
 
 pub(crate) fn with_terms(values: Value, terms: Value) -> Value {
@@ -89,6 +89,27 @@ async fn urgent_change_passes_freeze_once_those_who_could_lift_it_approve() {
     assert_eq!(tree.approve_by(&urgent, &["ada"]).await["state"], "Published");
     for name in ["amy", "ada"] {
         assert_eq!(tree.approve_by(&ordinary, &[name]).await["state"], "Approved");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn urgent_change_awaits_admins_of_frozen_descendant() {
+    let tree = Tree::new(reviewed(1), json!({"roles": {"admin": users(&["pia"])}})).await;
+    tree.govern(&tree.child, frozen()).await;
+    let urgent = with_terms(json!({"level": "debug"}), json!({"urgent": true}));
+    let urgent = tree.open(&tree.parent, urgent).await;
+    let awaits = async |name: &str| {
+        let inbox = tree.user(name).get("/publish-requests?waiting-for=me").await;
+        inbox.text.contains(urgent["id"].as_str().expect("an ID"))
+    };
+    let held = tree.approve_by(&urgent, &["pat"]).await;
+    let message = held["review"]["waiting"]["message"].to_string();
+    assert!(message.contains(&format!("two admins of {}", tree.child)), "{held}");
+    assert!(!awaits("pam").await);
+    for (name, state) in [("pia", "Approved"), ("amy", "Published")] {
+        assert!(awaits(name).await, "{name}");
+        assert_eq!(tree.approve_by(&urgent, &[name]).await["state"], state);
+        assert!(!awaits(name).await, "{name}");
     }
 }
 

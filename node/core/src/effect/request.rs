@@ -8,7 +8,7 @@ use crate::cluster::ClusterRecord;
 use crate::cluster_version::CURRENT_RULES_VERSION;
 use crate::digest::Digest;
 use crate::entry::Origin;
-use crate::hold::{Hold, freeze_at};
+use crate::hold::{Hold, frozen_lineages};
 use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::reviewer_subjects;
@@ -89,10 +89,8 @@ impl PublishRequest {
         let time = self.terms.publish_at.map_or(now, |later| later.max(now));
         let protected = effect.into_iter().flat_map(|it| it.protected_views(cluster));
         let lineages = protected.map(ViewEffect::lineage).chain([lineage]);
-        let tails = lineages.flat_map(|lineage| (0..lineage.len()).filter_map(|at| lineage.get(at..)));
-        tails
-            .filter(|tail| tail.get(..1).is_some_and(|own| freeze_at(own, time).is_some()))
-            .collect()
+        let frozen = lineages.flat_map(|lineage| frozen_lineages(lineage, time));
+        frozen.map(|(lineage, _)| lineage).collect()
     }
 
     /// Computes the effect of publishing this request now, or returns `None` if it cannot alter a view. `lineage` is

@@ -160,25 +160,11 @@ impl RequestListQuery {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && may_read_request(view, &self.actor, &request)
                 && self.has_words(&request);
-            if is_listed && self.is_for_reviewer() {
-                match self.could_speed_up(view, &request) {
-                    Ok(false) => {}
-                    helps => return Some(helps.and_then(|_| self.build_item(view, &request))),
-                }
+            match (is_listed, self.is_for_reviewer()) {
+                (false, _) => None,
+                (true, false) => Some(self.build_item(view, &request)),
+                (true, true) => self.build_inbox_item(view, &request, cluster.as_ref()?).transpose(),
             }
-            let is_listed = is_listed
-                && (!self.is_for_reviewer()
-                    || self.awaits_caller(
-                        &with_rules_naming(view, &self.actor, &request),
-                        view.namespaces(),
-                        cluster.as_ref(),
-                    ));
-            let item = is_listed.then(|| self.build_item(view, &request))?;
-            // Nobody can publish an approved request before its schedule or freeze ends.
-            let is_held = |item: &PublishRequestItem| {
-                item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery()
-            };
-            (!(self.is_for_reviewer() && item.as_ref().is_ok_and(is_held))).then_some(item)
         })?;
         Ok(confman_store::Page {
             items: page.items.into_iter().collect::<Result<_, _>>()?,
@@ -186,19 +172,30 @@ impl RequestListQuery {
         })
     }
 
-    /// Whether `request` is urgent, and the caller's approval would help it pass a freeze.
-    fn could_speed_up(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<bool, ReadError> {
-        if !request.terms.urgent {
-            return Ok(false);
-        }
-        let Some(cluster) = view.cluster()? else {
-            return Ok(false);
-        };
+    /// Returns `None` unless `request` awaits the caller.
+    fn build_inbox_item(
+        &self,
+        view: &SnapshotView<'_>,
+        request: &PublishRequest,
+        cluster: &ClusterRecord,
+    ) -> Result<Option<PublishRequestItem>, ReadError> {
         let lineage = lineage(view.namespaces(), &request.namespace);
-        let effect = request.compute_effect(view, &lineage)?;
-        let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), &cluster, crate::time::now());
-        let own = assess_approval(request, &lineage, &cluster.identity, &self.actor.login, &freezes);
-        Ok(!freezes.is_empty() && own.would_count)
+        let current = with_rules_naming(view, &self.actor, request);
+        let (identity, login) = (&cluster.identity, &self.actor.login);
+        if request.terms.urgent {
+            let effect = request.compute_effect(view, &lineage)?;
+            let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), cluster, now());
+            if !freezes.is_empty() && assess_approval(&current, &lineage, identity, login, &freezes).would_count {
+                return self.build_item(view, request).map(Some);
+            }
+        }
+        if !is_waiting_for(&current, &lineage, identity, login) {
+            return Ok(None);
+        }
+        let item = self.build_item(view, request)?;
+        // Nobody can publish an approved request before its schedule or freeze ends.
+        let is_held = item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery();
+        Ok((!is_held).then_some(item))
     }
 
     /// Each page repeats the search, since a newer request can deal with an older one.
@@ -284,16 +281,6 @@ impl RequestListQuery {
         };
         let by_submitter = |submitter: &Principal| person(submitter) == person(&request.requested_by);
         self.state.is_none_or(|state| state == request.state) && self.submitter.as_ref().is_none_or(by_submitter)
-    }
-
-    fn awaits_caller(
-        &self,
-        request: &PublishRequest,
-        namespaces: &Namespaces,
-        cluster: Option<&Arc<ClusterRecord>>,
-    ) -> bool {
-        let lineage = lineage(namespaces, &request.namespace);
-        cluster.is_some_and(|cluster| is_waiting_for(request, &lineage, &cluster.identity, &self.actor.login))
     }
 }
 

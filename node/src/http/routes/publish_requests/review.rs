@@ -135,21 +135,31 @@ pub(super) fn waiting_view(
         .zip(cluster.as_deref())
         .and_then(|(effect, cluster)| blocking_freeze(request, effect, cluster, may_read));
     Ok(match hold {
-        Some(Hold::Frozen(path, _)) if request.terms.urgent => hold.map(WaitingView::from_hold).map(|it| WaitingView {
-            message: format!("{}. {}", it.message, describe_freeze_passage(path)),
-            ..it
-        }),
-        Some(Hold::Frozen(..)) => hold.map(WaitingView::from_hold),
+        Some(frozen @ Hold::Frozen(..)) => Some(describe_hold(request, frozen)),
         Some(Hold::Scheduled(_)) | None => descendant_freeze.or(hold.map(WaitingView::from_hold)),
     })
 }
 
-fn describe_freeze_passage(frozen: &NamespacePath) -> String {
+/// Describes `hold`, and for an urgent request who can let it pass a freeze.
+fn describe_hold(request: &PublishRequest, hold: Hold<'_>) -> WaitingView {
+    let waiting = WaitingView::from_hold(hold);
+    let (Hold::Frozen(frozen, _), true) = (hold, request.terms.urgent) else {
+        return waiting;
+    };
     let above = frozen
         .parent()
         .map(|parent| format!(", one of them an admin of {parent},"));
-    let above = above.unwrap_or_default();
-    format!("It passes once two admins of {frozen}{above} have requested or approved it")
+    let role = frozen
+        .is_below(&request.namespace)
+        .then(|| format!(", as publishers or admins of {}", request.namespace));
+    let [above, role] = [above, role].map(Option::unwrap_or_default);
+    WaitingView {
+        message: format!(
+            "{}. It passes this freeze once two admins of {frozen}{above} have requested or approved it{role}",
+            waiting.message
+        ),
+        ..waiting
+    }
 }
 
 /// Returns up to one page of the keys that changed after the revision that an open request expects.
@@ -193,7 +203,7 @@ fn blocking_freeze(
 ) -> Option<WaitingView> {
     let (view, hold) =
         request.freeze_below(effect, cluster, request.terms.publish_at.unwrap_or_default().max(now()))?;
-    let waiting = WaitingView::from_hold(hold);
+    let waiting = describe_hold(request, hold);
     Some(if *view.path() == request.namespace || may_read(view.path()) {
         waiting
     } else {
