@@ -18,7 +18,9 @@ async fn publishers_abort_retry_and_promote_rollout() {
         })
         .await;
     };
-    assert_shows(&run("rollout status payments"), 4, &["set spec.rollout"]);
+    let missing = run("rollout status payments");
+    assert_shows(&missing, 4, &["set spec.rollout"]);
+    assert!(!missing.0.contains("you hold no role"), "{}", missing.0);
     let stages = json!([{"name": "canary", "readers": ["key:canary"], "soak": "1h"}]);
     let patch = json!({"spec": {"rollout": {"stages": stages}}});
     let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
@@ -31,6 +33,8 @@ async fn publishers_abort_retry_and_promote_rollout() {
     wait_status("stage canary").await;
     let direct = format!("rollout status /teams/payments --no-kubernetes --api-key {OPS_API_KEY}");
     assert_shows(&run(&direct), 0, &["RollingOut", "key:canary", "colour"]);
+    let by_object = format!("review namespace/payments --no-kubernetes --api-key {OPS_API_KEY}");
+    assert_shows(&run(&by_object), 2, &["lists the IDs"]);
 
     let aborted = run("rollout abort payments -m 'errors rise' --context bob");
     assert_shows(&aborted, 0, &["Failed", "aborted by user:bob: errors rise", "--retry"]);

@@ -21,7 +21,11 @@ use crate::text::{comma_separated, sanitize};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
-    let id = RequestId::parse(name).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
+    let id = RequestId::parse(name).map_err(|error| {
+        FailureKind::Usage.with_message(format!(
+            "{name}: {error}.\n`{KUBECTL_CONFMAN} review --all` lists the IDs"
+        ))
+    })?;
     let found = nodes.client.get_publish_request(&id).await;
     let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
     found.ok_or_else(|| {

@@ -185,6 +185,8 @@ impl NodeConnection {
                 let kind = if is_transient { FailureKind::Runtime } else { FailureKind::Rejected };
                 kind.with_message(format!("cannot {action}: {}", self.unauthorized_advice(error, &detail)))
             }
+            // The nodes put their own advice after a semicolon.
+            Some(404) if detail.contains("; ") => FailureKind::NotFound.with_message(format!("cannot {action}: {detail}")),
             Some(404) => FailureKind::NotFound.with_message(format!(
                 "cannot {action}: {detail}.\nIt does not exist, or you hold no role there: what you may not read is reported \
                  as not found"
