@@ -60,5 +60,8 @@ fn random_histories_hide_no_final_key() {
             }
         }
     }
-    assert_eq!(Vec::from_iter(refused_fields), ["final", "inherit", "path"]);
+    assert_eq!(
+        refused_fields,
+        BTreeSet::from(["final", "inherit", "path"].map(str::to_owned))
+    );
 }
