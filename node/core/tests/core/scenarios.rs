@@ -26,7 +26,11 @@ pub(crate) fn all() -> Vec<(String, String)> {
 fn every_scenario_gives_expected_results() {
     let failed: Vec<String> = all()
         .into_iter()
-        .filter_map(|(name, text)| run(&name, &text).err())
+        // A step that cannot be built panics, which must not hide its file or the results of the others.
+        .filter_map(|(name, text)| match std::panic::catch_unwind(|| run(&name, &text)) {
+            Ok(result) => result.err(),
+            Err(_) => Some(format!("{name}: a step panicked")),
+        })
         .collect();
     assert!(failed.is_empty(), "{}", failed.join("\n"));
 }
