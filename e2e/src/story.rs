@@ -184,6 +184,7 @@ impl<'a> DemoContext<'a> {
 
 const OPERATOR_LOGS: &str = "kubectl -n confman-system logs deployment/confman-operator --tail=50";
 const ADMISSION_LOGS: &str = "kubectl -n confman-system logs deployment/confman-admission --tail=50";
+const HELM_TEST_LOGS: &str = "kubectl -n confman-system logs confman-check --tail=10";
 const CLUSTER_STATUS: &str = "kubectl -n confman-demo describe confmancluster demo";
 const NODE_LOGS: &str = "kubectl -n confman-demo logs demo-0 --tail=50";
 const READER_LOGS: &str = "kubectl -n confman-demo logs reader --tail=20";
@@ -205,7 +206,7 @@ pub const DEMO_STEPS: &[Step] = &[
         title: "CRDs, operator and admission are installed with Helm",
         why: "There are two charts: the CRDs survive an uninstall, and everything else can be removed and reinstalled.",
         run: install::install_operator,
-        diagnostics: &[OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
+        diagnostics: &[HELM_TEST_LOGS, OPERATOR_LOGS, ADMISSION_LOGS, PODS, EVENTS],
     },
     Step {
         title: "A cluster of three nodes and the namespaces of three teams are declared",
@@ -265,7 +266,7 @@ pub const DEMO_STEPS: &[Step] = &[
         title: "Operator, admission and the API server go down and come back; every read succeeds",
         why: "Nodes serve reads without them. Clusters, requests and the stamp signing key survive the reinstall.",
         run: outage::uninstall_and_reinstall,
-        diagnostics: &[OPERATOR_LOGS, ADMISSION_LOGS, READER_LOGS, PODS, EVENTS],
+        diagnostics: &[HELM_TEST_LOGS, OPERATOR_LOGS, ADMISSION_LOGS, READER_LOGS, PODS, EVENTS],
     },
     Step {
         title: "The next change goes live, and the audit trail is verified",
@@ -354,9 +355,10 @@ impl DemoContext<'_> {
         for command in step.diagnostics {
             self.console.command(command);
             let arguments: Vec<_> = command.split_whitespace().skip(1).collect();
+            // Whole lines, because an error's cause comes last.
             match self.kubectl.run_silently(&arguments) {
-                Ok(printed) => self.console.output(&last_lines(&printed, 30)),
-                Err(error) => self.console.output(&format!("{error:#}")),
+                Ok(printed) => self.console.note(&last_lines(&printed, 30)),
+                Err(error) => self.console.note(&format!("{error:#}")),
             }
         }
     }

@@ -192,6 +192,10 @@ impl Kubernetes {
         let cluster = "e2e/kube/cluster";
         run(console, cluster, &["stop", "--name", &self.name, "kube-apiserver"])?;
         std::thread::sleep(time);
+        // Their watches back off during the outage, and could miss new pods and Services for over a minute.
+        for component in ["kube-controller-manager", "kube-scheduler", "kube-proxy"] {
+            run(console, cluster, &["stop", "--name", &self.name, component])?;
+        }
         run(console, cluster, &["up", "--name", &self.name, "--level", "node"])?;
         Ok(true)
     }

@@ -19,11 +19,7 @@ pub(super) fn uninstall_and_reinstall(demo: &mut DemoContext<'_>) -> anyhow::Res
     let was_stopped = demo.kubernetes.stop_api_server_for(demo.console, API_SERVER_OUTAGE)?;
     let list_resources = ["get", "confmanclusters,confignamespaces,publishrequests"];
     demo.run_as_admin(&list_resources)?;
-    if install_operator(demo).is_err() {
-        // After an outage, kube-proxy may take longer to reconnect than `helm test` waits for admission's Service.
-        demo.run_as_admin(&["-n", SYSTEM_NAMESPACE, "logs", "confman-check"])?;
-        install_operator(demo)?;
-    }
+    install_operator(demo)?;
     let reads = reader_stats(demo)?.successful_reads_since(before)?;
     let note = if was_stopped {
         ""
