@@ -308,7 +308,7 @@ failover: prepare build ## Measure write downtime after a leader crash and a lea
 
 .PHONY: large-state
 large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it, under 1,000 writes a second (MIB=1024 RATE=1000; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked
+	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin large-state
 	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
 
 .PHONY: many-requests
