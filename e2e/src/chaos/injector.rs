@@ -333,6 +333,9 @@ impl FaultInjector<'_> {
             self.cluster.volume(*node).prepare_power_cut()?;
         }
         for node in nodes {
+            // The process first: when ext4 shuts down during an fsync, it can report success and still drop the data.
+            // Its exit is awaited only afterwards, so that the cut can interrupt a write.
+            self.cluster.process(*node)?.signal("KILL")?;
             self.cluster.volume(*node).cut_power()?;
         }
         for node in nodes {
