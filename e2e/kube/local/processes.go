@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -87,7 +88,9 @@ func startOf(id int) (string, bool) {
 		if len(fields) < 20 {
 			return "", false
 		}
-		return fields[19], fields[0] != "Z" && fields[0] != "X"
+		// The state is the main thread's. Ports and files stay open until the last thread exits.
+		threads, _ := strconv.Atoi(fields[17])
+		return fields[19], threads > 1 || (fields[0] != "Z" && fields[0] != "X")
 	}
 	if _, err := os.Stat("/proc/self/stat"); err == nil {
 		return "", false
@@ -179,6 +182,9 @@ func (c *cluster) ensure(wanted component) error {
 	}
 	return c.record(wanted.name, id)
 }
+
+// Keeps main on the main thread for gated: during an exec from any other thread, Linux reports the process as dead.
+func init() { runtime.LockOSThread() }
 
 // gated waits until the call that started it opens the gate or was killed. Recorded by then, it becomes the program:
 // FOLDER COMPONENT PROGRAM ARGUMENTS...
