@@ -8,6 +8,23 @@ const chromium = ["chromium-headless-shell", "chromium", "chromium-browser", "go
   .flatMap((name) => (process.env.PATH ?? "").split(delimiter).map((directory) => join(directory, name)))
   .find((path) => existsSync(path));
 
+const launchOptions = { executablePath: process.env.CHROMIUM ?? chromium, args: ["--disable-gpu", "--disable-quic"] };
+
+// Saves CPU time: a quarter of the pixels to paint, and no optimising compiler for pages that live a few seconds.
+const scale = process.env.SCREENSHOTS ? 1 : 0.5;
+const lowCpu = {
+  deviceScaleFactor: scale,
+  launchOptions: {
+    ...launchOptions,
+    args: [
+      ...launchOptions.args,
+      `--force-device-scale-factor=${String(scale)}`,
+      "--js-flags=--no-maglev --no-turbofan",
+      "--in-process-gpu",
+    ],
+  },
+};
+
 export default defineConfig({
   workers: 1,
   forbidOnly: Boolean(process.env.CI),
@@ -22,15 +39,12 @@ export default defineConfig({
     timezoneId: "Asia/Tokyo",
     contextOptions: { reducedMotion: "reduce" },
     screenshot: "only-on-failure",
-    launchOptions: {
-      executablePath: process.env.CHROMIUM ?? chromium,
-      args: ["--disable-gpu", "--disable-quic"],
-    },
+    launchOptions,
   },
   projects: [
     { name: "unit", testDir: "tests/unit" },
-    { name: "browser", testDir: "tests/browser" },
-    { name: "kubectl", testDir: "tests", testMatch: "kubectl*.spec.ts" },
+    { name: "browser", testDir: "tests/browser", use: lowCpu },
+    { name: "kubectl", testDir: "tests", testMatch: "kubectl*.spec.ts", use: lowCpu },
     { name: "bench", testDir: "tests", testMatch: "bench.spec.ts" },
     { name: "screenshots", testDir: "tests", testMatch: "screenshots.spec.ts" },
     // A run empties its output directory, and two may run at once.

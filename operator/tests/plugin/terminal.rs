@@ -10,6 +10,11 @@ use serde_json::{Value, json};
 
 use crate::reviews::screen_and_code;
 
+/// Saves the start of kubectl, which takes longer than most plugin commands. Commands on a pseudo-terminal or in the
+/// background still reach the plugin through kubectl.
+const CALL_PLUGIN_DIRECTLY: &str =
+    r#"kubectl() { if [[ $1 = confman ]]; then kubectl-confman "${@:2}"; else command kubectl "$@"; fi; }"#;
+
 /// A shell environment with its own working directory, kubeconfig and login cache.
 pub(crate) struct Terminal {
     directory: tempfile::TempDir,
@@ -61,7 +66,8 @@ impl Terminal {
 
     /// Runs a shell command line without standard input, so prompts fail.
     pub(crate) fn run(&self, line: &str) -> Output {
-        self.command("bash", &["-c", line]).output().expect("bash can be run")
+        let line = format!("{CALL_PLUGIN_DIRECTLY}; {line}");
+        self.command("bash", &["-c", &line]).output().expect("bash can be run")
     }
 
     /// Returns the output and exit code of [`Self::run`], without blocking the other tasks of an async test.
