@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::access::Role;
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use crate::cluster_version::Feature;
 use crate::delegation::Delegations;
 use crate::digest::Digest;
 use crate::identity::Identity;
@@ -96,10 +96,15 @@ const fn first_version() -> u16 {
 }
 
 impl ClusterRecord {
+    /// Returns whether the cluster's version has `feature`.
+    pub const fn has(&self, feature: Feature) -> bool {
+        feature.is_in(self.version)
+    }
+
     /// Returns whether the cluster was created at version 3 or later. This is the default of
     /// `workflow.protectInherited` and of a webhook's `values`, so an upgrade changes neither.
     pub fn has_version_3_defaults(&self) -> bool {
-        self.initial_version >= Some(EFFECTIVE_VIEWS_VERSION)
+        self.initial_version >= Some(Feature::EffectiveViews.version())
     }
 
     /// Returns `protectInherited` of the effective `workflow`, or the cluster's default if it is unset.

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::{CONTRIBUTION_VERSION, REVIEW_RULES_VERSION};
+use crate::cluster_version::Feature;
 use crate::principal::Principal;
 
 pub use crate::compat::identity::*;
@@ -278,10 +278,10 @@ impl Identity {
                 || issuer.console.is_some()
         };
         if self.forges.iter().any(Forge::classifies_accounts) {
-            return CONTRIBUTION_VERSION;
+            return Feature::Contribution.version();
         }
         if !self.forges.is_empty() {
-            return REVIEW_RULES_VERSION;
+            return Feature::ReviewRules.version();
         }
         if self.preset.is_some() || self.needs_preset() || self.issuers.iter().any(needs_version_2) {
             return 2;

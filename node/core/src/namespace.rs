@@ -16,9 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use self::rollout_record::Rollout;
 use crate::access::Role;
-use crate::cluster_version::{
-    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, EFFECTIVE_VIEWS_VERSION, STAGED_READS_VERSION, SWEEPS_VERSION,
-};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
@@ -188,7 +186,7 @@ impl HistoryRetention {
 
     /// The minimum cluster version that supports the fields in use.
     pub const fn min_cluster_version(self) -> u16 {
-        if self.all_copies { SWEEPS_VERSION } else { 1 }
+        if self.all_copies { Feature::Sweeps.version() } else { 1 }
     }
 }
 
@@ -277,11 +275,11 @@ impl Workflow {
     pub const fn min_cluster_version(self) -> u16 {
         let has_undo = self.default_undo_window.is_some() || self.max_undo_window.is_some();
         if self.auto_undo.is_some() {
-            STAGED_READS_VERSION
+            Feature::StagedReads.version()
         } else if !matches!(self.omitted, OmittedFields::None) {
-            COMPOSABLE_SETTINGS_VERSION
+            Feature::ComposableSettings.version()
         } else if self.protect_inherited.is_some() {
-            EFFECTIVE_VIEWS_VERSION
+            Feature::EffectiveViews.version()
         } else if self.max_keys_per_request.is_some() || self.warnings.is_some() || has_undo {
             2
         } else {
@@ -433,9 +431,9 @@ impl NamespaceSettings {
         let mut events = self.webhooks.iter().flat_map(|target| &target.events);
         let has_comments = events.any(|event| *event == WebhookEvent::Commented);
         let features = [
-            self.safeguards().rollout.map(|_| STAGED_READS_VERSION),
-            has_values.then_some(EFFECTIVE_VIEWS_VERSION),
-            has_comments.then_some(COLLABORATION_VERSION),
+            self.safeguards().rollout.map(|_| Feature::StagedReads.version()),
+            has_values.then_some(Feature::EffectiveViews.version()),
+            has_comments.then_some(Feature::Collaboration.version()),
         ];
         let features = features.into_iter().flatten();
         features.fold(self.governance.min_cluster_version(), u16::max)

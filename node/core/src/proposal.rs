@@ -6,10 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
-use crate::cluster_version::{
-    COLLABORATION_VERSION, COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION, CURRENT_RULES_VERSION,
-    REVIEW_RULES_VERSION, STAGED_READS_VERSION, SWEEPS_VERSION, TEMPORARY_CHANGES_VERSION,
-};
+use crate::cluster_version::Feature;
 use crate::idempotency::Idempotency;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
@@ -141,7 +138,9 @@ impl Command {
             Self::SubmitRequest(SubmitRequest { spec, .. }) | Self::OpenRequest(OpenRequest { spec, .. }) => {
                 spec.min_cluster_version()
             }
-            Self::PutDraft(draft) if draft.is_deletion || draft.expected_version.is_some() => COLLABORATION_VERSION,
+            Self::PutDraft(draft) if draft.is_deletion || draft.expected_version.is_some() => {
+                Feature::Collaboration.version()
+            }
             Self::PutEntry(PutEntry { key, .. })
             | Self::DeleteEntry(DeleteEntry { key, .. })
             | Self::PutDraft(PutDraft { key, .. })
@@ -154,9 +153,9 @@ impl Command {
             Self::VerifyPullRequests(command)
                 if command.directory.is_some() || command.pull_requests.iter().any(|it| it.is_by_content) =>
             {
-                CONTRIBUTION_VERSION
+                Feature::Contribution.version()
             }
-            Self::ReportPullRequestCheck(command) if command.writers.is_some() => CONTRIBUTION_VERSION,
+            Self::ReportPullRequestCheck(command) if command.writers.is_some() => Feature::Contribution.version(),
             Self::SetIdentity(command) => command.identity.min_cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,
@@ -198,19 +197,19 @@ impl Command {
             | Self::RaiseClusterVersion(_) => 1,
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
-            Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => REVIEW_RULES_VERSION,
-            Self::AddComment(_) => COLLABORATION_VERSION,
-            Self::ActivateStandby(_) => TEMPORARY_CHANGES_VERSION,
+            Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
+            Self::AddComment(_) => Feature::Collaboration.version(),
+            Self::ActivateStandby(_) => Feature::TemporaryChanges.version(),
             Self::RequestErasure(_)
             | Self::DecideErasure(_)
             | Self::StartReencryption(_)
             | Self::SweepRows(_)
-            | Self::FinishSweep(_) => SWEEPS_VERSION,
-            Self::DismissApproval(_) => CURRENT_RULES_VERSION,
-            Self::RecoverAdmins(_) => COMPOSABLE_SETTINGS_VERSION,
-            Self::MoveRollout(_) | Self::DecideRollout(_) | Self::UndoWrite(_) => STAGED_READS_VERSION,
+            | Self::FinishSweep(_) => Feature::Sweeps.version(),
+            Self::DismissApproval(_) => Feature::CurrentRules.version(),
+            Self::RecoverAdmins(_) => Feature::ComposableSettings.version(),
+            Self::MoveRollout(_) | Self::DecideRollout(_) | Self::UndoWrite(_) => Feature::StagedReads.version(),
             #[cfg(feature = "next-version")]
-            Self::NextPutEntry(_) => 5,
+            Self::NextPutEntry(_) => 6,
         }
     }
 

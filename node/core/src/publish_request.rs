@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
-use crate::cluster_version::RELEASE_WITHDRAWS_VERSION;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::namespace::Claim;
@@ -306,7 +306,7 @@ impl PublishRequest {
 
     /// The claim of the `ConfigNamespace` object that made this open request, if releasing it withdraws the request.
     pub fn releasable_claim(&self, cluster_version: u16) -> Option<&Claim> {
-        let is_releasable = cluster_version >= RELEASE_WITHDRAWS_VERSION && !self.state.is_final();
+        let is_releasable = Feature::ReleaseWithdraws.is_in(cluster_version) && !self.state.is_final();
         self.settings_change()?.claim.as_ref().filter(|_| is_releasable)
     }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::{CONTRIBUTION_VERSION, REVIEW_RULES_VERSION};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::{Forge, glob_matches};
 use crate::ids::ConfigKey;
@@ -111,11 +111,11 @@ impl ReviewRules {
             .as_ref()
             .is_some_and(|it| it.values_path.is_some() || it.repository_id == 0)
         {
-            CONTRIBUTION_VERSION
+            Feature::Contribution.version()
         } else if self.is_empty() {
             1
         } else {
-            REVIEW_RULES_VERSION
+            Feature::ReviewRules.version()
         }
     }
 

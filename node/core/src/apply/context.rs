@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::access::Action;
 use crate::audit::AuditHead;
 use crate::cluster::ClusterRecord;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
@@ -82,6 +83,12 @@ impl<'a, V: StateView> Context<'a, V> {
 
     pub(crate) fn cluster(&self) -> Result<&ClusterRecord, Rejection> {
         self.cluster_if_initialised().ok_or(Rejection::ClusterNotInitialised)
+    }
+
+    /// Returns whether the cluster's version has `feature`. Before bootstrap, it has none.
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        self.cluster_if_initialised()
+            .is_some_and(|cluster| cluster.has(feature))
     }
 
     pub(crate) fn namespace(&self, path: &NamespacePath) -> ApplyResult<Option<Arc<ConfigNamespace>>, V> {

@@ -3,7 +3,7 @@
 
 use crate::access::Action;
 use crate::cluster::ClusterRecord;
-use crate::cluster_version::{CURRENT_RULES_VERSION, EFFECTIVE_VIEWS_VERSION};
+use crate::cluster_version::Feature;
 use crate::effect::{self, Edit, Effect, KeyEffect, MAX_DESCENDANTS, ViewEffect, inheriting_descendants, is_protected};
 use crate::entry::Version;
 use crate::namespace::{Channel, approver_rules, is_authorized, iter_lineage};
@@ -31,7 +31,7 @@ fn compute_effect<V: StateView>(
     verdict: Option<&Verdict>,
     compute: impl FnOnce() -> Result<Option<Effect>, V::Error>,
 ) -> ApplyResult<Option<Effect>, V> {
-    if context.cluster()?.version < EFFECTIVE_VIEWS_VERSION {
+    if !context.has(Feature::EffectiveViews) {
         return Ok(None);
     }
     let Some(mut effect) = compute().map_err(ApplyError::Storage)? else {
@@ -56,7 +56,7 @@ pub(crate) fn effect_of_write<V: StateView>(
 ) -> ApplyResult<Option<Effect>, V> {
     let own = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
     let descendants = inheriting_descendants(context.view, &own.path).map_err(ApplyError::Storage)?;
-    let has_rules = approver_rules(lineage).next().is_some() && context.cluster()?.version >= CURRENT_RULES_VERSION;
+    let has_rules = approver_rules(lineage).next().is_some() && context.has(Feature::CurrentRules);
     if descendants.is_empty() && !has_rules && verdict.is_none_or(|verdict| verdict.views.is_none()) {
         return Ok(None);
     }

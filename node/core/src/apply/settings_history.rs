@@ -5,7 +5,7 @@
 use super::context::{ApplyError, ApplyResult, Context};
 use crate::audit::{AuditAction, AuditEvent};
 use crate::cluster::ClusterGovernance;
-use crate::cluster_version::SETTINGS_HISTORY_VERSION;
+use crate::cluster_version::Feature;
 use crate::publish_request::Operation;
 use crate::settings_diff::SettingsDiff;
 use crate::state::{Change, StateView};
@@ -20,8 +20,7 @@ const SETTINGS_ACTIONS: [AuditAction; 6] = [
 ];
 
 pub(super) fn record_settings<V: StateView>(context: &Context<'_, V>, changes: &mut Vec<Change>) -> ApplyResult<(), V> {
-    let cluster = context.cluster_if_initialised();
-    if cluster.is_none_or(|cluster| cluster.version < SETTINGS_HISTORY_VERSION) {
+    if !context.has(Feature::SettingsHistory) {
         return Ok(());
     }
     let mut records = Vec::new();

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::context::{ApplyError, ApplyResult, Context};
-use crate::cluster_version::STAGED_READS_VERSION;
+use crate::cluster_version::Feature;
 use crate::effect::{inheriting_descendants, spring_may_merge};
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -22,10 +22,8 @@ pub(super) fn stage_changes<V: StateView>(
     command: &Command,
     changes: &mut Vec<Change>,
 ) -> ApplyResult<(), V> {
-    let cluster = context.cluster_if_initialised();
     // A sweep writes entries, but changes no value that is served.
-    if cluster.is_none_or(|cluster| cluster.version < STAGED_READS_VERSION) || matches!(command, Command::SweepRows(_))
-    {
+    if !context.has(Feature::StagedReads) || matches!(command, Command::SweepRows(_)) {
         return Ok(());
     }
     let (mut source, mut ended) = (None, None);

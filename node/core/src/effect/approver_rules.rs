@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Effect, KeyEffect, Origin, ViewEffect, spring_may_merge};
 use crate::cluster::ClusterRecord;
-use crate::cluster_version::CURRENT_RULES_VERSION;
+use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::approver_rules;
 use crate::review_rules::ApproverRule;
@@ -33,7 +33,7 @@ impl<'a> KeyMatcher<'a> {
     fn new(keys: impl Iterator<Item = &'a ConfigKey>, cluster: &ClusterRecord) -> Self {
         Self {
             keys: keys.collect(),
-            any_spelling: cluster.version >= CURRENT_RULES_VERSION,
+            any_spelling: cluster.has(Feature::CurrentRules),
             names: None,
             found: BTreeMap::new(),
         }
@@ -124,7 +124,7 @@ impl Effect {
     /// Returns whether an approver rule could match a setting inside an old or new value. Only the leader can tell, by
     /// parsing values.
     pub fn may_match_rules_inside<V: StateView>(&self, view: &V, cluster_version: u16) -> Result<bool, V::Error> {
-        if cluster_version < CURRENT_RULES_VERSION || self.rule_patterns().is_empty() {
+        if !Feature::CurrentRules.is_in(cluster_version) || self.rule_patterns().is_empty() {
             return Ok(false);
         }
         if self.writes_structured_value {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Edit, Effect, KeyEffect, ViewEffect};
 use crate::cluster::ClusterRecord;
-use crate::cluster_version::CURRENT_RULES_VERSION;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::Origin;
 use crate::hold::{Hold, frozen_lineages};
@@ -119,7 +119,7 @@ impl PublishRequest {
         let mut request = self.clone();
         let cluster = view
             .cluster()?
-            .filter(|it| it.version >= CURRENT_RULES_VERSION && !self.state.is_final());
+            .filter(|it| it.has(Feature::CurrentRules) && !self.state.is_final());
         if let Some(cluster) = cluster
             && let Some(effect) = self.compute_effect(view, lineage)?
         {
@@ -159,7 +159,7 @@ impl PublishRequest {
     /// `effect` changes.
     pub(crate) fn raise_review_rules(&mut self, effect: &Effect, cluster: &ClusterRecord) {
         let mut requirements = std::mem::take(&mut self.requirements);
-        let is_current = cluster.version >= CURRENT_RULES_VERSION;
+        let is_current = cluster.has(Feature::CurrentRules);
         if is_current {
             // Removing a rule needed approval itself, and may be the only way to publish the request.
             requirements.rules.clear();

@@ -54,7 +54,7 @@ impl Forge {
         self.bots.iter().any(|bot| bot.eq_ignore_ascii_case(name))
     }
 
-    /// Whether any setting needs [`crate::cluster_version::CONTRIBUTION_VERSION`].
+    /// Whether any setting needs [`crate::cluster_version::Feature::Contribution`].
     pub(crate) fn classifies_accounts(&self) -> bool {
         !self.bots.is_empty() || !self.teams.is_empty()
     }

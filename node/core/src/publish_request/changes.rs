@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{KeyChangeContent, Operation, PublishRequest, RequestSpec, Terms, content_digest};
-use crate::cluster_version::{EFFECTIVE_VIEWS_VERSION, REVISIONS_VERSION};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ClusterId, ConfigKey, NamespacePath};
 use crate::value::ConfigValue;
@@ -180,8 +180,8 @@ impl RequestSpec {
         let features = [
             key_version.map(|version| (version, "a wider key name")),
             (!more.is_empty()).then_some((2, "a change set")),
-            expected_revision.map(|_| (EFFECTIVE_VIEWS_VERSION, "expectedRevision")),
-            amends.as_ref().map(|_| (REVISIONS_VERSION, "amends")),
+            expected_revision.map(|_| (Feature::EffectiveViews.version(), "expectedRevision")),
+            amends.as_ref().map(|_| (Feature::Revisions.version(), "amends")),
         ];
         let features = features.into_iter().flatten().chain(terms.features());
         features

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::cluster_version::TEMPORARY_CHANGES_VERSION;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{Period, StandbyName, Timestamp};
 
@@ -72,10 +72,10 @@ impl Terms {
             undo_window.map(|_| (2, "undoWindow")),
             auto_undo.then_some((2, "autoUndo")),
             publish_at.map(|_| (2, "publishAt")),
-            urgent.then_some((TEMPORARY_CHANGES_VERSION, "urgent")),
-            expires_after.map(|_| (TEMPORARY_CHANGES_VERSION, "expiresAfter")),
-            available_for.map(|_| (TEMPORARY_CHANGES_VERSION, "availableFor")),
-            standby.map(|_| (TEMPORARY_CHANGES_VERSION, "standby")),
+            urgent.then_some((Feature::TemporaryChanges.version(), "urgent")),
+            expires_after.map(|_| (Feature::TemporaryChanges.version(), "expiresAfter")),
+            available_for.map(|_| (Feature::TemporaryChanges.version(), "availableFor")),
+            standby.map(|_| (Feature::TemporaryChanges.version(), "standby")),
         ];
         features.into_iter().flatten()
     }

@@ -2,7 +2,7 @@
 
 use crate::apply::context::{ApplyResult, Context};
 use crate::cluster::ClusterGovernance;
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::ConfigEntry;
 use crate::namespace::{ConfigNamespace, SettingsField};
@@ -55,7 +55,7 @@ fn fields_digest(namespace: &ConfigNamespace, scope: &SettingsScope) -> Option<D
 
 /// Returns whether every change of the namespace's settings outdates `change`.
 pub(crate) fn depends_on_revision(change: &GovernanceChange, cluster_version: u16) -> bool {
-    cluster_version < COMPOSABLE_SETTINGS_VERSION
+    !Feature::ComposableSettings.is_in(cluster_version)
         || matches!(change, GovernanceChange::Settings(change) if change.scope.fields().is_none())
 }
 

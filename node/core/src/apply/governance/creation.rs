@@ -7,7 +7,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
 use crate::outcome::Rejection;
@@ -51,7 +51,7 @@ pub(crate) fn create_namespace<V: StateView>(
         .view
         .content_revision(desired.path)
         .map_err(ApplyError::Storage)?;
-    let is_recreated = last_use > 0 && context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION;
+    let is_recreated = last_use > 0 && context.has(Feature::ComposableSettings);
     if !is_recreated {
         check_existing_history(context, desired, ancestors, &descendants)?;
     }
@@ -73,7 +73,7 @@ pub(crate) fn create_namespace<V: StateView>(
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;
     let cuts_off_readers = !governance.inherit
-        && context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION
+        && context.has(Feature::ComposableSettings)
         && initial_roles::could_be_spring_profile(context, &namespace, ancestors)?;
     let reason = if is_recreated || cuts_off_readers || shortens_all_copies(governance, ancestors) {
         let cause = if is_recreated {

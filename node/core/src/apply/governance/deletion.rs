@@ -3,7 +3,7 @@
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::Journal;
 use crate::audit::{AuditAction, AuditChange};
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, RequestId};
 use crate::loosening::Loosening;
 use crate::namespace::{
@@ -55,7 +55,7 @@ pub(crate) fn find_loosenings<V: StateView>(
         workflow.rollback = None;
     }
     let mut loosened = Vec::new();
-    if context.cluster()?.version < COMPOSABLE_SETTINGS_VERSION {
+    if !context.has(Feature::ComposableSettings) {
         // The labels hold the rollout safeguards.
         namespace.settings.labels.clear();
     } else if inherits_values(context, lineage)? {
@@ -83,7 +83,7 @@ pub(crate) fn write_deletion<V: StateView>(
     namespace: &ConfigNamespace,
 ) -> Result<GovernanceAudit, Rejection> {
     journal.put(Change::DeleteNamespace(namespace.path.clone()));
-    if context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION {
+    if context.has(Feature::ComposableSettings) {
         // This row outlives the namespace, and so shows that the path has been in use.
         journal.put(Change::PutContentRevision {
             path: namespace.path.clone(),

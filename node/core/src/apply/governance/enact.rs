@@ -25,7 +25,7 @@ use super::deletion::write_deletion;
 use super::rules::{self, check_workflow_in_hierarchy};
 use super::stamp_key::is_registered;
 use super::update::check_update;
-use crate::cluster_version::{COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION};
+use crate::cluster_version::Feature;
 
 /// Writes the approved settings of `namespace`, after checking them against the current state. The author of
 /// `request` is recorded as theirs.
@@ -43,7 +43,7 @@ pub(crate) fn apply_settings<V: StateView>(
     let settings = change.applied_to(&namespace.settings);
     let governance = &settings.governance;
     let ancestors = lineage.get(1..).unwrap_or(&[]);
-    if context.cluster()?.version < COMPOSABLE_SETTINGS_VERSION {
+    if !context.has(Feature::ComposableSettings) {
         check_workflow_in_hierarchy(context, &namespace.path, None, governance.workflow, ancestors)?;
     } else {
         // Other fields may have changed since the request was opened.
@@ -282,7 +282,7 @@ fn follow_source<V: StateView>(
         return Ok((None, namespace.pull_request_ledger.clone()));
     };
     let enabled_at = Some(context.time);
-    if context.cluster()?.version < CONTRIBUTION_VERSION {
+    if !context.has(Feature::Contribution) {
         return Ok((enabled_at, None));
     }
     if before.is_some_and(|before| before.has_same_branch(after)) {

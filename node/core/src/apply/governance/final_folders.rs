@@ -4,7 +4,7 @@
 //! A deleted key counts too, because it stays final. So no change of values, and no undo, is refused for this reason.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
-use crate::cluster_version::NESTED_KEYS_VERSION;
+use crate::cluster_version::Feature;
 use crate::effect::inheriting_descendants;
 use crate::entry::ConfigEntry;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -16,7 +16,7 @@ use crate::state::StateView;
 /// Rejects marking `entry` as final while a namespace hides it.
 pub(super) fn check_new_final_key<V: StateView>(context: &Context<'_, V>, entry: &ConfigEntry) -> ApplyResult<(), V> {
     let key = &entry.key;
-    if context.cluster()?.version >= NESTED_KEYS_VERSION
+    if context.has(Feature::NestedKeys)
         && key.as_str().contains(FOLDER_SEPARATOR)
         && let Some((hiding, _)) = find_hiding_namespace(context, &entry.namespace, std::slice::from_ref(entry))?
     {
@@ -78,7 +78,7 @@ fn would_hide(field: &str, hiding: &NamespacePath, entry: &ConfigEntry, advice: 
 /// The final nested keys that a child of the first of `ancestors` would inherit.
 fn inherited_entries<V: StateView>(context: &Context<'_, V>, ancestors: &Lineage) -> ApplyResult<Vec<ConfigEntry>, V> {
     let mut entries = Vec::new();
-    if context.cluster()?.version >= NESTED_KEYS_VERSION {
+    if context.has(Feature::NestedKeys) {
         for layer in inheritance_chain(iter_lineage(ancestors)) {
             let keys = context.view.described_keys(&layer.path).map_err(ApplyError::Storage)?;
             for key in keys.iter().filter(|it| it.as_str().contains(FOLDER_SEPARATOR)) {

@@ -4,7 +4,7 @@
 use crate::access::{Action, Role};
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, load_retained_version};
 use crate::apply::inheritance::effect_of_edit;
-use crate::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use crate::cluster_version::Feature;
 use crate::effect::{Edit, is_protected};
 use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new_right, is_new_right};
 use crate::principal::Principal;
@@ -24,7 +24,7 @@ pub(crate) fn split_initial_roles<V: StateView>(
     let [new, ancestors @ ..] = lineage else {
         return Ok(None);
     };
-    if context.cluster()?.version < EFFECTIVE_VIEWS_VERSION {
+    if !context.has(Feature::EffectiveViews) {
         return Ok(None);
     }
     let roles = &new.settings.governance.roles;

@@ -7,7 +7,7 @@ use crate::access::Role;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::audit::AuditChange;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
-use crate::cluster_version::{COMPOSABLE_SETTINGS_VERSION, CONTRIBUTION_VERSION, CURRENT_RULES_VERSION};
+use crate::cluster_version::Feature;
 use crate::identity::Identity;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
@@ -37,7 +37,7 @@ pub(crate) fn check_settings<V: StateView>(
     settings: &NamespaceSettings,
 ) -> Result<(), Rejection> {
     let source = settings.governance.review_rules.pull_requests.as_ref();
-    if source.is_some_and(|it| it.repository_id == 0) && context.cluster()?.version < CONTRIBUTION_VERSION {
+    if source.is_some_and(|it| it.repository_id == 0) && !context.has(Feature::Contribution) {
         return Err(invalid_field(
             "workflow.pullRequests.repositoryId",
             "must be set before cluster version 4",
@@ -572,7 +572,7 @@ pub(crate) fn root_admins_loosening(
     after: &BTreeSet<Principal>,
 ) -> Option<Loosening> {
     let [before, after] = [before, after].map(|admins| count_people(admins, &cluster.identity));
-    (cluster.version >= COMPOSABLE_SETTINGS_VERSION && after < before.min(MIN_ROOT_ADMINS))
+    (cluster.has(Feature::ComposableSettings) && after < before.min(MIN_ROOT_ADMINS))
         .then(|| Loosening::new("fewer than two people remain admins of /".to_owned()))
 }
 
@@ -584,7 +584,7 @@ pub(crate) fn check_new_approver_rules<V: StateView>(
     lineage: &Lineage,
 ) -> ApplyResult<(), V> {
     let cluster = context.cluster()?;
-    let Some(own) = lineage.first().filter(|_| cluster.version >= CURRENT_RULES_VERSION) else {
+    let Some(own) = lineage.first().filter(|_| cluster.has(Feature::CurrentRules)) else {
         return Ok(());
     };
     let stored = before.map_or(&[][..], |before| &before.review_rules.approvers);

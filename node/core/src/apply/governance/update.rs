@@ -8,7 +8,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::ids::RequestId;
 use crate::namespace::{ConfigNamespace, NamespaceSettings, SettingsField};
 use crate::outcome::Rejection;
@@ -60,7 +60,7 @@ pub(crate) fn update_namespace<V: StateView>(
         // Unlink a closed request. The settings no longer contain its loosening, so the next user who requests that
         // loosening counts as its author.
         namespace.governance_request = surviving_request(context, desired, current, &replaced)?;
-    } else if context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION && !is_adoption(desired, current) {
+    } else if context.has(Feature::ComposableSettings) && !is_adoption(desired, current) {
         namespace.settings = without_loosenings(context, current, desired, ancestors)?;
     }
     if !needs_approval || namespace.settings != current.settings {
@@ -97,7 +97,7 @@ pub(super) fn check_update<V: StateView>(
     ancestors: &Lineage,
 ) -> ApplyResult<(), V> {
     let cluster = context.cluster()?;
-    let before = Some(&current.settings.governance).filter(|_| cluster.version >= COMPOSABLE_SETTINGS_VERSION);
+    let before = Some(&current.settings.governance).filter(|_| cluster.has(Feature::ComposableSettings));
     let (path, after) = (&current.path, &settings.governance);
     check_workflow_in_hierarchy(
         context,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_key_is_not_namespace};
-use crate::cluster_version::TEMPORARY_CHANGES_VERSION;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::publish_request::{Operation, PublishRequest, RequestedChange};
@@ -23,7 +23,7 @@ pub(super) fn composes_with_later_versions<V: StateView>(
     last: u64,
 ) -> ApplyResult<bool, V> {
     let count = last.checked_sub(change.base_version);
-    if context.cluster()?.version < TEMPORARY_CHANGES_VERSION || count.is_none_or(|it| it > MAX_LATER_VERSIONS) {
+    if !context.has(Feature::TemporaryChanges) || count.is_none_or(|it| it > MAX_LATER_VERSIONS) {
         return Ok(false);
     }
     let submitted = |it: &PublishRequest| it.steps.first().map(|step| step.position.index);

@@ -15,7 +15,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict, rules_for_key};
 use crate::audit::AuditAction;
-use crate::cluster_version::{EFFECTIVE_VIEWS_VERSION, TEMPORARY_CHANGES_VERSION};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
 use crate::entry::{Version, VersionHead};
@@ -101,7 +101,7 @@ pub(crate) fn open_request<V: StateView>(
         }
         keys.push(key);
     }
-    if context.cluster()?.version >= TEMPORARY_CHANGES_VERSION {
+    if context.has(Feature::TemporaryChanges) {
         reconsider_unchanged_keys(context, &submission, &mut keys)?;
     }
     let initial_state = determine_initial_state(context, &submission, &keys)?;
@@ -260,7 +260,7 @@ fn determine_initial_state<V: StateView>(
     }
     let terms = submission.spec.terms;
     let is_for_later = terms.standby.is_some() || terms.publish_at.is_some();
-    let may_lack_key = is_for_later && cluster_version >= TEMPORARY_CHANGES_VERSION;
+    let may_lack_key = is_for_later && Feature::TemporaryChanges.is_in(cluster_version);
     for key in changed_keys(keys) {
         if key.change.operation == Operation::Delete && key.live.is_none() && !may_lack_key {
             Err(Rejection::KeyNotFound {
@@ -300,7 +300,7 @@ fn find_earlier_application<V: StateView>(
 /// longer matches once the key is written and deleted again.
 fn check_expected_version(key: &ProposedChange, cluster_version: u16) -> Result<(), Rejection> {
     let live = key.live_version();
-    let is_last = |expected| cluster_version >= EFFECTIVE_VIEWS_VERSION && expected == key.state.base_version;
+    let is_last = |expected| Feature::EffectiveViews.is_in(cluster_version) && expected == key.state.base_version;
     match key.change.expected_version {
         Some(expected) if expected != live && !is_last(expected) => Err(Rejection::VersionMismatch {
             key: key.change.key.clone(),

@@ -13,7 +13,7 @@ use crate::apply::validation::{
     ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
 };
 use crate::audit::{AuditAction, AuditChange};
-use crate::cluster_version::TEMPORARY_CHANGES_VERSION;
+use crate::cluster_version::Feature;
 use crate::effect::Effect;
 use crate::entry::Origin;
 use crate::ids::ConfigKey;
@@ -164,7 +164,7 @@ fn publish_keys<V: StateView>(
 
 /// Records the versions that `request` really replaces. Temporary or scheduled changes may have come between.
 fn rebase<V: StateView>(context: &Context<'_, V>, request: &mut PublishRequest) -> ApplyResult<(), V> {
-    if context.cluster()?.version < TEMPORARY_CHANGES_VERSION {
+    if !context.has(Feature::TemporaryChanges) {
         return Ok(());
     }
     let last = request
@@ -184,7 +184,7 @@ fn replaced_inherited_values<V: StateView>(
     effect: &Effect,
 ) -> ApplyResult<BTreeMap<ConfigKey, Origin>, V> {
     let mut inherited = effect.inherited().clone();
-    if context.cluster()?.version < TEMPORARY_CHANGES_VERSION {
+    if !context.has(Feature::TemporaryChanges) {
         return Ok(inherited);
     }
     let mut earlier_requests = BTreeMap::new();

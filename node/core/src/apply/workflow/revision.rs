@@ -7,7 +7,7 @@ use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
 use crate::apply::journal::Journal;
 use crate::apply::steps::withdraw_open_request;
-use crate::cluster_version::REVISIONS_VERSION;
+use crate::cluster_version::Feature;
 use crate::config_set::request_name;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, RequestId};
@@ -29,7 +29,7 @@ pub(super) fn link<V: StateView>(
     let Some(id) = amends.as_ref().or(request.resubmits.as_ref()) else {
         return Ok(None);
     };
-    if context.cluster()?.version < REVISIONS_VERSION {
+    if !context.has(Feature::Revisions) {
         return Ok(None);
     }
     let earlier = context.load_request(id)?;
@@ -144,7 +144,7 @@ impl<'a> ConfigSetName<'a> {
         context: &Context<'_, V>,
         statement: &'a RequesterStatement,
     ) -> Result<Option<Self>, Rejection> {
-        let has_revisions = context.cluster()?.version >= REVISIONS_VERSION;
+        let has_revisions = context.has(Feature::Revisions);
         let set = Self::from_object(&statement.kubernetes_namespace, &statement.name);
         Ok(set.filter(|set| has_revisions && request_name(set.name, &statement.nonce) == statement.name))
     }

@@ -14,7 +14,7 @@ use crate::apply::validation::{
     ValidationTarget, check_protected, check_schemas, check_verdict_is_current, rules_for_key,
 };
 use crate::audit::{AuditAction, AuditChange};
-use crate::cluster_version::{CURRENT_RULES_VERSION, EFFECTIVE_VIEWS_VERSION};
+use crate::cluster_version::Feature;
 use crate::effect::{Edit, Effect};
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
@@ -66,7 +66,7 @@ pub(crate) fn check_undo_available<V: StateView>(
     let is_recreated = lineage
         .first()
         .is_some_and(|namespace| request.predates_namespace(namespace));
-    if is_recreated && context.cluster()?.version >= EFFECTIVE_VIEWS_VERSION {
+    if is_recreated && context.has(Feature::EffectiveViews) {
         let namespace = &request.namespace;
         Err(undo_unavailable(format!(
             "its undo window ended when {namespace} was deleted; {REVERT_HINT}"
@@ -151,7 +151,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
             "it would change the values of {name}, which requires more approvals than the request got"
         ))?;
     }
-    let new_rule = if cluster.version >= CURRENT_RULES_VERSION {
+    let new_rule = if cluster.has(Feature::CurrentRules) {
         let is_met =
             |rule| request.requirements.contains(rule) || meets_rule(request, lineage, &cluster.identity, rule);
         effect.all_rules(cluster).find(|it| !is_met(it.rule))

@@ -14,7 +14,7 @@ use crate::apply::governance::{change, identity, request};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterGovernance, ClusterRecord};
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::ConfigNamespace;
@@ -112,7 +112,7 @@ fn revoke_root_admins<V: StateView>(
             after.root_admins.insert(admin.clone());
         }
     }
-    if after == before || cluster.version < COMPOSABLE_SETTINGS_VERSION {
+    if after == before || !cluster.has(Feature::ComposableSettings) {
         return Ok(Arc::clone(root));
     }
     let updated = enact::write_root_admins(context, journal, root, caller.principal(), &after);

@@ -13,7 +13,7 @@ use crate::apply::governance::rules::{self, check_settings};
 use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::namespace::{Claim, ConfigNamespace, governance_digest};
 use crate::outcome::Rejection;
@@ -118,8 +118,8 @@ fn update_existing<V: StateView>(
     let [in_force, declared] =
         [&current.settings, &command.settings].map(|settings| rules::effective_safeguards(context, settings));
     // The stamp in force may no longer describe the settings: part of a later spec applies before that is approved.
-    let is_outdated = context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION
-        && current.settings.governance != command.settings.governance;
+    let is_outdated =
+        context.has(Feature::ComposableSettings) && current.settings.governance != command.settings.governance;
     if is_outdated || !in_force.allows_unstamped_change(&declared) {
         Err(Rejection::StaleGovernanceStamp)?;
     }

@@ -7,7 +7,7 @@ use crate::apply::context::{ApplyResult, Context, authorize, granting_groups, in
 use crate::apply::governance::request::{open_governance_request, open_settings_requests, pending_outcome_of};
 use crate::apply::governance::{deletion, rules};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::loosening::Loosening;
 use crate::namespace::{Governance, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
@@ -53,7 +53,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
         journal.record_event(event.caller(&caller, groups).change(audit.change));
         return Ok(journal.finish(Outcome::NamespaceDeleted { path: path.clone() }));
     }
-    if context.cluster()?.version < COMPOSABLE_SETTINGS_VERSION {
+    if !context.has(Feature::ComposableSettings) {
         let loosened = Loosening::summarize(&loosened);
         Err(rules::loosening_needs_approval(format!(
             "{loosened}, if {path} is deleted; request that change first, then delete it"

@@ -7,7 +7,7 @@ use crate::apply::governance::change::{self, DesiredNamespace};
 use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::rules::check_settings;
 use crate::apply::governance::update::update_namespace;
-use crate::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use crate::cluster_version::Feature;
 use crate::outcome::Rejection;
 use crate::proposal::PutNamespace;
 use crate::state::StateView;
@@ -24,7 +24,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutNamespa
         settings: &command.settings,
         claim: None,
         caller: &caller,
-        is_partial: context.cluster()?.version >= COMPOSABLE_SETTINGS_VERSION,
+        is_partial: context.has(Feature::ComposableSettings),
     };
     let Some(current) = current else {
         return create_namespace(context, &desired, &lineage);

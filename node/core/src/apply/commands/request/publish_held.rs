@@ -14,7 +14,7 @@ use crate::apply::journal::Journal;
 use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_approved};
 use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
 use crate::apply::workflow::reopening::reopen_if_unapproved;
-use crate::cluster_version::CURRENT_RULES_VERSION;
+use crate::cluster_version::Feature;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::PublishHeld;
@@ -29,7 +29,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
         return temporary::expire(context, request, &lineage, command);
     }
     let lineage = context.existing_lineage(&request.namespace)?;
-    if request.state == RequestState::Approved && context.cluster()?.version >= CURRENT_RULES_VERSION {
+    if request.state == RequestState::Approved && context.has(Feature::CurrentRules) {
         let (mut request, mut journal) = (request.clone(), Journal::new(context));
         if reopen_if_unapproved(context, &mut journal, &mut request, &lineage, command.verdict.as_ref())? {
             journal.put(Change::PutRequest(Box::new(request.clone())));

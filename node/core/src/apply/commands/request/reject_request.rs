@@ -8,7 +8,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::decide::supersede_approved;
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
-use crate::cluster_version::CONTRIBUTION_VERSION;
+use crate::cluster_version::Feature;
 use crate::ids::Timestamp;
 use crate::namespace::{ConfigNamespace, RejectedValue};
 use crate::outcome::Outcome;
@@ -44,7 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let namespace = lineage.first().filter(|_| request.spec().is_some());
     if let Some(namespace) = namespace.and_then(|namespace| namespace.expire_pull_requests(context.time)) {
         let version = context.cluster()?.version;
-        let own = lineage.first().filter(|_| version >= CONTRIBUTION_VERSION);
+        let own = lineage.first().filter(|_| Feature::Contribution.is_in(version));
         let by_value = own.and_then(|own| with_rejected_values(own, &request, context.time));
         journal.put(Change::PutNamespace(Box::new(by_value.unwrap_or(namespace))));
         supersede_copies(context, &mut journal, &request, &lineage)?;
