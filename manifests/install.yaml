@@ -6876,7 +6876,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.4.0
+          image: localhost/confman-operator:0.5.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -6889,7 +6889,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.4.0"
+              value: "localhost/confman-node:0.5.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -6956,7 +6956,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.4.0
+          image: localhost/confman-operator:0.5.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -6969,7 +6969,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.4.0"
+              value: "localhost/confman-node:0.5.0"
           ports:
             - name: observe
               containerPort: 8081

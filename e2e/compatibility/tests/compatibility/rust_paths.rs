@@ -1270,3 +1270,71 @@ resolve! {
     confman_translate::terms [describe_undo effective_terms from_request]
     confman_translate::text [escape_unprintable truncate]
 }
+
+// Added by release 0.4.0.
+resolve! {
+    confman_api [attention cluster_version encryption erasure merge revision rollout temporary]
+    confman_api::approval_status [OwnApprovalView]
+    confman_api::attention [AttentionView]
+    confman_api::audit [AuditBookmark InvalidBookmark]
+    confman_api::client [AuditTail]
+    confman_api::cluster_version [COMPOSABLE_SETTINGS_VERSION CONTRIBUTION_VERSION CURRENT_RULES_VERSION
+        EFFECTIVE_VIEWS_VERSION REVIEW_RULES_VERSION STAGED_READS_VERSION]
+    confman_api::diff [SettingsDiffView]
+    confman_api::encryption [EncryptionKeyView EncryptionKeysView KeyUsageView ReencryptionBody]
+    confman_api::erasure [BEYOND_REACH CopyView ErasureBody ErasureTarget ErasureView FINISHED RequestErasureView]
+    confman_api::ids [StandbyName]
+    confman_api::merge [MergeBody MergeOutcome MergeView]
+    confman_api::namespace [Ledger OmittedFields SettingsField]
+    confman_api::publish_request [DismissalBody]
+    confman_api::revision [KeyDiffView RevisionDiffView RevisionView RevisionsView]
+    confman_api::rollout [AttemptView AutomaticUndo HELD_CHANGES_HEADER MoveRollout RolloutAction RolloutChangeState
+        RolloutChangeView RolloutDecisionBody RolloutOutcome RolloutPodView RolloutReaderView RolloutResult RolloutState
+        RolloutStep RolloutView SelectedPod VIEW_HEADER direct_write_index]
+    confman_api::safeguards [PodCount ReaderRules ReaderStageRules]
+    confman_api::temporary [ActivationBody TemporaryView]
+    confman_core [obstacles rollout setting_name settings_diff sweep]
+    confman_core::cluster_version [COMPOSABLE_SETTINGS_VERSION CONTRIBUTION_VERSION CURRENT_RULES_VERSION
+        STAGED_READS_VERSION]
+    confman_core::entry [Expiry]
+    confman_core::ids [StandbyName]
+    confman_core::namespace [Ledger OmittedFields SettingsField]
+    confman_core::obstacles [Obstacle find_obstacles]
+    confman_core::proposal [ActivateStandby DecideErasure DecideRollout DismissApproval FinishSweep MoveRollout
+        RecoverAdmins RequestErasure RolloutDecision RolloutOutcome RolloutResult RolloutStep StartReencryption
+        SweepRows UndoWrite]
+    confman_core::publish_request [Fallback SettingsScope TemporaryState]
+    confman_core::pull_request [Directory LastChange Team Uncovered Writers]
+    confman_core::reviewers [OwnApproval assess_approval can_rule_be_met is_asked_from_below rests_on_teams]
+    confman_core::rollout [Attempt Batch HeldChange HeldState HeldValues Promotion Rollout SelectedPod direct_write_id
+        direct_write_index governing_rollout waits_for_ancestor]
+    confman_core::safeguards [PodCount ReaderRules ReaderStageRules]
+    confman_core::setting_name [FOLDER_SEPARATOR Naming SettingName Spellings parse_folder]
+    confman_core::settings_diff [SettingsDiff SettingsRecord]
+    confman_core::state [SettingsRecord]
+    confman_core::sweep [Erased Erasure ErasureTarget Row RowId Sweep Sweeps Table Usage expire]
+    confman_crds [Connection FailedChange PendingChange PendingOutcome PromoteMode ReaderProgress ReaderRollout
+        ReaderStage]
+    confman_e2e::load [consul instructions large_reads retention]
+    confman_e2e::load::compare [WRITE_TASKS]
+    confman_e2e::load::consul [ConsulOptions measure]
+    confman_e2e::load::instructions [InstructionOptions measure]
+    confman_e2e::load::large_reads [LargeReadOptions measure]
+    confman_e2e::load::retention [measure]
+    confman_e2e::story [run_tutorial]
+    confman_formats [dotnet find_wrapper]
+    confman_formats::config_set [render_helm_values]
+    confman_formats::dotnet [Claims Remainder]
+    confman_formats::spring [changed_property_names]
+    confman_node::args [RecoverAdminsArgs]
+    confman_node::cli [recover_admins]
+    confman_node::cli::args [RecoverAdminsArgs]
+    confman_node::cli::recover_admins [run]
+    confman_node::node [HttpsOptions]
+    confman_operator::translate [governance_digest_with_defaults reader_rollout]
+    confman_operator::translate::reader_rollout [PODS_PLACEHOLDER convert safeguards]
+    confman_replication::progress [Probe]
+    confman_store::keys [settings_record_key]
+    confman_translate [governance_digest_with_defaults reader_rollout]
+    confman_translate::reader_rollout [PODS_PLACEHOLDER convert safeguards]
+}
