@@ -79,7 +79,13 @@ lint:
 	@$(STEP) "clippy" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
 
 .PHONY: verify
-verify: prepare lint ## Check format, lints, links, dependencies, imports and generated files; writes nothing
+verify: lint-all ## Check format, lints, links, dependencies, imports and generated files; writes nothing
+	@$(STEP) "repository checks" cargo test --workspace --locked --quiet --test tidy
+	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
+
+# The part of `verify` that the test suites do not cover.
+.PHONY: lint-all
+lint-all: prepare lint
 	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
 	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
@@ -89,8 +95,6 @@ verify: prepare lint ## Check format, lints, links, dependencies, imports and ge
 	@$(STEP) "clients: Ruff, go vet, ESLint" e2e/scripts/clients lint
 	@$(STEP) "cargo-deny: bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
 	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
-	@$(STEP) "repository checks" cargo test --workspace --locked --quiet --test tidy
-	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
 
 .PHONY: rustdoc
 rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a doc comment
@@ -116,8 +120,16 @@ plugin-output: prepare build ## Record the sample output in docs/reference/kubec
 ##@ Tests
 
 .PHONY: test
-test: ## Run the unit, integration and end-to-end tests (VERIFY=1 adds make verify)
-	@e2e/scripts/test
+test: ## Run the unit, core and store tests, and smoke tests of the nodes, operator, plugin and browser (needs no root)
+	@e2e/scripts/test quick
+
+.PHONY: test-all
+test-all: ## Run make test and make test-rest, as CI does
+	@e2e/scripts/test all
+
+.PHONY: test-rest
+test-rest: ## Run the integration and end-to-end tests that make test leaves out, and the lints of make verify
+	@e2e/scripts/test rest
 
 .PHONY: test-long
 test-long: slow-tests ## Run slow-tests, azure-backups, format-parsers, rustdoc, schemathesis, and shorter runs of sim and corruption

@@ -12,7 +12,7 @@ fn run_chaos(arguments: &[&str]) {
     let output = Command::new(env!("CARGO_BIN_EXE_chaos")).args(arguments).output();
     let output = output.expect("the program can be started");
     let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    // The reason first, because the summary of `make test` shows only a failure's first lines.
+    // The reason first, because the summary of `make test-all` shows only a failure's first lines.
     assert!(output.status.success(), "{stderr}\n{stdout}");
 }
 

@@ -114,7 +114,7 @@ fn image_is_minimal_and_reproducible() -> anyhow::Result<()> {
 
 /// The image must support HTTPS, which nodes use for buckets, issuers, webhooks and trace collectors.
 #[test]
-#[ignore = "needs root for chroot; `make test` runs it"]
+#[ignore = "needs root for chroot; `make test-all` runs it"]
 fn node_in_image_chroot_supports_https() -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let archive = dir.path().join("image.tar");

@@ -3,7 +3,7 @@ import { expect } from "@playwright/test";
 import { addKey, button, diffOf, expectState, region, test, visit } from "../support/fixtures";
 import { reviewStory } from "../support/story";
 
-test("two users edit, review, lose a race and roll back", async ({ node, open }) => {
+test("two users edit, review, lose a race and roll back", { tag: "@smoke" }, async ({ node, open }) => {
   await node.createNamespace("/story");
   await reviewStory(await open("ada", "/"), await open("bob", "/"), "/story");
   expect(await node.values("/story")).toEqual({ "story-host": "db-1", "story-pool": "small" });
