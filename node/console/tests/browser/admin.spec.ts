@@ -77,7 +77,6 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
   const tree = page.getByRole("navigation", { name: "Namespaces" });
   await expect(tree.getByRole("listitem").last()).toHaveText("prodFrozen");
   await expect(page.getByText("Frozen below")).toBeVisible();
-  await inspect(page, "browse-frozen");
   await button(tree, "Namespaces below /fleet").click();
   await expect(tree).toContainText("1 frozen");
   await page.goBack();
@@ -152,7 +151,6 @@ test("several changes of settings wait at once, and a save says which it withdre
   await page.goBack();
   await expect(page.getByText("2 open governance requests")).toBeVisible();
   await expect(page.getByLabel("Subject")).toHaveCount(0);
-  await inspect(page, "settings-waiting");
 
   await button(page, "Add role").click();
   await page.keyboard.type("dev/two");
@@ -173,7 +171,6 @@ test("deleting a namespace that inherits values needs approval", async ({ node, 
   await expect(page.getByRole("heading", { level: 1 })).toContainText("Delete this namespace");
   await expect(page.getByText("its readers lose the inherited values")).toBeVisible();
   await expect(region(page, "Changes")).toHaveCount(0);
-  await inspect(page, "request-deletion");
   await node.decide(page.url().split("/").at(-1) ?? "", "approve");
   await expect(page.getByText("The namespace was deleted")).toBeVisible();
 });
@@ -187,7 +184,6 @@ test("a root admin finds a recovery of root admins in the inbox, and can only re
   await expect(region(page, "Reason")).toContainText("Both admins left");
   await expect(region(page, "Changes")).toContainText("user:dev/cleo");
   await expect(region(page, "Your review").getByRole("button")).toHaveText(["Reject", "Comment only"]);
-  await inspect(page, "request-recovery");
   await page.getByLabel("Comment", { exact: true }).fill("We are still here");
   await button(page, "Reject").click();
   await expectState(page, "Rejected");
@@ -227,7 +223,6 @@ test("an API key is issued, gets a role by approval, shows as a reader and is re
   page.once("dialog", (dialog) => void dialog.accept());
   await button(page, "Revoke kiosk/reader").click();
   await expect(region(page, "API keys")).toContainText("Revoked");
-  await inspect(page, "settings-keys");
   expect(await read()).toBe(401);
 });
 
@@ -272,7 +267,6 @@ test("a viewer browses without receiving secrets, and finds open requests, searc
 
   await visit(page, "/browse/depot/eu?key=smtp.timeout");
   await expect(page.getByRole("dialog").locator(`a[href$="/${id}"]`)).toBeVisible();
-  await inspect(page, "key-open-request");
   await page.keyboard.press("Escape");
   await expect(page.getByRole("row", { name: "smtp.timeout" })).toContainText(/open/i);
   await visit(page, "/browse/depot?key=pin");

@@ -42,18 +42,15 @@ test("two people question, amend, merge and approve without losing a comment or 
   const cleo = await open("cleo", new URL(dan.url()).pathname.replace("/ui", ""));
   await comment(cleo, "Why 900?");
   await comment(dan, "A typo, I meant 90.");
-  await inspect(dan, "own-request");
   await button(dan, "Amend").click();
   await dan.getByLabel("Value of app.yaml").fill(file({ 2: 90 }));
   await submit(dan);
   await expectState(cleo, "Withdrawn");
-  await inspect(cleo, "earlier-revision");
 
   await node.publish("/shop", { "app.yaml": file({ 17: 5 }) }, "A colleague's fix");
   await expectState(dan, "Outdated");
   await button(dan, "Amend").click();
   await expect(region(dan, "app.yaml")).toContainText("Merged with the change by dev/ada");
-  await inspect(dan, "merged-edit");
   await submit(dan);
 
   await expect(cleo.getByText("Revision 1 of 3")).toBeVisible();
@@ -88,7 +85,6 @@ test("conflicts in a resubmitted request are shown, and block it until they are 
   await button(page, "Merge and resolve").click();
   await expect(page.getByLabel("Value of text")).toContainText(/ours.*limit2: 2.*limit2: 3.*theirs.*limit17: 3/);
   await expect(button(page, "Submit for review")).toBeDisabled();
-  await inspect(page, "conflict-markers");
   await page.getByLabel("Value of text").fill(file({ 2: 4, 17: 3 }));
   await submit(page);
   await node.decide(page.url().split("/").at(-1) ?? "", "approve");

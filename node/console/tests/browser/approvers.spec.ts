@@ -61,7 +61,6 @@ test("a dismissed approval stops counting, and can be given again", async ({ nod
 
   const page = await open("bob", `/requests/${id}`);
   await expectState(page, "Approved");
-  await inspect(page, "request-approved");
   await button(page, "Dismiss the approval of user:dev/bob").click();
   await button(page, "Dismiss approval").click();
   await expectState(page, "Pending review");
@@ -90,7 +89,6 @@ test("a person whom a descendant's rule names reviews without a role in the ance
   await expect(region(page, "Reviewers").getByRole("listitem").filter({ hasText: "dev/dba" })).toHaveCount(1);
   await expect(page.getByRole("alert")).toHaveCount(0);
   await expect(page.getByRole("main")).not.toContainText("could not be loaded");
-  await inspect(page, "request-from-below");
   // No event tells of this.
   await node.decide(id, "approve");
   await expectState(page, "Published");

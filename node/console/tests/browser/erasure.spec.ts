@@ -62,13 +62,11 @@ test("two admins erase a version and a comment", async ({ node, open }) => {
   await inspect(bob, "erasure-review");
   await approveErasure(bob);
   await expect(button(bob, "Revert")).toBeHidden();
-  await inspect(bob, "erasure-finished");
 
   // Pat cannot watch /, where the erasure is, so an open page learns nothing of it.
   await pat.reload();
   await expect(pat.getByRole("listitem").filter({ hasText: "Version 1" })).toContainText("Erased");
   await expect(button(pat, "Roll back to version 1")).toBeHidden();
-  await inspect(pat, "history-erased");
 
   await visit(ada, request);
   await expect(diffOf(ada, "dsn")).toContainText("Erased");

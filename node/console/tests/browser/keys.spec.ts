@@ -23,7 +23,6 @@ test("a key is edited from the list, with its schema beside it up to the review"
   const page = await open("eddy", "/browse/shop");
   await expect(page.getByRole("row", { name: "limit" })).toContainText(about);
   await expect(page.getByRole("row", { name: "level" })).toContainText("One of: info, debug");
-  await inspect(page, "keys-list");
   await visit(page, "/browse/shop?key=limit");
   await expect(page.getByRole("dialog")).toContainText(about);
   await page.keyboard.press("Escape");
@@ -36,7 +35,6 @@ test("a key is edited from the list, with its schema beside it up to the review"
   await expectState(page, "Pending review");
   await expect(diffOf(page, "limit")).toContainText(about);
   await expect(diffOf(page, "gateway")).toContainText("Where payments go.");
-  await inspect(page, "keys-review");
 });
 
 test("the editor opens with the keys of the namespace and its schema", async ({ node, open }) => {
@@ -44,7 +42,6 @@ test("the editor opens with the keys of the namespace and its schema", async ({ 
   const page = await open("eddy", "/edit/shop");
   const rows = region(page, "Keys to edit").getByRole("listitem");
   await expect(rows).toHaveCount(5);
-  await inspect(page, "keys-picker");
   await page.getByLabel("Find a key").fill("attempts");
   await expect(rows).toHaveText([/retries.*Not set/]);
   await button(page, "Set retries").click();
@@ -96,10 +93,8 @@ test("controls that need a role say so before they are used", async ({ node, ope
   await inspect(page, "keys-viewer");
   await visit(page, "/browse/shop?key=limit");
   await expectRefused("Edit", "editor", page.getByRole("dialog"));
-  await inspect(page, "keys-viewer-drawer");
   await visit(page, "/history/shop?key=limit");
   await expectRefused("Roll back to version 1", "editor");
-  await inspect(page, "keys-viewer-history");
   await visit(page, `/requests/${published.id}`);
   await expectRefused("Revert", "editor");
   await visit(page, `/requests/${pending.id}`);
@@ -111,7 +106,6 @@ test("controls that need a role say so before they are used", async ({ node, ope
   await visit(page, "/edit/shop?key=limit");
   await expect(page.getByText("You need the role editor in /shop")).toBeVisible();
   await expect(button(page, "Import a file")).toHaveCount(0);
-  await inspect(page, "keys-viewer-editor");
 });
 
 test("an empty number field asks for a value", async ({ node, open }) => {
@@ -126,7 +120,6 @@ test("a change with a warning is not called valid", async ({ node, open }) => {
   await page.getByLabel("Value of app.yaml").fill("a: [1");
   await expect(page.getByText("not valid YAML")).toBeVisible();
   await expect(page.getByText("It needs 1 approval")).toHaveText(/^You can submit it despite 1 warning\./);
-  await inspect(page, "keys-warning");
 });
 
 test("an invalid path is headed as one", async ({ open }) => {
@@ -134,7 +127,6 @@ test("an invalid path is headed as one", async ({ open }) => {
   await page.getByLabel("Path").fill("/Not Valid");
   await button(page, "Create namespace").click();
   await expect(page.getByRole("alert")).toContainText("This path is not valid");
-  await inspect(page, "keys-path");
 });
 
 test("every section fits on a phone", async ({ open }) => {

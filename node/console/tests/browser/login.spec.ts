@@ -110,7 +110,6 @@ test("the first button of a new development node leads to a request to approve",
     await page.getByRole("button").first().click();
     await expect(button(page, "Approve")).toBeEnabled();
     await expect(page.getByText("connect-timeout").first()).toBeVisible();
-    await inspect(page, "first-minute");
     await button(page, "Approve").click();
     await expectState(page, "Published");
   } finally {

@@ -121,7 +121,6 @@ test("the audit log filters by the actor's name as shown, and exports CSV", asyn
   await page.getByLabel("Actor").fill("bob");
   await button(page, "Filter").click();
   await expect(rows).toHaveText([/dev\/bob/, /dev\/bob/]);
-  await inspect(page, "audit");
   await visit(page, "/activity/audited-by-name");
   await expect(page.getByRole("article")).toContainText("@SUM(1)");
   await expect(button(page, /Revert|Restore/)).toHaveCount(0);

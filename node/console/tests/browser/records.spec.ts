@@ -42,7 +42,6 @@ test("history, audit and activity say who changed a key and why", async ({ node,
   await expect(page.getByRole("main").getByRole("listitem").first()).toContainText(
     /Fail faster.*By dev\/ada.*approved by dev\/bob/,
   );
-  await inspect(page, "history-authors");
 
   await visit(page, "/audit?namespace=/shop&key=pool");
   const actions = region(page, "Events").locator(".label");
@@ -69,7 +68,6 @@ test("history, audit and activity say who changed a key and why", async ({ node,
   await visit(page, "/activity/shop");
   await expect(page.getByRole("link", { name: "Revert pending" })).toHaveAttribute("href", `/ui/requests/${revert}`);
   await expect(button(page, "Revert")).toHaveCount(0);
-  await inspect(page, "activity-filters");
 });
 
 test("a change of settings shows what it means, also after it is closed", async ({ node, open }) => {
@@ -93,13 +91,11 @@ test("a change of settings shows what it means, also after it is closed", async 
   await button(page, "Add role").click();
   await page.keyboard.type("dev/viktor");
   await expect(page.getByText("Did you mean user:dev/victor?")).toBeVisible();
-  await inspect(page, "settings-typo");
   await button(page, "Save").click();
   await expectState(page, "Pending review");
   await node.decide(page.url().split("/").at(-1) ?? "", "reject", "A typo");
   await expectState(page, "Rejected");
   await expect(region(page, "Changes")).toContainText("Viewersadded user:dev/viktor");
-  await inspect(page, "request-settings");
 
   await node.call("ada", "PUT", "/namespaces/shop:workflow", { workflow: { minApprovers: 2, maxUndoWindow: "2h" } });
   for (const [screen, path] of Object.entries({ activity: "/activity/shop", audit: "/audit?namespace=/shop" })) {
@@ -129,7 +125,6 @@ test("compare includes children, and says which it could not compare", async ({ 
   await expect(page.getByText("2 differences in 2 of 3 pairs")).toBeVisible();
   await expect(page.getByText("there is no /live/beta that you can read")).toBeVisible();
   await expect(page.getByText("You have no role in 1 namespace below /live")).toBeVisible();
-  await inspect(page, "compare-children");
 
   await page.getByLabel("Promote pool").check();
   await button(page, "Promote 1 key").click();

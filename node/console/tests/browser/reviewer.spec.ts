@@ -92,7 +92,6 @@ test("outdated, scheduled and undoable requests are marked, and only live ones c
   await expect(rows).toHaveText([/Wait a little longer.*Outdated/]);
   await page.getByRole("link", { name: "All", exact: true }).click();
   await expect(rows).toHaveText([/Scheduled for .*\d{4}/, /Undoable/, /Outdated/, /Published/]);
-  await inspect(page, "inbox-marks");
 });
 
 test("errors end with the outage that caused them", async ({ node, open }) => {

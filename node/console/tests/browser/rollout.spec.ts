@@ -38,7 +38,6 @@ test("a change is promoted, aborted and retried, and two people skip its soak", 
   const bob = await open("bob", `/requests/${id}`);
   await decide(bob, "Abort", "It crashes");
   await expect(region(ada, "Rollout")).toContainText("Failed changes are still published");
-  await inspect(bob, "request-rollout");
 
   await decide(ada, "Retry");
   await decide(ada, "Skip the soak");
