@@ -8,6 +8,7 @@ mod cut_off;
 pub mod extract;
 mod gauges;
 pub mod middleware;
+mod released_clients;
 pub mod response;
 pub mod router;
 pub mod routes;

@@ -8,4 +8,3 @@ pub mod path_target;
 pub mod proof;
 pub(crate) mod reservation;
 pub use crate::compat::http_extract::*;
-pub(crate) mod released_client;

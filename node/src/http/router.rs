@@ -3,7 +3,7 @@
 //! 1. Check the header and connection limits, and take a concurrency slot.
 //! 2. Authenticate the caller as the route table requires.
 //! 3. For a long poll, wait for a change.
-//! 4. Run the route's handler, with a timeout and a panic guard.
+//! 4. Run the route's handler, with a timeout and a panic guard, and adapt its response to a released client.
 //! 5. Add trace IDs, record metrics, and turn an error into a problem response.
 //!
 //! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
@@ -20,7 +20,6 @@ use axum::routing::{MethodFilter, any, on, on_service};
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::{Access, Method, Port, ROUTES, Route, RouteId};
-use confman_core::outcome::Rejection;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use http::request::Parts;
@@ -34,6 +33,7 @@ use super::extract::proof;
 use super::extract::reservation::BodyReservation;
 use super::middleware::login;
 use super::middleware::observe::RequestObserver;
+use super::released_clients::Release;
 use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
@@ -43,7 +43,6 @@ use super::routes::{
 };
 use super::{App, SharedApp};
 pub use crate::compat::http_router::*;
-use crate::http::extract::released_client::is_released_client;
 use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
 use crate::shares::Quota;
@@ -113,7 +112,7 @@ async fn respond(
     let uri = request.uri().clone();
     // A long poll has its own time limit, in addition to the request timeout.
     let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
-    let is_released = is_released_client(request.headers());
+    let release = Release::of(request.headers());
     let mut waited = Duration::ZERO;
     let handled = handle(&app, route, observer.trace(), request, &mut waited);
     let work = AssertUnwindSafe(handled).catch_unwind();
@@ -126,8 +125,7 @@ async fn respond(
         Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
     };
     let mut response = result.unwrap_or_else(|mut problem| {
-        // Without it, a released client still shows the problem's detail.
-        problem.rejection.take_if(|it| is_released && is_new_since_0_3(it));
+        release.hide_rejection(&mut problem);
         problem_response(&app, problem, uri.path(), &observer)
     });
     observer.end(&app.metrics, waited, &mut response);
@@ -164,13 +162,6 @@ fn reject_unrouted(app: &App, kind: ProblemType, detail: &str, request: &Request
     response
 }
 
-const fn is_new_since_0_3(rejection: &Rejection) -> bool {
-    matches!(
-        rejection,
-        Rejection::RolloutRefused { .. } | Rejection::VersionErased { .. } | Rejection::ValueInUse { .. }
-    )
-}
-
 fn problem_response(app: &App, mut problem: Problem, path: &str, observer: &RequestObserver) -> Response<Body> {
     problem.instance = Some(path.to_owned());
     problem.trace_id = Some(observer.trace().id().to_owned());
@@ -200,7 +191,12 @@ async fn handle(
         let principal = ctx.authenticated()?.person.principal.clone();
         ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
-    dispatch(app, &ctx, body).await
+    let release = Release::for_response(app, &ctx);
+    if release == Release::Current {
+        return dispatch(app, &ctx, body).await;
+    }
+    let handler = dispatch(app, &ctx, body);
+    Box::pin(async move { release.hide_members(route.id, handler.await?).await }).await
 }
 
 async fn admit(

@@ -1,7 +1,6 @@
 //! Reads and writes config namespaces. Viewers read and admins write; a change that loosens governance becomes a
 //! publish request.
 
-pub(super) mod released_clients;
 mod subresource;
 pub(super) mod warnings;
 
@@ -29,7 +28,6 @@ use super::write::{self, AcceptedWrite, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, not_found, storage_problem};
-use crate::http::extract::released_client::is_released_client;
 use crate::http::extract::{body, cursor};
 use crate::http::response::{listing, negotiate, reply};
 use crate::time::now;
@@ -66,13 +64,12 @@ pub async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let items: Vec<_> = page
         .into_iter()
         .filter_map(|path| namespaces.get(path))
-        .map(|namespace| namespace_view(ctx, &namespaces, namespace, cluster.as_deref()))
+        .map(|namespace| namespace_view(&namespaces, namespace, cluster.as_deref()))
         .collect();
     listing::respond(ctx.headers(), read_point, Page::new(items, limit, next)).await
 }
 
 fn namespace_view(
-    ctx: &RequestContext,
     namespaces: &Namespaces,
     namespace: &ConfigNamespace,
     cluster: Option<&ClusterRecord>,
@@ -81,10 +78,6 @@ fn namespace_view(
     let mut view = NamespaceView::with_effective_settings(namespace, &lineage, now()).with_cluster_defaults(cluster);
     if let Some((effective, cluster)) = view.effective.as_mut().zip(cluster) {
         effective.warnings = warnings::unmeetable_rules(&lineage, cluster);
-    }
-    if is_released_client(ctx.headers()) {
-        released_clients::hide_new_fields(&mut view.settings);
-        released_clients::hide_new_workflow_fields(view.effective.as_mut().map(|it| &mut it.workflow));
     }
     view
 }
@@ -125,7 +118,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let dry_run = ctx.bool_parameter("dryRun")?;
     let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
     body::expect_json(ctx.headers())?;
-    let (mut settings, expected) = match subresource {
+    let (settings, expected) = match subresource {
         Subresource::Whole => (body::parse_json(&incoming.bytes)?, expected),
         Subresource::Roles
         | Subresource::Schema
@@ -140,10 +133,6 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             (settings, Some(expected.unwrap_or(current.revision)))
         }
     };
-    if is_released_client(ctx.headers()) {
-        app.read_barrier().await?;
-        released_clients::keep_new_fields(&mut settings, app.reader.state().namespace(&path).as_deref());
-    }
     if dry_run {
         if subresource != Subresource::Schema {
             let detail = "only a schema supports a dry run: PUT …:schema?dryRun=true";

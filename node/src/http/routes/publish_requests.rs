@@ -29,7 +29,6 @@ use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 use http::Response;
 
-use super::namespaces::released_clients::hide_new_request_fields;
 use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request};
 use crate::auth::caller::AuthenticatedCaller;
@@ -118,7 +117,6 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     };
     let state = request.state;
     let mut view = view_with_review(app, request, Some(actor)).await?;
-    hide_new_request_fields(ctx.headers(), &mut view);
     // The request may have been decided since the denials were computed.
     let is_current = !view.state.is_final() || view.state == state;
     if is_current && let Some(review) = &mut view.review {
@@ -227,9 +225,7 @@ pub(super) async fn view_after_write(
         marked.mask_request(request)
     };
     if (request.state == RequestState::Published && request.undone.is_none()) || request.spec().is_none() {
-        let mut view = request_view(mask(request).await)?;
-        hide_new_request_fields(ctx.headers(), &mut view);
-        return Ok(view);
+        return request_view(mask(request).await);
     }
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();

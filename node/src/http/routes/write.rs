@@ -31,6 +31,7 @@ pub use crate::compat::http_routes_write::*;
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, not_found, propose_problem, storage_problem};
+use crate::http::released_clients::Release;
 use crate::http::response::reply;
 use crate::raft::propose::WriteOrigin;
 use crate::raft::read::ReadPoint;
@@ -74,10 +75,13 @@ pub async fn begin(
     namespace: &NamespacePath,
 ) -> Result<IncomingWrite, Problem> {
     let caller = ctx.authenticated()?;
-    begin_if(app, ctx, body, |namespaces| {
-        authorize(namespaces, caller, action, namespace)
-    })
-    .await
+    let check = |namespaces: &Namespaces| authorize(namespaces, caller, action, namespace);
+    let mut incoming = begin_if(app, ctx, body, check).await?;
+    let release = Release::of(ctx.headers());
+    if release != Release::Current {
+        incoming.bytes = Box::pin(release.keep_members(app, ctx.route.id, namespace, incoming.bytes)).await?;
+    }
+    Ok(incoming)
 }
 
 /// Like [`begin`], with `check` in place of a role in one namespace.

@@ -1,7 +1,6 @@
 //! The settings of a namespace that can be read and replaced separately, such as `:roles`, and the dry run for
 //! `:schema`.
 
-use super::released_clients::hide_new_fields;
 use axum::body::Body;
 use confman_api::namespaces::{FreezeSettingView, RolesView, SchemaBindingView, WorkflowView};
 use confman_api::problem::{Problem, ProblemType};
@@ -17,7 +16,6 @@ use crate::auth::access::is_allowed;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::extract::context::storage_problem;
-use crate::http::extract::released_client::is_released_client;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 use crate::tasks::webhooks::status::webhooks_view;
@@ -70,7 +68,7 @@ pub(super) fn read(
     match subresource {
         Subresource::Whole => {
             let (namespaces, cluster) = (app.reader.state().namespaces(), app.reader.state().cluster());
-            let mut view = super::namespace_view(ctx, &namespaces, namespace, cluster.as_deref());
+            let mut view = super::namespace_view(&namespaces, namespace, cluster.as_deref());
             let caller = ctx.authenticated()?;
             let below = namespaces.keys().filter(|path| path.is_below(&namespace.path));
             let hidden = below.filter(|path| !is_allowed(&namespaces, caller, Action::ReadPublished, path));
@@ -85,14 +83,10 @@ pub(super) fn read(
         Subresource::Schema => reply::json(&SchemaBindingView {
             schema: governance.schema.clone(),
         }),
-        Subresource::Workflow => {
-            let mut settings = namespace.settings.clone();
-            if is_released_client(ctx.headers()) {
-                hide_new_fields(&mut settings);
-            }
-            let (workflow, review_rules) = (settings.governance.workflow, settings.governance.review_rules);
-            reply::json(&WorkflowView { workflow, review_rules })
-        }
+        Subresource::Workflow => reply::json(&WorkflowView {
+            workflow: governance.workflow,
+            review_rules: governance.review_rules.clone(),
+        }),
         Subresource::Freeze => reply::json(&FreezeSettingView {
             freeze: governance.freeze.clone(),
         }),
