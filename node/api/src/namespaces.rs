@@ -1,6 +1,8 @@
 //! Request and response types of `/api/v1/namespaces`: a config namespace's own and effective settings, and
 //! sub-resources such as `:roles`.
 
+mod document;
+mod safeguards;
 pub mod settings;
 
 use std::sync::Arc;
@@ -32,6 +34,7 @@ pub struct NamespaceView {
     #[schema(value_type = String)]
     pub path: NamespacePath,
     /// The namespace's own settings, in the form that PUT accepts.
+    #[serde(with = "document")]
     #[schema(value_type = NamespaceSettingsSchema)]
     pub settings: NamespaceSettings,
     /// The `ConfigNamespace` object that manages the namespace; absent if it is managed over HTTP.
@@ -203,6 +206,7 @@ pub struct CreateNamespaceBody {
     #[schema(value_type = String)]
     pub path: NamespacePath,
     /// The namespace's initial settings.
+    #[serde(deserialize_with = "document::deserialize_request")]
     #[schema(value_type = NamespaceSettingsSchema)]
     pub settings: NamespaceSettings,
 }

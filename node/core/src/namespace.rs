@@ -1,6 +1,7 @@
 //! Config namespaces and their settings: roles, workflow, schema binding, retention, and the claim of the managing
 //! object. `lineage` resolves the settings that a namespace inherits.
 
+mod document;
 mod fields;
 mod freeze;
 mod json;
@@ -16,15 +17,17 @@ use serde::{Deserialize, Serialize};
 
 use self::rollout_record::Rollout;
 use crate::access::Role;
+use crate::canonical_json::canonical_json;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
 use crate::review_rules::{PullRequestSource, ReviewRules};
-use crate::safeguards::{SAFEGUARDS_LABEL, Safeguards};
+use crate::safeguards::{SAFEGUARDS_LABEL, Safeguards, SafeguardsCache};
 use crate::webhook::{WebhookEvent, WebhookTarget};
 
+pub use self::document::SettingsDocument;
 pub use self::fields::SettingsField;
 pub use self::freeze::Freeze;
 use self::json::GovernanceJson;
@@ -346,6 +349,9 @@ pub struct NamespaceSettings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<WebhookTarget>,
     pub governance: Governance,
+    /// Serves [`Self::safeguards`]. Leave it at its default.
+    #[serde(skip)]
+    pub safeguards_cache: SafeguardsCache,
 }
 
 /// The governance fields of a namespace. Omitted fields default to [`Governance::inherited`].
@@ -449,10 +455,21 @@ impl NamespaceSettings {
         self
     }
 
-    /// Parses the rollout safeguards from their label. Returns empty safeguards if the label is missing or invalid.
+    /// The rules of the namespace's rollouts and watch.
     pub fn safeguards(&self) -> Safeguards {
         let label = self.labels.get(SAFEGUARDS_LABEL);
-        label.and_then(|text| Safeguards::parse(text).ok()).unwrap_or_default()
+        label.map(|text| self.safeguards_cache.get(text)).unwrap_or_default()
+    }
+
+    /// Replaces the rules of the namespace's rollouts and watch.
+    pub fn set_safeguards(&mut self, safeguards: &Safeguards) {
+        if safeguards.is_empty() {
+            self.labels.remove(SAFEGUARDS_LABEL);
+        } else {
+            self.labels
+                .insert(SAFEGUARDS_LABEL.to_owned(), canonical_json(safeguards));
+        }
+        self.safeguards_cache = SafeguardsCache::default();
     }
 
     pub fn from_governance(governance: Governance) -> Self {
@@ -462,6 +479,7 @@ impl NamespaceSettings {
             labels: BTreeMap::new(),
             webhooks: Vec::new(),
             governance,
+            safeguards_cache: SafeguardsCache::default(),
         }
     }
 }

@@ -1,16 +1,21 @@
 //! The safeguards of a namespace: its rollout stages, metric checks and health watch.
 //!
 //! The operator enforces them. The nodes keep a copy, so that weakening them needs a second admin like any other
-//! loosening. The copy is JSON in a label, because released clients reject unknown fields in namespace settings.
+//! loosening. The copy is stored as JSON in a label, and `SettingsDocument` shows it as fields of the settings.
 
+mod cache;
 mod readers;
+mod validate;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Number;
 
+pub use self::cache::SafeguardsCache;
 pub use self::readers::{PodCount, ReaderRules, ReaderStageRules};
+pub use self::validate::InvalidSafeguards;
+pub(crate) use self::validate::{UncheckedSafeguards, validate_label};
 use crate::ids::Period;
 use crate::loosening::Loosening;
 

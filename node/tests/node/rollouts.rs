@@ -4,6 +4,7 @@ mod decisions;
 mod histories;
 mod outcomes;
 mod reads;
+mod settings;
 mod undo;
 mod urgent;
 

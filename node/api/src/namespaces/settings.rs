@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use utoipa::ToSchema;
 
+use super::safeguards::{ProjectionRolloutSchema, ReaderRolloutSchema, WatchSchema};
+
 /// The settings of a namespace, which its admins control.
 #[derive(ToSchema)]
 #[schema(as = NamespaceSettings, rename_all = "camelCase")]
@@ -21,6 +23,18 @@ pub struct NamespaceSettingsSchema {
     webhooks: Vec<WebhookTargetSchema>,
     /// The namespace's roles, workflow, schema, inheritance, retention and freeze.
     governance: GovernanceSchema,
+    /// Staged delivery to HTTP readers. Weakening it needs approval.
+    #[schema(inline)]
+    rollout: Option<ReaderRolloutSchema>,
+    /// The rollouts of projections, by `configMapName`. The operator sets them.
+    #[schema(inline, required = false)]
+    rollouts: BTreeMap<String, ProjectionRolloutSchema>,
+    /// The health watch after a publish. The operator sets it.
+    #[schema(inline)]
+    watch: Option<WatchSchema>,
+    /// Digest of `rollout`, `rollouts` and `watch` as they were read. The label `confman.io/safeguards` repeats those
+    /// fields as JSON text; send the digest back unchanged, and the form that you edited or removed takes effect.
+    safeguards_digest: Option<String>,
 }
 
 /// The rules of a namespace: roles, workflow, schema, inheritance, retention and freeze. Loosening them needs the

@@ -7,11 +7,26 @@ use confman_core::ids::NamespacePath;
 use confman_core::ids::{Period, Timestamp};
 use confman_core::namespace::{
     Channels, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
-    SchemaReference, WarningMode, Workflow,
+    SchemaReference, SettingsDocument, WarningMode, Workflow,
 };
 use confman_core::principal::Principal;
 use confman_core::publish_request::PullRequestRecord;
+use confman_core::safeguards::{SAFEGUARDS_LABEL, SafeguardsCache};
 use serde_json::{Value, json};
+
+fn full_safeguards() -> Value {
+    let checks =
+        json!({"max": {"query": "up", "threshold": {"max": 1}}, "min": {"query": "up", "threshold": {"min": 1}}});
+    let health = json!({"workloads": ["Deployment shop"], "checks": checks, "deadline": "5m"});
+    let canary = json!({"name": "canary", "pods": {"number": 1}, "readers": ["key:canary"], "namespaces": ["/a/b"],
+        "acceptsChecks": true, "soak": "5m", "isManual": true, "health": health});
+    let projected = json!({"name": "all", "configMap": "shop", "soak": "5m", "health": health});
+    json!({
+        "rollout": {"stages": [canary, {"name": "half", "pods": {"percent": 50}}], "bake": "5m"},
+        "rollouts": {"name": {"stages": [projected], "bake": "5m"}},
+        "watch": {"health": health, "bake": "5m"},
+    })
+}
 
 /// Settings with every field set. Free-form map keys reuse existing field names, so that they add none of their own.
 fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
@@ -24,8 +39,9 @@ fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     NamespaceSettings {
         display_name: Some("Payments".to_owned()),
         description: Some("Cards".to_owned()),
-        labels: BTreeMap::from([("name".to_owned(), "x".to_owned())]),
+        labels: BTreeMap::from([(SAFEGUARDS_LABEL.to_owned(), full_safeguards().to_string())]),
         webhooks: vec![serde_json::from_value(webhook).expect("a target")],
+        safeguards_cache: SafeguardsCache::default(),
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,
@@ -113,9 +129,12 @@ fn settings_schemas_match_serialized_fields() {
     };
     let mut set = BTreeSet::new();
     for schema in [SchemaBinding::Inline("{}".to_owned()), SchemaBinding::Stored(reference)] {
-        let settings = serde_json::to_value(full_settings(schema)).expect("settings are JSON");
-        collect_field_names(&settings, false, &mut set);
+        let settings = full_settings(schema);
+        let shown = SettingsDocument::from(&settings);
+        collect_field_names(&json!(shown), false, &mut set);
+        assert_eq!(shown.into_requested(), Ok(settings));
     }
+    set.remove(SAFEGUARDS_LABEL);
     assert_eq!(described, set);
 }
 

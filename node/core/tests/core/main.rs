@@ -25,6 +25,7 @@ mod recovery;
 mod review_rules;
 mod reviewers;
 mod revisions;
+mod rollout_settings;
 mod safeguards;
 mod scenario;
 mod scenarios;

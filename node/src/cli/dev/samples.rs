@@ -5,7 +5,7 @@ use std::time::Duration;
 use confman_api::client::{Client, ClientOptions, Credential};
 use confman_api::publish_request::PublishRequestView;
 use confman_core::ids::NamespacePath;
-use confman_core::safeguards::SAFEGUARDS_LABEL;
+use confman_core::namespace::SettingsDocument;
 use serde_json::{Value, json};
 
 use super::DevUsers;
@@ -18,8 +18,6 @@ const NAMESPACE: &str = "/payments";
 const CHILD: &str = "/payments/eu";
 /// The namespace with a rollout.
 const STAGED: &str = "/search";
-const SAFEGUARDS: &str =
-    r#"{"rollout": {"stages": [{"name": "canary", "readers": ["key:canary"], "soak": "10s"}], "bake": "10s"}}"#;
 const SCHEMA: &str = r#"{"properties": {
   "rate-limit": {"type": "integer", "minimum": 1, "description": "Payments per minute"},
   "currency": {"enum": ["USD", "EUR", "GBP"]},
@@ -99,10 +97,10 @@ async fn add_staged_namespace(ada: &Client, bob: &Client) -> anyhow::Result<()> 
     let request = submit(ada, STAGED, &json!({"workers": 4}), "Initial values").await?;
     bob.approve(&request.id, request.digest, None).await?;
     // The rollout comes last, or it would hold back the initial values.
-    let settings = json!({"labels": {SAFEGUARDS_LABEL: SAFEGUARDS}, "governance": governance});
+    let rollout = json!({"stages": [{"name": "canary", "readers": ["key:canary"], "soak": "10s"}], "bake": "10s"});
+    let settings: SettingsDocument = serde_json::from_value(json!({"rollout": rollout, "governance": governance}))?;
     let path = NamespacePath::parse(STAGED)?;
-    ada.set_namespace(&path, &serde_json::from_value(settings)?, None)
-        .await?;
+    ada.set_namespace(&path, &settings.into_requested()?, None).await?;
     Ok(())
 }
 

@@ -12,7 +12,7 @@ use confman_api::reading::Consistency;
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::cluster::ClusterRecord;
-use confman_core::cluster_version::COMPOSABLE_SETTINGS_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
@@ -119,7 +119,7 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
     body::expect_json(ctx.headers())?;
     let (settings, expected) = match subresource {
-        Subresource::Whole => (body::parse_json(&incoming.bytes)?, expected),
+        Subresource::Whole => (subresource::parse_settings(&incoming.bytes)?, expected),
         Subresource::Roles
         | Subresource::Schema
         | Subresource::Workflow
@@ -183,7 +183,7 @@ async fn propose_put_namespace(
     settings: NamespaceSettings,
     expected_revision: Option<u64>,
 ) -> Result<AcceptedWrite, Problem> {
-    let settings = if app.reader.state().cluster_version() < COMPOSABLE_SETTINGS_VERSION {
+    let settings = if app.reader.state().cluster_version() < Feature::ComposableSettings.version() {
         settings.with_explicit_defaults()
     } else {
         settings

@@ -31,6 +31,7 @@ use confman_core::publish_request::{
     RequestState, Requirements, SettingsChange, SettingsScope, Step, StepKind, Subject, Terms, UndoRecord,
 };
 use confman_core::review_rules::ReviewRules;
+use confman_core::safeguards::SafeguardsCache;
 use confman_core::schema::KeyRules;
 use confman_core::stamp::{ReviewStatement, Signed, StampedUser};
 use confman_core::state::StoredSchema;
@@ -112,6 +113,7 @@ fn settings() -> NamespaceSettings {
         description: Some("What the payment services read".to_owned()),
         labels: BTreeMap::from([("team".to_owned(), "payments".to_owned())]),
         webhooks: vec![webhook()],
+        safeguards_cache: SafeguardsCache::default(),
         governance: Governance {
             owner: Some("payments@example.com".to_owned()),
             inherit: true,

@@ -6,6 +6,7 @@ use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, OmittedFields, PublishMode,
     RollbackMode, WarningMode, Workflow,
 };
+use confman_core::safeguards::SafeguardsCache;
 
 use super::document::{decode_json_list, decode_optional_json};
 use super::field::{
@@ -196,6 +197,7 @@ impl From<&NamespaceSettings> for SettingsBody {
             labels,
             webhooks,
             governance,
+            safeguards_cache: _,
         } = settings;
         Self {
             display_name: display_name.clone(),
@@ -216,6 +218,7 @@ impl TryFrom<SettingsBody> for NamespaceSettings {
             labels: body.labels,
             webhooks: decode_json_list(&body.webhooks, "settings.webhooks")?,
             governance: required(body.governance, "settings.governance")?.try_into()?,
+            safeguards_cache: SafeguardsCache::default(),
         })
     }
 }

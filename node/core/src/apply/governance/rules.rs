@@ -20,7 +20,9 @@ use crate::obstacles::{MIN_ROOT_ADMINS, can_be_met, count_people};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::review_rules::InvalidRule;
-use crate::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards};
+use crate::safeguards::{
+    MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards, validate_label,
+};
 use crate::schema::max_schema_bytes;
 use crate::schema_text::load_referenced;
 use crate::setting_name::explain_unsupported_pattern;
@@ -60,6 +62,7 @@ pub(crate) fn check_settings<V: StateView>(
                 goes_with_object: _,
                 freeze,
             },
+        safeguards_cache: _,
     } = settings;
     check_length(
         "displayName",
@@ -95,6 +98,25 @@ pub(crate) fn check_settings<V: StateView>(
         None if review_rules.is_empty() => Ok(()),
         None => Err(invalid_field("workflow", "approvers and pullRequests need a workflow")),
     }
+}
+
+/// Validates the rollout rules that `settings` give to the namespace at `path`. The rules that it already has pass, so
+/// that a mistake from before they were validated does not block other changes.
+pub(crate) fn check_new_safeguards<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+    settings: &NamespaceSettings,
+) -> ApplyResult<(), V> {
+    if context.has(Feature::RolloutSettings)
+        && let Some(label) = settings.labels.get(SAFEGUARDS_LABEL)
+    {
+        let current = context.namespace(path)?;
+        let is_stored = current.is_some_and(|current| current.settings.labels.get(SAFEGUARDS_LABEL) == Some(label));
+        if !is_stored {
+            validate_label(label).map_err(|error| invalid_field(&error.field, error.detail))?;
+        }
+    }
+    Ok(())
 }
 
 fn check_freeze(freeze: &Freeze) -> Result<(), Rejection> {

@@ -9,7 +9,7 @@ use confman_api::webhook::WebhooksView;
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings};
+use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings, SettingsDocument};
 use http::Response;
 
 use crate::auth::access::is_allowed;
@@ -105,7 +105,7 @@ pub(super) fn replace(
 ) -> Result<NamespaceSettings, Problem> {
     let mut settings = settings.clone();
     match subresource {
-        Subresource::Whole => settings = body::parse_json(bytes)?,
+        Subresource::Whole => settings = parse_settings(bytes)?,
         Subresource::Roles => settings.governance.roles = body::parse_request::<RolesView>(bytes)?.roles,
         Subresource::Schema => settings.governance.schema = body::parse_request::<SchemaBindingView>(bytes)?.schema,
         Subresource::Workflow => {
@@ -116,6 +116,11 @@ pub(super) fn replace(
         Subresource::Webhooks => settings.webhooks = body::parse_request::<WebhooksView>(bytes)?.webhooks,
     }
     Ok(settings)
+}
+
+pub(super) fn parse_settings(bytes: &[u8]) -> Result<NamespaceSettings, Problem> {
+    let settings = body::parse_json::<SettingsDocument>(bytes)?.into_requested();
+    settings.map_err(|error| Problem::new(ProblemType::InvalidBody, error.to_string()).field(error.field))
 }
 
 /// Parses a freeze, rejecting one that has already ended.
@@ -161,13 +166,7 @@ mod tests {
 
     #[test]
     fn invalid_role_or_subject_reports_field_path() {
-        let settings = NamespaceSettings {
-            display_name: None,
-            description: None,
-            labels: std::collections::BTreeMap::new(),
-            webhooks: Vec::new(),
-            governance: Governance::inherited(),
-        };
+        let settings = NamespaceSettings::from_governance(Governance::inherited());
         for (body, field) in [
             (r#"{"roles": {"viewer": ["ada"]}}"#, "roles.viewer[0]"),
             (r#"{"roles": {"owner": ["user:ada"]}}"#, "roles.owner"),

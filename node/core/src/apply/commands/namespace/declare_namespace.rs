@@ -9,7 +9,7 @@ use crate::apply::governance::change::{self, DesiredNamespace};
 use crate::apply::governance::creation::create_namespace;
 use crate::apply::governance::delegation::check_may_declare;
 use crate::apply::governance::request::pending_outcome;
-use crate::apply::governance::rules::{self, check_settings};
+use crate::apply::governance::rules::{self, check_new_safeguards, check_settings};
 use crate::apply::governance::update::update_namespace;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
@@ -26,6 +26,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNam
     check_stamp(context, command)?;
     check_claim(command)?;
     check_settings(context, &command.settings)?;
+    check_new_safeguards(context, &command.path, &command.settings)?;
     check_may_declare(context, &command.claim, &command.path)?;
     let lineage = context.lineage(&command.path)?;
     let statement = &command.governance.statement;

@@ -1,0 +1,97 @@
+//! The settings of a namespace as the public API shows and accepts them, with the safeguards as fields.
+//!
+//! Safeguards are stored in their label, which programs also read and write, so a response has them in both forms. It
+//! also has their digest. When the document comes back, the form that no longer matches the digest is the edited one.
+//! The stored rules could not tell that: removing one form looks the same as sending the other a second time.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::{Governance, NamespaceSettings};
+use crate::digest::Digest;
+use crate::safeguards::{InvalidSafeguards, SAFEGUARDS_LABEL, SafeguardsCache, UncheckedSafeguards};
+use crate::webhook::WebhookTarget;
+
+/// The JSON form of [`NamespaceSettings`] under `/api/v1/namespaces`.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct SettingsDocument {
+    #[serde(default)]
+    display_name: Option<String>,
+    #[serde(default)]
+    description: Option<String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    labels: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    webhooks: Vec<WebhookTarget>,
+    governance: Governance,
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    rollout: Value,
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    rollouts: Value,
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    watch: Value,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    safeguards_digest: Option<Digest>,
+}
+
+impl From<&NamespaceSettings> for SettingsDocument {
+    fn from(settings: &NamespaceSettings) -> Self {
+        let safeguards = settings.safeguards();
+        let has_label = settings.labels.contains_key(SAFEGUARDS_LABEL);
+        let mut fields = json!(safeguards);
+        Self {
+            display_name: settings.display_name.clone(),
+            description: settings.description.clone(),
+            labels: settings.labels.clone(),
+            webhooks: settings.webhooks.clone(),
+            governance: settings.governance.clone(),
+            rollout: fields["rollout"].take(),
+            rollouts: fields["rollouts"].take(),
+            watch: fields["watch"].take(),
+            safeguards_digest: has_label.then(|| Digest::of_canonical(&safeguards)),
+        }
+    }
+}
+
+impl SettingsDocument {
+    /// The settings that a request asks for. The label keeps its text unless the fields change the rules.
+    pub fn into_requested(mut self) -> Result<NamespaceSettings, InvalidSafeguards> {
+        let unchecked = UncheckedSafeguards {
+            rollout: self.rollout.take(),
+            rollouts: self.rollouts.take(),
+            watch: self.watch.take(),
+        };
+        let fields = unchecked.parse()?;
+        let as_read = self.safeguards_digest;
+        let mut settings = self.into_shown();
+        let in_fields = Digest::of_canonical(&fields);
+        let in_label = Digest::of_canonical(&settings.safeguards());
+
+        let are_fields_edited = as_read.map_or(!fields.is_empty(), |digest| digest != in_fields);
+        if !are_fields_edited || in_fields == in_label {
+            return Ok(settings);
+        }
+        let is_label_edited = settings.labels.contains_key(SAFEGUARDS_LABEL) && as_read != Some(in_label);
+        if is_label_edited {
+            let detail = format!("{SAFEGUARDS_LABEL} contradicts rollout, rollouts or watch; edit only one form");
+            return Err(InvalidSafeguards::new("labels", detail));
+        }
+        settings.set_safeguards(&fields);
+        Ok(settings)
+    }
+
+    /// The settings that a response shows. There, the fields only repeat the label.
+    pub fn into_shown(self) -> NamespaceSettings {
+        NamespaceSettings {
+            display_name: self.display_name,
+            description: self.description,
+            labels: self.labels,
+            webhooks: self.webhooks,
+            governance: self.governance,
+            safeguards_cache: SafeguardsCache::default(),
+        }
+    }
+}

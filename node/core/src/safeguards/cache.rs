@@ -1,0 +1,40 @@
+//! Remembers the parsed safeguards label, so that stored settings parse it once rather than at each publish.
+
+use std::fmt;
+use std::sync::OnceLock;
+
+use super::Safeguards;
+
+/// A label and what it parses to. It is no part of the settings' value: all caches are equal, and a clone starts empty
+/// because it is usually about to be edited.
+#[derive(Default)]
+pub struct SafeguardsCache(OnceLock<Box<(String, Safeguards)>>);
+
+impl SafeguardsCache {
+    pub(crate) fn get(&self, label: &str) -> Safeguards {
+        // Before cluster version 3, the label could have any text.
+        let parse = || Safeguards::parse(label).unwrap_or_default();
+        let (text, parsed) = &**self.0.get_or_init(|| Box::new((label.to_owned(), parse())));
+        if text == label { parsed.clone() } else { parse() }
+    }
+}
+
+impl Clone for SafeguardsCache {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
+}
+
+impl PartialEq for SafeguardsCache {
+    fn eq(&self, _: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for SafeguardsCache {}
+
+impl fmt::Debug for SafeguardsCache {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("SafeguardsCache")
+    }
+}

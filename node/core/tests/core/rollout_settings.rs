@@ -1,0 +1,132 @@
+//! Tests that rollout rules are validated, and that their fields and their label describe the same rules.
+
+use confman_core::cluster_version::Feature;
+use confman_core::namespace::{NamespaceSettings, SettingsDocument};
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::{Command, RaiseClusterVersion};
+use confman_core::safeguards::{InvalidSafeguards, SAFEGUARDS_LABEL};
+use confman_testing::builders::{put_namespace_command, settings};
+use confman_testing::world::World;
+use serde_json::{Value, json};
+
+use crate::governance::payments;
+
+fn raise(world: &mut World, feature: Feature) {
+    for to in world.cluster().version + 1..=feature.version() {
+        let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
+        raised.expect("the version rises");
+    }
+}
+
+fn labelled(label: &Value) -> NamespaceSettings {
+    let mut labelled = settings(payments(None));
+    labelled
+        .labels
+        .insert(SAFEGUARDS_LABEL.to_owned(), format!("{label:#}"));
+    labelled
+}
+
+fn put(world: &mut World, settings: NamespaceSettings) -> Result<Outcome, Rejection> {
+    world.apply(put_namespace_command("root", "/payments", settings))
+}
+
+fn stage(name: &str) -> Value {
+    json!({"rollout": {"stages": [{"name": name}]}})
+}
+
+fn invalid_labels() -> Vec<(Value, &'static str)> {
+    let stages = |stages: Value| json!({"rollout": {"stages": stages}});
+    let pods = |pods: Value| stages(json!([{"name": "a", "pods": pods}]));
+    vec![
+        (json!({"stages": [{"name": "a"}]}), "labels"),
+        (stages(json!([])), "rollout.stages"),
+        (stages(json!([{"name": "a"}, {"name": "a"}])), "rollout.stages[1].name"),
+        (stage(""), "rollout.stages[0].name"),
+        (stage("a\nb"), "rollout.stages[0].name"),
+        (pods(json!({"number": 0})), "rollout.stages[0].pods"),
+        (pods(json!({"percent": 0})), "rollout.stages[0].pods"),
+        (pods(json!({"percent": 101})), "rollout.stages[0].pods"),
+        (json!({"watch": {"health": {"check": {}}}}), "watch.health.check"),
+        (json!({"rollouts": {"shop": {"stages": []}}}), "rollouts.shop.stages"),
+    ]
+}
+
+#[test]
+fn invalid_rules_are_rejected_with_their_field() {
+    let mut world = World::new();
+    raise(&mut world, Feature::RolloutSettings);
+    for (label, expected) in invalid_labels() {
+        let declaration = world.declaration_with_settings("root", "/payments", "payments", labelled(&label));
+        for result in [world.apply_declaration(&declaration), put(&mut world, labelled(&label))] {
+            let names_field = matches!(&result, Err(Rejection::InvalidField { field, .. }) if field == expected);
+            assert!(names_field, "{label}: {result:?}");
+        }
+    }
+}
+
+#[test]
+fn stored_invalid_rules_do_not_block_other_updates() {
+    for (label, _) in invalid_labels() {
+        let mut world = World::new();
+        raise(&mut world, Feature::StagedReads);
+        put(&mut world, labelled(&label)).expect("the old rule accepts it");
+        raise(&mut world, Feature::RolloutSettings);
+        let mut document = json!(SettingsDocument::from(&labelled(&label)));
+        document["description"] = json!("Cards");
+        let result = put(&mut world, requested(document).expect("settings"));
+        assert!(
+            matches!(result, Ok(Outcome::NamespaceDeclared { .. })),
+            "{label}: {result:?}"
+        );
+    }
+}
+
+fn requested(document: Value) -> Result<NamespaceSettings, InvalidSafeguards> {
+    let document: SettingsDocument = serde_json::from_value(document).expect("a document");
+    document.into_requested()
+}
+
+#[test]
+fn edited_form_of_the_rules_wins() {
+    let stored = labelled(&stage("old"));
+    let shown = json!(SettingsDocument::from(&stored));
+    assert_eq!(requested(shown.clone()), Ok(stored));
+    let (old, new) = (Some("old"), Some("new"));
+    for (was_read, label, field, expected) in [
+        (true, new, old, Ok(new)),
+        (true, old, new, Ok(new)),
+        (true, new, new, Ok(new)),
+        (true, None, new, Ok(new)),
+        (true, None, old, Ok(None)),
+        (true, old, None, Ok(None)),
+        (true, new, Some("other"), Err("labels")),
+        (false, old, None, Ok(old)),
+        (false, None, old, Ok(old)),
+        (false, old, new, Err("labels")),
+    ] {
+        let mut document = json!({"governance": {}});
+        if was_read {
+            document["safeguardsDigest"] = shown["safeguardsDigest"].clone();
+        }
+        if let Some(name) = label {
+            document["labels"] = json!(labelled(&stage(name)).labels);
+        }
+        if let Some(name) = field {
+            document["rollout"] = stage(name)["rollout"].take();
+        }
+        let result = requested(document.clone()).map(|settings| settings.safeguards().rollout);
+        let found = match &result {
+            Ok(rollout) => Ok(rollout.as_ref().map(|rules| rules.stages[0].name.as_str())),
+            Err(error) => Err(error.field.as_str()),
+        };
+        assert_eq!(found, expected, "{document}");
+    }
+}
+
+#[test]
+fn safeguards_follow_a_label_that_changes_after_use() {
+    let mut edited = labelled(&stage("old"));
+    let before = edited.safeguards();
+    edited.labels = labelled(&stage("new")).labels;
+    assert_ne!(edited.safeguards(), before);
+}
