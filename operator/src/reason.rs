@@ -24,7 +24,7 @@ pub(crate) enum Reason {
     ValuesHold, ValuesTooOld, WriteDenied,
     // Reasons of a `PublishRequest`.
     AlreadyApplied, ExpiryFailed, OfAnotherCluster, Standby, StandbyInvalid, Submitted, Unreadable, ValueChangedSince,
-    WaitingForPublisher,
+    UnknownState, WaitingForPublisher,
     // Reasons of the `PullRequestVerified` condition.
     Checking, ForgeUnavailable, NotCovered, Verified,
     // Reasons of a `ConfigSet`.

@@ -36,6 +36,8 @@ pub enum PullRequestState {
     NotCovered,
     /// The forge gave no complete answer.
     ForgeUnavailable,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// A merged pull request that made a part of the request's change.

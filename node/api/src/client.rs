@@ -11,6 +11,7 @@ mod governance;
 mod keys;
 mod login;
 mod operator;
+mod preserve;
 mod projection;
 mod public;
 mod query;

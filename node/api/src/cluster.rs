@@ -127,6 +127,8 @@ pub enum MembershipState {
     Voter,
     /// No longer a member.
     Removed,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// The result of a membership change.

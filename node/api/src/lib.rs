@@ -67,6 +67,7 @@ pub mod spring;
 pub mod target;
 pub mod temporary;
 mod terms;
+pub mod tolerant;
 pub mod validation;
 mod warning_schema;
 pub mod watch;

@@ -37,6 +37,8 @@ pub enum MergeOutcome {
     Merged,
     /// A person must choose.
     Conflict,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// The result of a three-way merge.

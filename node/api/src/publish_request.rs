@@ -153,6 +153,10 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schema(value_type = Vec<WarningSchema>)]
         pub warnings: Vec<Warning>,
+        /// The paths of terms and changes that come from a newer release, as [`Self::decode`] found them. A tool that
+        /// shows requests to reviewers must not approve one that has any.
+        #[serde(skip)]
+        pub unknown_content: BTreeSet<String>,
     }
 }
 
@@ -684,6 +688,29 @@ fn for_released_clients(mut change: GovernanceChange) -> Option<GovernanceChange
 }
 
 impl PublishRequestView {
+    /// Decodes a response, and fills in `unknown_content`.
+    pub fn decode(json: &[u8]) -> serde_json::Result<Self> {
+        // These members report on a request. Any other may be a term, since terms are top-level members.
+        const REPORTS: [&str; 8] = [
+            "object",
+            "pullRequests",
+            "review",
+            "state",
+            "steps",
+            "temporary",
+            "undone",
+            "warnings",
+        ];
+        let mut decoded = crate::tolerant::decode::<Self>(json)?;
+        decoded
+            .unknown
+            .retain(|path| !REPORTS.contains(&path.split('/').nth(1).unwrap_or_default()));
+        Ok(Self {
+            unknown_content: decoded.unknown,
+            ..decoded.value
+        })
+    }
+
     /// Builds the view of `request`, hiding secrets. Returns `None` if its value is not JSON, which means a corrupt
     /// record.
     pub fn from_request(request: PublishRequest) -> Option<Self> {
@@ -783,6 +810,7 @@ impl PublishRequestView {
             pull_requests: pull_request_check.map(|check| PullRequestsView::from_check(*check)),
             steps: steps.into_iter().map(StepView::from_step).collect(),
             review: None,
+            unknown_content: BTreeSet::new(),
             warnings: Vec::new(),
         })
     }

@@ -18,6 +18,8 @@ pub enum Protocol {
     Consul,
     /// Azure App Configuration.
     Azure,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 impl fmt::Display for Protocol {

@@ -85,6 +85,8 @@ pub enum RolloutChangeState {
     Baking,
     /// None: it has failed or was aborted, and is still published.
     Failed,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// The running stage or bake.

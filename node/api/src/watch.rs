@@ -241,6 +241,8 @@ pub enum ClosedReason {
     Stopping,
     /// The node cannot read its state. Another node may be able to.
     Failed,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// Last event of a stream.

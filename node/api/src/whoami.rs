@@ -65,6 +65,8 @@ pub enum CredentialKind {
     Courier,
     /// No credential: an anonymous caller, which is possible if the cluster allows anonymous reads.
     Nothing,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// A role in a namespace.

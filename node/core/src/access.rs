@@ -6,11 +6,8 @@ use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
 /// A principal's role in a config namespace. Roles are additive; there are no deny rules.
-// Deserialized through `String`, not as an enum, so that the error for an invalid subject can name its role.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
-)]
-#[serde(rename_all = "camelCase", try_from = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, strum::Display, VariantArray)]
+#[serde(rename_all = "camelCase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Role {
     /// Reads published values.
@@ -56,6 +53,16 @@ impl Action {
             Self::Review | Self::Publish | Self::Rollback => Role::Publisher,
             Self::Govern | Self::DeleteNamespace => Role::Admin,
         }
+    }
+}
+
+// Deserialized through `String`, not as an enum, so that the error for an invalid subject can name its role.
+// Clients recognise the role of a newer node by the `unknown_variant` error.
+impl<'de> Deserialize<'de> for Role {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        const NAMES: &[&str] = &["viewer", "editor", "publisher", "admin"];
+        let text = String::deserialize(deserializer)?;
+        Self::try_from(text.clone()).map_err(|_| serde::de::Error::unknown_variant(&text, NAMES))
     }
 }
 

@@ -56,6 +56,7 @@ pub mod state;
 pub mod sweep;
 mod sweep_record;
 pub mod text;
+mod unknown;
 pub mod value;
 pub mod verdict;
 pub mod warning;

@@ -92,22 +92,13 @@ pub enum Operation {
     /// Publish the value of an earlier version again.
     Rollback,
     Govern,
+    /// A value from a newer node. Only clients produce it.
+    #[serde(deserialize_with = "crate::unknown::only_in_response")]
+    Unknown,
 }
 
 #[derive(
-    Clone,
-    Copy,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Serialize,
-    Deserialize,
-    strum::Display,
-    strum::EnumString,
-    VariantArray,
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, strum::Display, VariantArray,
 )]
 pub enum RequestState {
     PendingReview,
@@ -122,14 +113,39 @@ pub enum RequestState {
     /// Closed without publishing: the request's base changed, it failed its checks when its hold ended, or its object's
     /// spec had been published before. In the last case, [`PublishRequest::published_version`] has the earlier version.
     Superseded,
+    /// A value from a newer node. Only clients produce it.
+    #[serde(deserialize_with = "crate::unknown::only_in_response")]
+    Unknown,
+}
+
+/// Parses the states in [`RequestState::ALL`], so that no query can ask for `Unknown`.
+impl std::str::FromStr for RequestState {
+    type Err = strum::ParseError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let found = Self::ALL.into_iter().find(|state| state.to_string() == text);
+        found.ok_or(strum::ParseError::VariantNotFound)
+    }
+}
+
+impl TryFrom<&str> for RequestState {
+    type Error = strum::ParseError;
+
+    fn try_from(text: &str) -> Result<Self, Self::Error> {
+        text.parse()
+    }
 }
 
 impl RequestState {
-    pub const ALL: [Self; 6] = *Self::VARIANTS.as_array().expect("one per variant");
+    /// Every state that a stored request can have.
+    pub const ALL: [Self; 6] = {
+        let (_unknown, known) = Self::VARIANTS.split_last().expect("a variant");
+        *known.as_array().expect("one per variant")
+    };
 
     pub const fn is_final(self) -> bool {
         match self {
-            Self::PendingReview | Self::Approved => false,
+            Self::PendingReview | Self::Approved | Self::Unknown => false,
             Self::Published | Self::Rejected | Self::Withdrawn | Self::Superseded => true,
         }
     }
@@ -189,6 +205,9 @@ pub enum StepKind {
     /// Published as [`PublishRequest::published_version`].
     Published,
     Superseded,
+    /// A value from a newer node. Only clients produce it.
+    #[serde(deserialize_with = "crate::unknown::only_in_response")]
+    Unknown,
 }
 
 /// The `PublishRequest` object that a request came from.

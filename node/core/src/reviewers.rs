@@ -74,7 +74,7 @@ pub fn review_action(request: &PublishRequest) -> Action {
     match request.operation() {
         Operation::Put | Operation::Delete | Operation::Rollback => Action::Review,
         Operation::Govern if request.needs_admin() => Action::Review,
-        Operation::Govern => Action::Govern,
+        Operation::Govern | Operation::Unknown => Action::Govern,
     }
 }
 

@@ -129,7 +129,7 @@ fn load_stored_value(
             let version = view.version(namespace, change.key, change.to_version.unwrap_or(0))?;
             Ok(version.and_then(|version| version.value))
         }
-        Operation::Delete | Operation::Govern => Ok(None),
+        Operation::Delete | Operation::Govern | Operation::Unknown => Ok(None),
     }
 }
 

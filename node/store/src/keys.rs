@@ -322,6 +322,7 @@ pub fn comment_key(id: &RequestId, number: u64) -> Vec<u8> {
 /// Key prefix of the index rows for requests in `state`.
 pub fn request_state_index_prefix(state: RequestState) -> Vec<u8> {
     let state = match state {
+        RequestState::Unknown => 0,
         RequestState::PendingReview => 1,
         RequestState::Approved => 2,
         RequestState::Published => 3,

@@ -224,6 +224,8 @@ pub(crate) struct GovernanceDiff {
     fetch_error: Option<String>,
     /// Whether `loosened_settings` may be incomplete.
     pub(crate) is_truncated: bool,
+    /// The parts of the change that come from a newer release.
+    pub(crate) unknown_content: std::collections::BTreeSet<String>,
 }
 
 impl GovernanceDiff {
@@ -281,6 +283,7 @@ impl GovernanceDiff {
             approvals: approvals.unwrap_or_default(),
             hold_reason: held.map(|held| held.message.clone()).unwrap_or_default(),
             fetch_error: None,
+            unknown_content: found.unknown_content.clone(),
             is_truncated: false,
         })
     }

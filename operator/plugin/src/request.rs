@@ -10,6 +10,7 @@ pub(crate) mod inbox;
 pub(crate) mod outcome;
 pub(crate) mod select;
 pub(crate) mod standby;
+pub(crate) mod unknown;
 pub(crate) mod view;
 pub(crate) mod waiting;
 
@@ -57,9 +58,10 @@ pub(crate) fn is_duplicate(object: &PublishRequest) -> bool {
     state(object) == Some(RequestState::Superseded) && status.is_some_and(|status| stalled_message(status).is_none())
 }
 
-/// Parses `status.state`. `None` until the nodes accept the request, and for a state that only a newer operator knows.
+/// Parses `status.state`. `None` until the nodes accept the request.
 pub(crate) fn state(object: &PublishRequest) -> Option<RequestState> {
-    state_name(object).parse().ok()
+    let name = object.status.as_ref()?.state.as_deref()?;
+    Some(name.parse().unwrap_or(RequestState::Unknown))
 }
 
 /// Returns `status.state` for display, or `Submitted` if the operator has not set it yet.
@@ -76,7 +78,7 @@ pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
     let style = match state(object) {
         Some(RequestState::Published) => SUCCESS,
         Some(RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded) => ERROR,
-        Some(RequestState::PendingReview | RequestState::Approved) | None => WARNING,
+        Some(RequestState::PendingReview | RequestState::Approved | RequestState::Unknown) | None => WARNING,
     };
     Cell::styled(state_name(object), style)
 }

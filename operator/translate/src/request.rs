@@ -117,8 +117,8 @@ fn convert_rollback_version(
             Err(FieldError::new(field, detail))
         }
         (Operation::Rollback, version @ Some(_)) => Ok(version),
-        (Operation::Put | Operation::Delete | Operation::Govern, None) => Ok(None),
-        (Operation::Put | Operation::Delete | Operation::Govern, Some(_)) => {
+        (Operation::Put | Operation::Delete | Operation::Govern | Operation::Unknown, None) => Ok(None),
+        (Operation::Put | Operation::Delete | Operation::Govern | Operation::Unknown, Some(_)) => {
             let detail = format!("operation {operation:?} goes back to no version; leave it out");
             Err(FieldError::new(field, detail))
         }
@@ -160,8 +160,8 @@ fn parse_value_or_draft(
                 given[0]
             ),
         )),
-        (Operation::Delete | Operation::Rollback | Operation::Govern, []) => Ok((None, None)),
-        (Operation::Delete | Operation::Rollback | Operation::Govern, [first, ..]) => {
+        (Operation::Delete | Operation::Rollback | Operation::Govern | Operation::Unknown, []) => Ok((None, None)),
+        (Operation::Delete | Operation::Rollback | Operation::Govern | Operation::Unknown, [first, ..]) => {
             let detail = format!("operation {operation:?} publishes no value of yours; leave it out");
             Err(FieldError::new(&format!("{field_path}.{first}"), detail))
         }

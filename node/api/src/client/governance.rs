@@ -205,10 +205,13 @@ impl Client {
         &self,
         namespace: &NamespacePath,
         name: &'static str,
-        body: &impl Serialize,
+        body: &(impl Serialize + DeserializeOwned),
         expected: Option<u64>,
     ) -> Result<GovernedResult<NamespaceWrittenView>, ClientError> {
-        let request = self.json_request(Method::PUT, subresource_path(namespace, name), body)?;
+        let pointer = if name == ALL_SETTINGS { "/settings" } else { "" };
+        let request = self
+            .replacement(subresource_path(namespace, name), pointer, body)
+            .await?;
         self.send_governed(&request.with_expected_revision(expected)).await
     }
 }

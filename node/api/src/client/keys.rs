@@ -41,7 +41,9 @@ impl Client {
 
     /// Changes the authentication settings, or submits the change for approval.
     pub async fn set_identity(&self, identity: &Identity) -> Result<GovernedResult<Identity>, ClientError> {
-        let request = self.json_request(Method::PUT, "/api/v1/admin/identity".to_owned(), identity)?;
+        let request = self
+            .replacement("/api/v1/admin/identity".to_owned(), "", identity)
+            .await?;
         self.send_governed(&request).await
     }
 

@@ -298,6 +298,9 @@ async fn every_route_has_matching_client_method() {
             Port::Metrics => continue,
         };
         assert!(is_called, "{:?} has no method", route.id);
+        if matches!(route.id, RouteId::WriteNamespace | RouteId::WriteIdentity) {
+            assert_eq!(sent.recv().expect("the settings are read first").method, "GET");
+        }
         let sent = sent.recv().expect("it was sent");
         let (method, path) = (&sent.method, &sent.path);
         assert_eq!(method, route.method.name(), "{:?}", route.id);

@@ -251,7 +251,7 @@ pub(super) async fn read_json<T: serde::de::DeserializeOwned>(
     kind: RequestKind,
 ) -> Result<T, ClientError> {
     let bytes = read_bytes(response, kind).await?;
-    serde_json::from_slice(&bytes).map_err(|error| match kind {
+    crate::tolerant::from_slice(&bytes).map_err(|error| match kind {
         RequestKind::Read => ClientError::Unreadable(error.to_string()),
         RequestKind::Write => ClientError::OutcomeUnknown(format!("the answer cannot be read: {error}")),
     })
@@ -352,7 +352,7 @@ async fn parse_problem(mut response: Response) -> Option<Problem> {
         }
         body.extend_from_slice(&chunk);
     }
-    serde_json::from_slice(&body).ok()
+    crate::tolerant::from_slice(&body).ok()
 }
 
 /// Converts an error response to a `ClientError`.

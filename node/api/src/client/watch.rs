@@ -160,7 +160,8 @@ impl Watch {
                 ClosedReason::AccessLost
                 | ClosedReason::Unauthorized
                 | ClosedReason::Stopping
-                | ClosedReason::Failed => {
+                | ClosedReason::Failed
+                | ClosedReason::Unknown => {
                     self.events.disconnect();
                     // Force a delay, because the node may close the next connection just as quickly.
                     self.attempts = self.attempts.max(1);
@@ -204,7 +205,7 @@ impl Watch {
 
 fn parse_event<'e, T: serde::Deserialize<'e>>(event: &'e Event) -> Result<T, ClientError> {
     let unreadable = |error| ClientError::Unreadable(format!("an event {}: {error}", event.name));
-    serde_json::from_str(&event.data).map_err(unreadable)
+    crate::tolerant::from_slice(event.data.as_bytes()).map_err(unreadable)
 }
 
 /// Streams the body until it ends, fails or goes idle. The idle timeout is applied to the raw bytes, because the event

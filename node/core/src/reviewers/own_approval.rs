@@ -112,6 +112,10 @@ pub fn is_waiting_for(
         RequestState::PendingReview | RequestState::Approved => {
             assess_approval(request, lineage, identity, login, &[]).would_count
         }
-        RequestState::Published | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => false,
+        RequestState::Published
+        | RequestState::Rejected
+        | RequestState::Withdrawn
+        | RequestState::Superseded
+        | RequestState::Unknown => false,
     }
 }

@@ -34,6 +34,9 @@ pub enum TargetState {
     Failing,
     /// The target responded with 410 Gone. Each delivery is abandoned after one attempt, until one succeeds.
     Gone,
+    /// A value from a newer node. Only clients produce it.
+    #[serde(deserialize_with = "crate::unknown::only_in_response")]
+    Unknown,
 }
 
 impl TargetHealth {

@@ -118,6 +118,7 @@ fn world(state: RequestState) -> World {
     let mut world = World::with_request(workflow(3));
     world.approve("carol", "r1").expect("an approval");
     match state {
+        RequestState::Unknown => unreachable!("no stored request has this state"),
         RequestState::PendingReview => {}
         RequestState::Approved => {
             // Automatic publishing passes through this state within one log entry, so set it directly.

@@ -93,7 +93,7 @@ fn parse_authorization(value: &HeaderValue, protocol: Protocol) -> Result<Creden
     }
     let token = bearer_token(value)?;
     Ok(match protocol {
-        Protocol::Http | Protocol::Spring => Credential::Bearer(token.into()),
+        Protocol::Http | Protocol::Spring | Protocol::Unknown => Credential::Bearer(token.into()),
         Protocol::Consul | Protocol::Azure => api_key_or_token(token),
     })
 }

@@ -227,7 +227,9 @@ impl History {
             publish.reach = match changes.iter().find(|it| it.index == publish.index).map(|it| it.state) {
                 Some(RolloutChangeState::RollingOut) => Reach::Canary,
                 Some(RolloutChangeState::Baking) => Reach::Baking,
-                Some(RolloutChangeState::Queued | RolloutChangeState::Failed) | None => Reach::Nobody,
+                Some(RolloutChangeState::Queued | RolloutChangeState::Failed | RolloutChangeState::Unknown) | None => {
+                    Reach::Nobody
+                }
             };
             assert!(publish.reach <= allowed, "{:#?}", self.log);
         }

@@ -43,7 +43,7 @@ pub(crate) async fn onto_live(
             print_notice(&sanitize(&format!("{key}: merged with the change by {author}")));
             *value = merged;
         }
-        MergeOutcome::Conflict => {
+        MergeOutcome::Conflict | MergeOutcome::Unknown => {
             let diff = render_full(&result.diff);
             return Ok(Some(Conflict {
                 description: sanitize_diff(&format!("{key} was changed by {author}:\n{}\n", diff.trim_end())),

@@ -94,6 +94,8 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
     if request.operation == Operation::Govern {
         return Err(FailureKind::Usage.with_message("a governance change has no revisions; change the settings again"));
     }
+    // The revision is built from what the plugin has read, so it would lose anything else.
+    crate::request::unknown::refuse(&args.name, &request.unknown_content)?;
     let has_object = request.object.is_some() && !backend::is_direct_mode(options, Target::Request(&args.name)).await;
     let connection = has_object.then(|| Connection::open(options)).transpose()?;
     let live = if let Some(connection) = &connection {

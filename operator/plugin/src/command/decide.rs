@@ -7,6 +7,7 @@ mod governance;
 pub(super) mod undo;
 pub(super) mod withdraw;
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
@@ -31,7 +32,7 @@ use crate::request::inbox::Inbox;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
-    DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, verify_digest, waiting,
+    DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, unknown, verify_digest, waiting,
 };
 use crate::text::comma_separated;
 
@@ -89,6 +90,19 @@ pub(super) struct DecisionInput<'a> {
 }
 
 impl DecisionInput<'_> {
+    fn may_publish(&self) -> bool {
+        matches!(self.decision, Decision::Approve | Decision::Publish)
+    }
+
+    /// Fails if the decision could publish content that the plugin cannot show. Other decisions get a warning.
+    fn check_showable(&self, name: &str, unknown_content: &BTreeSet<String>) -> Result<(), Failure> {
+        if self.may_publish() {
+            return unknown::refuse(name, unknown_content);
+        }
+        unknown::warn(name, unknown_content);
+        Ok(())
+    }
+
     /// Fails if the caller has reviewed a digest other than the current one.
     fn check_digest(&self, name: &str, digest: &str) -> Result<(), Failure> {
         match self.digest {
@@ -103,8 +117,7 @@ impl DecisionInput<'_> {
     /// approving or publishing after a truncated diff requires `--digest`; `truncation_hint` then says how to read the
     /// rest.
     fn confirm(&self, name: &str, digest: &str, truncation_hint: Option<String>) -> Result<(), Failure> {
-        let publishes = matches!(self.decision, Decision::Approve | Decision::Publish);
-        if let Some(hint) = truncation_hint.filter(|_| publishes && self.digest.is_none()) {
+        if let Some(hint) = truncation_hint.filter(|_| self.may_publish() && self.digest.is_none()) {
             let verb = self.decision.verb();
             return Err(FailureKind::Rejected.with_message(format!(
                 "the diff above is truncated. Read all of it first ({hint}), then confirm:\n  {KUBECTL_CONFMAN} {verb} {name} --digest {digest}"
@@ -159,7 +172,9 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
     if is_final(&object) {
         return Err(closed_error(&name, state_name(&object)));
     }
-    if verify_digest(&object, &namespace)? == DigestCheck::Unverifiable {
+    let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
+    input.check_showable(&name, &unknown_content)?;
+    if unknown_content.is_empty() && verify_digest(&object, &namespace)? == DigestCheck::Unverifiable {
         print_notice("The value is in the cluster and not in the object, so its digest was not recomputed.");
     }
     input.check_digest(&name, &digest)?;
@@ -204,6 +219,7 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
     }
     let (digest, review) = (request.digest.to_string(), request.review.as_ref());
     input.check_digest(&name, &digest)?;
+    input.check_showable(&name, &request.unknown_content)?;
     let mut view = RequestView::from_response(&request);
     if decision == Decision::Undo {
         // Report a known rejection before prompting. Without an undo window, the nodes report it after the prompt.

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::internal::RequestState::{Approved, PendingReview, Published, Rejected, Superseded, Withdrawn};
+use confman_api::internal::RequestState::{
+    Approved, PendingReview, Published, Rejected, Superseded, Unknown, Withdrawn,
+};
 use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
 use serde::Serialize;
@@ -108,6 +110,10 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
                 why.unwrap_or_else(|| state_name(object).to_lowercase())
             ),
             "Change what was wrong and submit it again; this request stays as it is.".to_owned(),
+        ),
+        (Some(Unknown), _) => (
+            format!("{name} is in a state of a newer release."),
+            "Upgrade the plugin and the operator.".to_owned(),
         ),
         (None, Some(why)) => (
             format!("The cluster refuses {name}: {why}."),

@@ -24,7 +24,7 @@ use crate::request::details::{self, Comments};
 use crate::request::erasure::{self, Plan};
 use crate::request::inbox::Inbox;
 use crate::request::view::{self, RequestView};
-use crate::request::{format_fields, is_final, verify_digest};
+use crate::request::{format_fields, is_final, unknown, verify_digest};
 
 /// The list must work with Kubernetes alone, so it waits only this long for the nodes' erasures.
 const ERASURES_TIMEOUT: Duration = Duration::from_secs(10);
@@ -145,9 +145,12 @@ async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure
         Format::Table | Format::Wide | Format::Markdown => {}
     }
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    let unknown_content = Box::pin(unknown::in_object(connection, &object.name_any())).await?;
+    unknown::warn(name, &unknown_content);
     view::print_object(connection, &object, &namespace, Comments::All).await?;
     // Do not recompute the digest of a finished request: it was checked at decision time, under the rules of that time.
-    if is_final(&object) {
+    // Unknown terms are part of the digest, so a mismatch would be a false alarm.
+    if is_final(&object) || !unknown_content.is_empty() {
         Ok(())
     } else {
         verify_digest(&object, &namespace).map(drop)

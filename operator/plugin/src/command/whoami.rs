@@ -34,6 +34,7 @@ fn render(caller: &WhoamiView) -> String {
         CredentialKind::BearerToken => "bearer token",
         CredentialKind::ClientCertificate | CredentialKind::Courier => "client certificate",
         CredentialKind::Nothing => "none",
+        CredentialKind::Unknown => "unknown",
     };
     let login = (caller.login != caller.principal).then(|| caller.login.to_string());
     let groups: Vec<_> = caller.groups.iter().map(ToString::to_string).collect();

@@ -84,6 +84,7 @@ impl ApprovalDetails {
 fn describe_state(state: PullRequestState, message: &str) -> Option<String> {
     match state {
         PullRequestState::Verified => None,
+        PullRequestState::Unknown => Some(format!("in a state that this plugin does not know: {message}")),
         PullRequestState::Checking => Some("asking the forge for pull requests".to_owned()),
         PullRequestState::NotCovered => Some(format!("needs ordinary review: {message}")),
         PullRequestState::ForgeUnavailable => {

@@ -312,6 +312,7 @@ fn status_line(request: &PublishRequestView) -> String {
             format!("{id}: published as version {version}{undo}")
         }
         (RequestState::Published, _) => format!("{id}: published{undo}"),
+        (RequestState::Unknown, _) => format!("{id}: in a state that this plugin does not know; upgrade it"),
         (RequestState::Rejected, _) => format!("{id}: rejected"),
         (RequestState::Withdrawn, _) => format!("{id}: withdrawn"),
         (RequestState::Superseded, _) => {

@@ -84,7 +84,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let (name, target) = (name_of(change), shell_quote(view.namespace.as_str()));
     let is_queued = match change.state {
         RolloutChangeState::Queued => true,
-        RolloutChangeState::RollingOut => false,
+        RolloutChangeState::RollingOut | RolloutChangeState::Unknown => false,
         RolloutChangeState::Baking => return None,
         RolloutChangeState::Failed => {
             let why = change

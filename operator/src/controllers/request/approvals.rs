@@ -60,7 +60,7 @@ pub(super) fn describe_missing(request: &PublishRequestView) -> Vec<String> {
         let prefix = match view.state {
             PullRequestState::NotCovered => "needs ordinary review: ",
             PullRequestState::ForgeUnavailable => "pull requests cannot be checked yet: ",
-            PullRequestState::Checking | PullRequestState::Verified => "",
+            PullRequestState::Checking | PullRequestState::Verified | PullRequestState::Unknown => "",
         };
         parts.push(format!("{prefix}{}", truncate(&condition.message, MAX_TEXT_BYTES)));
     }
@@ -88,12 +88,16 @@ pub(super) fn pull_request_condition(request: &PublishRequestView) -> Option<Con
             (Reason::Verified.with(parts.collect::<Vec<_>>().join("; ")), "True")
         }
         // Ordinary review has decided, so the reason for needing it no longer matters.
-        PullRequestState::Checking | PullRequestState::NotCovered | PullRequestState::ForgeUnavailable
+        PullRequestState::Checking
+        | PullRequestState::NotCovered
+        | PullRequestState::ForgeUnavailable
+        | PullRequestState::Unknown
             if request.state != RequestState::PendingReview =>
         {
             return None;
         }
         PullRequestState::NotCovered => (Reason::NotCovered.with(message), "False"),
+        PullRequestState::Unknown => (Reason::UnknownState.with(message), "Unknown"),
         PullRequestState::Checking => (Reason::Checking.with("asking the forge for pull requests"), "Unknown"),
         PullRequestState::ForgeUnavailable => (Reason::ForgeUnavailable.with(message), "Unknown"),
     };

@@ -46,7 +46,9 @@ fn pull_request_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option
     let is_pending = view.state == RequestState::PendingReview;
     match view.pull_requests.as_ref().filter(|_| is_pending)?.state {
         PullRequestState::Verified => None,
-        PullRequestState::NotCovered | PullRequestState::ForgeUnavailable => Some(UNVERIFIED_REQUEUE_INTERVAL),
+        PullRequestState::NotCovered | PullRequestState::ForgeUnavailable | PullRequestState::Unknown => {
+            Some(UNVERIFIED_REQUEUE_INTERVAL)
+        }
         // The first result usually takes a moment. Waiting for as long as the request has existed backs off if not.
         PullRequestState::Checking => {
             let submitted = view.steps.first().map_or(0, |step| step.at.as_millis());

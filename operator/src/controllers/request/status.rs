@@ -212,6 +212,10 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
             let message = published_message(request) + &window.unwrap_or_default();
             published_reason(request).with(message).ready()
         }
+        RequestState::Unknown => {
+            let message = "the nodes report a state that this operator does not know; upgrade the operator";
+            vec![Reason::UnknownState.with(message).condition("Ready", "Unknown")]
+        }
         RequestState::Rejected => Reason::Rejected.with(closed_by("rejected by")).stalled(),
         RequestState::Withdrawn => Reason::Withdrawn.with(closed_by("withdrawn by")).stalled(),
         // GitOps tools reapply a manifest repeatedly, so a request that was published before is `Ready` rather than an
@@ -297,7 +301,7 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
         Some(Operation::Delete) => format!(
             "{key} has a newer version or would now inherit another value, so approving this change set publishes nothing"
         ),
-        Some(Operation::Put | Operation::Rollback | Operation::Govern) => {
+        Some(Operation::Put | Operation::Rollback | Operation::Govern | Operation::Unknown) => {
             format!("{key} has a newer version, so approving this change set publishes nothing")
         }
     })
@@ -354,7 +358,9 @@ fn published_message(request: &PublishRequestView) -> String {
     };
     match request.operation {
         Operation::Delete => format!("{changed} is deleted, by version {version}"),
-        Operation::Put | Operation::Rollback | Operation::Govern => format!("{changed} is at version {version}"),
+        Operation::Put | Operation::Rollback | Operation::Govern | Operation::Unknown => {
+            format!("{changed} is at version {version}")
+        }
     }
 }
 

@@ -3,6 +3,7 @@
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::publish_request::RequestState;
+use serde_json::value::RawValue;
 
 use crate::client::public::{not_found_as_none, resource_path};
 use crate::client::query::Query;
@@ -124,6 +125,10 @@ impl Client {
     /// Reads a publish request with its review details.
     pub async fn get_publish_request(&self, id: &RequestId) -> Result<Option<PublishRequestView>, ClientError> {
         let path = format!("/api/v1/publish-requests/{id}");
-        not_found_as_none(self.get(self.read_query().into_path(&path)).await)
+        let found: Option<Box<RawValue>> = not_found_as_none(self.get(self.read_query().into_path(&path)).await)?;
+        let request = found.map(|json| PublishRequestView::decode(json.get().as_bytes()));
+        request
+            .transpose()
+            .map_err(|error| ClientError::Unreadable(error.to_string()))
     }
 }

@@ -79,12 +79,15 @@ async fn decisions_and_namespace_parts_use_distinct_paths() {
     drop(client.get_roles(&NamespacePath::root()).await);
     assert_eq!(path(), "/api/v1/namespaces/:roles");
     drop(client.set_workflow(&namespace, None, None).await);
+    assert_eq!(path(), "/api/v1/namespaces/teams/a:workflow?consistency=linearizable");
     assert_eq!(path(), "/api/v1/namespaces/teams/a:workflow");
     drop(client.dry_run_schema_binding(&namespace, None).await);
     assert_eq!(path(), "/api/v1/namespaces/teams/a:schema?dryRun=true");
     drop(client.set_webhooks(&namespace, Vec::new(), None).await);
+    assert_eq!(path(), "/api/v1/namespaces/teams/a:webhooks?consistency=linearizable");
     assert_eq!(path(), "/api/v1/namespaces/teams/a:webhooks");
     drop(client.set_roles(&namespace, RoleAssignments::new(), Some(4)).await);
+    assert_eq!(path(), "/api/v1/namespaces/teams/a:roles?consistency=linearizable");
     let roles = sent.recv().expect("it was sent");
     assert_eq!(
         (roles.path.as_str(), roles.header("if-match"), roles.body.as_str()),

@@ -210,6 +210,6 @@ pub(crate) fn pending_outcome<V: StateView>(
             "publish request {} for it is {}",
             request.id, request.state
         )))?,
-        RequestState::Published | RequestState::Superseded => Ok(None),
+        RequestState::Published | RequestState::Superseded | RequestState::Unknown => Ok(None),
     }
 }

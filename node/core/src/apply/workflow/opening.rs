@@ -222,7 +222,7 @@ fn resolve_change<V: StateView>(
             contributors.extend(draft.into_iter().flat_map(|draft| draft.contributors));
             state.is_unchanged = live.is_none() && submission.object.is_some();
         }
-        Operation::Govern => {}
+        Operation::Govern | Operation::Unknown => {}
     }
     Ok(ProposedChange { change, live, state })
 }
@@ -474,7 +474,11 @@ fn store_request<V: StateView>(
     match request.state {
         RequestState::PendingReview => journal.enqueue_webhooks(context, lineage, WebhookEvent::Submitted)?,
         RequestState::Published => journal.put_all(applied_spec_row(&request)),
-        RequestState::Approved | RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => {}
+        RequestState::Approved
+        | RequestState::Rejected
+        | RequestState::Withdrawn
+        | RequestState::Superseded
+        | RequestState::Unknown => {}
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))

@@ -212,7 +212,7 @@ fn replaced_inherited_values<V: StateView>(
 
 fn webhook_event(operation: Operation) -> WebhookEvent {
     match operation {
-        Operation::Put | Operation::Delete | Operation::Govern => WebhookEvent::Published,
+        Operation::Put | Operation::Delete | Operation::Govern | Operation::Unknown => WebhookEvent::Published,
         Operation::Rollback => WebhookEvent::RolledBack,
     }
 }

@@ -129,7 +129,8 @@ impl<'a> Review<'a> {
             | RequestState::Published
             | RequestState::Rejected
             | RequestState::Withdrawn
-            | RequestState::Superseded) => return Err(Rejection::RequestNotPending { state }),
+            | RequestState::Superseded
+            | RequestState::Unknown) => return Err(Rejection::RequestNotPending { state }),
         }
         check_reviewed_digest(self)?;
         check_review_channel(self)
@@ -287,7 +288,8 @@ fn check_request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
         state @ (RequestState::Published
         | RequestState::Rejected
         | RequestState::Withdrawn
-        | RequestState::Superseded) => Err(Rejection::RequestNotPending { state }),
+        | RequestState::Superseded
+        | RequestState::Unknown) => Err(Rejection::RequestNotPending { state }),
     }
 }
 

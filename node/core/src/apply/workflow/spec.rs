@@ -57,6 +57,7 @@ fn check_change(change: &KeyChangeRef<'_>, max_bytes: usize) -> Result<(), (&'st
         }
         Operation::Delete | Operation::Rollback if has_value || has_draft => invalid("value", "has no value"),
         Operation::Rollback if to_version.is_none() => invalid("toVersion", "needs the version to go back to"),
+        Operation::Unknown => invalid("operation", "is not supported"),
         Operation::Govern => invalid("operation", "is requested by changing the namespace"),
         Operation::Put | Operation::Delete | Operation::Rollback => Ok(()),
     }?;

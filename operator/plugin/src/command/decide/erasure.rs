@@ -32,6 +32,7 @@ pub(super) async fn run(
         return Err(closed_error(id, &request.state.to_string()));
     }
     input.check_digest(id, &digest)?;
+    input.check_showable(id, &request.unknown_content)?;
     if input.prompt {
         output.print_aside(&RequestView::from_response(request).render())?;
     }
@@ -66,7 +67,7 @@ pub(super) async fn run(
     if decided.state != RequestState::Published {
         return Ok(());
     }
-    let end = sanitize(&Box::pin(await_end(nodes, &request.id, input.timeout)).await?);
+    let end = sanitize(&Box::pin(await_end(nodes, request, input.timeout)).await?);
     let kept = plan.as_ref().map(Plan::render_kept).unwrap_or_default();
     output.print_aside(&format!(
         "{id}: {end}\n{kept}Each member now removes the bytes from its files. Rotate the secret, if you have not.\n"

@@ -35,6 +35,7 @@ pub(super) async fn run<K: Governed>(
     let digest = &pending.digest;
     input.check_digest(&qualified_name, digest)?;
     let change = GovernanceDiff::load(connection, &object, pending).await?;
+    input.check_showable(&qualified_name, &change.unknown_content)?;
     if input.prompt {
         write(&change.describe(&qualified_name, path, pending))?;
         details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::Latest).await?;

@@ -14,7 +14,7 @@ use crate::output::write;
 use crate::request::difference::RequestDiff;
 use crate::request::outcome::Decision;
 use crate::request::view::RequestView;
-use crate::request::{select, status_digest, verify_digest};
+use crate::request::{select, status_digest, unknown, verify_digest};
 
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
@@ -35,7 +35,11 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
     let (name, digest) = (object.name_any(), status_digest(&object));
     check_undo_window(&object)?;
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    verify_digest(&object, &namespace)?;
+    let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
+    input.check_showable(&name, &unknown_content)?;
+    if unknown_content.is_empty() {
+        verify_digest(&object, &namespace)?;
+    }
     input.check_digest(&name, &digest)?;
     if input.prompt {
         let restored = RequestDiff::from_status(&object).inverse();

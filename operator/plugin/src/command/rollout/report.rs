@@ -98,6 +98,7 @@ impl Report<'_> {
                 RolloutChangeState::RollingOut => ("RollingOut", WARNING, "the selected"),
                 RolloutChangeState::Baking => ("Baking", SUCCESS, "everyone"),
                 RolloutChangeState::Failed => ("Failed", ERROR, "nobody"),
+                RolloutChangeState::Unknown => ("Unknown", WARNING, "unknown"),
             };
             let (name, keys) = (self.change_name(change), comma_separated(&change.keys));
             if let Some(message) = &change.message {

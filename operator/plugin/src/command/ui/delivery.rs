@@ -40,7 +40,7 @@ pub(super) async fn add_to_response(backend: &Backend, response: Reply) -> Resul
 /// Returns the JSON fields of `body` with `delivery` added. The other fields stay raw JSON, so that numbers keep every
 /// digit. `None` if there is nothing to add, as when the object is unreadable.
 async fn body_with_delivery(backend: &Backend, body: &[u8]) -> Option<BTreeMap<String, Box<RawValue>>> {
-    let view: PublishRequestView = serde_json::from_slice(body).ok()?;
+    let view: PublishRequestView = confman_api::tolerant::from_slice(body).ok()?;
     let reference = view.object.filter(|_| view.state.is_final())?;
     let object = backend
         .connection_for_namespace(&reference.kubernetes_namespace)

@@ -349,6 +349,14 @@ fn status_matches_snapshot_for_each_state() {
 }
 
 #[test]
+fn unknown_state_is_neither_ready_nor_stalled() {
+    let steps = &[(StepKind::Submitted, "ada"), (StepKind::Unknown, "bob")];
+    let status = describe_status(&observed(&[], submitted_view(RequestState::Unknown, steps)));
+    assert!(status.contains("Ready=Unknown UnknownState"), "{status}");
+    assert!(!status.contains("Stalled=True"), "{status}");
+}
+
+#[test]
 fn previously_published_manifest_is_ready() {
     let steps = &[(StepKind::Submitted, "ada"), (StepKind::Superseded, "ada")];
     let mut reapplied = submitted_view(RequestState::Superseded, steps);

@@ -75,8 +75,9 @@ fn check_resubmitted<V: StateView>(context: &Context<'_, V>, command: &OpenReque
     }
     match earlier.state {
         RequestState::Rejected | RequestState::Withdrawn | RequestState::Superseded => Ok(()),
-        state @ (RequestState::PendingReview | RequestState::Approved | RequestState::Published) => {
-            Err(invalid_field("resubmits", format!("publish request {id} is {state}")))?
-        }
+        state @ (RequestState::PendingReview
+        | RequestState::Approved
+        | RequestState::Published
+        | RequestState::Unknown) => Err(invalid_field("resubmits", format!("publish request {id} is {state}")))?,
     }
 }

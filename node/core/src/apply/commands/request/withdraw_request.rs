@@ -3,7 +3,7 @@
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, check_digest_matches, check_length, invalid_field, invalid_stamp};
-use crate::apply::journal::Journal;
+use crate::apply::journal::{Journal, text_in_event};
 use crate::apply::steps::{OBJECT_DELETED, withdraw_open_request};
 use crate::apply::workflow::review::verify_review_stamp;
 use crate::outcome::{Outcome, Rejection};
@@ -47,14 +47,21 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &WithdrawRe
     match request.state {
         RequestState::PendingReview | RequestState::Approved => {}
         RequestState::Withdrawn => return Ok(unchanged_update(request)),
-        state @ (RequestState::Published | RequestState::Rejected | RequestState::Superseded) => match command.cause {
+        state @ (RequestState::Published
+        | RequestState::Rejected
+        | RequestState::Superseded
+        | RequestState::Unknown) => match command.cause {
             // An object may be deleted at any time; that does not change a finished request.
             WithdrawCause::ObjectDeleted => return Ok(unchanged_update(request)),
             WithdrawCause::ByRequester(_) | WithdrawCause::ByActor(_) => Err(Rejection::RequestNotPending { state })?,
         },
     }
     let mut journal = Journal::new(context);
-    withdraw_open_request(context, &mut journal, caller.as_ref(), comment, &mut request);
+    let comment = comment.map(|text| match &caller {
+        Some(author) => text_in_event(context, author.principal(), text),
+        None => text.to_owned(),
+    });
+    withdraw_open_request(context, &mut journal, caller.as_ref(), comment.as_deref(), &mut request);
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
