@@ -9,7 +9,7 @@ use super::{DEMO_STEPS, DemoContext, SETUP_STEPS, config_set, people, rollout, s
 use crate::harness::console::Console;
 use crate::harness::kubernetes::Kubernetes;
 
-/// Runs only the release in `binaries`, and returns its custom resources while a rollout is in its bake.
+/// Runs only the release in `binaries`, and returns its custom resources while a change bakes and another is queued.
 pub fn record_resources(console: &Console, kubernetes: &Kubernetes, binaries: PathBuf) -> anyhow::Result<Vec<Value>> {
     let mut demo = DemoContext::new(console, kubernetes)?;
     shell::link_plugin(kubernetes, &binaries.join("kubectl-confman"))?;
@@ -19,6 +19,7 @@ pub fn record_resources(console: &Console, kubernetes: &Kubernetes, binaries: Pa
     people::submit(&mut demo)?;
     rollout::crash_canary(&mut demo)?;
     rollout::start_long_bake(&demo)?;
+    rollout::queue_change(&demo)?;
     let kinds = "confignamespaces,configsets,publishrequests,confmanclusters";
     let list: Value = serde_json::from_str(&demo.kubectl.run_silently(&["get", kinds, "-o", "json"])?)?;
     list["items"].as_array().cloned().context("kubectl printed no list")

@@ -45,13 +45,24 @@ pub(super) fn start_good_rollout(demo: &DemoContext<'_>) -> anyhow::Result<Strin
     demo.await_condition("confignamespace", CHECKOUT, "Delivered")?;
     let request = submit_value(demo, CHECKOUT, "WORKERS: 4")?;
     approve(demo, &request)?;
+    await_delivery_reason(demo, "Soaking")?;
+    Ok(request)
+}
+
+/// Publishes a change that waits for the running one. It adds a key, because overwriting one would not queue.
+pub(super) fn queue_change(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+    let request = submit_value(demo, CHECKOUT, "WORKERS: 4\n    COLOUR: red")?;
+    approve(demo, &request)?;
+    await_delivery_reason(demo, "Queued")
+}
+
+fn await_delivery_reason(demo: &DemoContext<'_>, reason: &str) -> anyhow::Result<()> {
     demo.wait_for("configset", CHECKOUT, |set| {
         Ok(match condition(set, "Delivered") {
-            Some(found) if found["reason"] == "Soaking" => PollResult::Found(()),
+            Some(found) if found["reason"] == reason => PollResult::Found(()),
             other => PollResult::NotYet(format!("{other:?}")),
         })
-    })?;
-    Ok(request)
+    })
 }
 
 /// Publishes a good value, and waits until it is in a bake of ten minutes.

@@ -2,6 +2,7 @@
 //! return the same responses.
 
 mod record;
+mod version_four;
 mod version_three;
 mod version_two;
 
@@ -9,6 +10,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use confman_launcher::processes::workspace_binary;
 use confman_launcher::wait::eventually;
 use confman_node::cli::dev::DevUsers;
 use confman_node::tasks::webhooks::Options;
@@ -131,6 +133,9 @@ impl Recording {
             let response = cluster.api(0).get(path).await;
             assert_contains(&response.json(), recorded, path);
         }
+        if self.release.cluster_version >= 4 {
+            Box::pin(version_four::assert_served_alike(self, cluster)).await;
+        }
         assert_audit_chain_valid(cluster).await;
         let issued = cluster.api(0).with_key(&self.read("issued-key"));
         let read = issued.get("/config/open/text").await;
@@ -176,6 +181,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 3 {
         version_three::finish(recording, cluster).await;
+    }
+    if recording.release.cluster_version >= 4 {
+        Box::pin(version_four::finish(recording, cluster)).await;
     }
     assert_audit_chain_valid(cluster).await;
 
@@ -303,9 +311,15 @@ async fn released_backup_restores() {
 
 #[test]
 fn released_audit_export_verifies() {
+    let independent = workspace_binary("audit-verifier").expect("the independent verifier");
     for recording in Recording::all() {
-        run(Command::new(NODE_BINARY)
-            .args(["audit", "verify"])
-            .arg(recording.path("audit.jsonl")));
+        let mut exports = vec![recording.path("audit.jsonl")];
+        if recording.release.cluster_version >= 4 {
+            exports.push(recording.path(version_four::ERASED_EXPORT_FILE));
+        }
+        for export in &exports {
+            run(Command::new(NODE_BINARY).args(["audit", "verify"]).arg(export));
+            run(Command::new(&independent).arg(export));
+        }
     }
 }

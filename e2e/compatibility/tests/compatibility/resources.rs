@@ -44,6 +44,18 @@ fn stored_resources_survive_a_round_trip_through_the_current_types() -> anyhow::
 }
 
 #[test]
+fn recordings_from_cluster_version_four_have_a_change_queued_behind_a_bake() -> anyhow::Result<()> {
+    for release in Release::all()?.iter().filter(|release| release.cluster_version >= 4) {
+        let resources = release.resources()?;
+        for reason in ["Baking", "Queued"] {
+            let mut conditions = resources.iter().filter_map(|object| condition(object, "Delivered"));
+            assert!(conditions.any(|delivered| delivered["reason"] == reason), "{reason}");
+        }
+    }
+    Ok(())
+}
+
+#[test]
 fn recordings_have_a_rollout_in_its_soak_and_one_in_its_bake() -> anyhow::Result<()> {
     let mut resources = Vec::new();
     for release in Release::all()? {

@@ -13,7 +13,7 @@ use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_three, version_two};
+use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_four, version_three, version_two};
 use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::scrape;
@@ -29,6 +29,11 @@ pub(super) async fn send(cluster: &Cluster, method: Method, path: &str, body: Op
 pub(super) async fn create(cluster: &Cluster, path: &str, settings: Value) {
     let body = json!({"path": path, "settings": settings});
     send(cluster, Method::POST, "/namespaces", Some(body)).await;
+}
+
+/// A workflow with one approval. From cluster version 4, an empty one would inherit the root's direct writes.
+pub(super) fn reviewed() -> Value {
+    json!({"requireApproval": true, "minApprovers": 1})
 }
 
 /// Writes values of every type, with history, metadata, a draft, a deletion, an override and a failing webhook.
@@ -106,9 +111,9 @@ async fn write_http_requests(cluster: &Cluster, people: &DevUsers) -> String {
     let schema =
         json!({"properties": {"password": {"x-confman-encrypted": true}, "pin": {"x-confman-sensitive": true}}});
     send(cluster, Method::PUT, "/schemas/open", Some(schema)).await;
-    let governance = json!({"workflow": {}, "schema": {"stored": {"path": "/open", "revision": 1}}});
+    let governance = json!({"workflow": reviewed(), "schema": {"stored": {"path": "/open", "revision": 1}}});
     create(cluster, "/vault", json!({"governance": governance})).await;
-    let manual = json!({"governance": {"workflow": {"publish": "manual"}}});
+    let manual = json!({"governance": {"workflow": {"requireApproval": true, "minApprovers": 1, "publish": "manual"}}});
     create(cluster, "/manual", manual).await;
 
     let (ada, bob) = (people.issue_token("ada"), people.issue_token("bob"));
@@ -189,6 +194,12 @@ async fn read_everything(cluster: &Cluster, mut paths: Vec<String>) -> BTreeMap<
     responses
 }
 
+async fn export_audit(cluster: &Cluster, path: &str) -> String {
+    let export = cluster.api(0).get(path).header("accept", "application/x-ndjson").await;
+    export.assert_status(200);
+    export.text
+}
+
 fn copy(from: &Path, to: &Path) {
     run(Command::new("cp").arg("-R").args([from, to]));
 }
@@ -222,6 +233,10 @@ async fn record_released_data() {
     cluster.wait_ready(0).await;
     assert_eq!(cluster.status(0).await.expect("a status").version, release.version);
 
+    let mut extra_paths = Vec::new();
+    if release.cluster_version >= 4 {
+        extra_paths.push(Box::pin(version_four::record_erasure(&cluster, &people)).await);
+    }
     write("issued-key", &issue_keys(&cluster).await);
     write_values(&cluster).await;
     write_stamped_requests(&cluster).await;
@@ -230,21 +245,27 @@ async fn record_released_data() {
         let requests = version_two::record(&cluster, &people, release).await;
         write(version_two::REQUESTS_FILE, &requests.to_string());
     }
-    let mut extra_paths = Vec::new();
     if let Some(forge) = forge {
         let request = version_three::record(&cluster, &people, &forge).await;
         write(version_three::REQUEST_FILE, &request.to_string());
-        extra_paths = vec![
+        extra_paths.extend([
             format!("{}/comments", request_path(&request)),
             "/drafts/ruled/port".to_owned(),
-        ];
+        ]);
+    }
+    if release.cluster_version >= 4 {
+        let delivery = Box::pin(version_four::record(&cluster, &people)).await;
+        write(version_four::DELIVERY_FILE, &delivery.to_string());
+        write(
+            version_four::ERASED_EXPORT_FILE,
+            &export_audit(&cluster, "/audit?erased=true").await,
+        );
     }
     let responses = read_everything(&cluster, extra_paths).await;
     write("responses.json", &json!(responses).to_string());
-    let export = cluster.api(0).get("/audit").header("accept", "application/x-ndjson");
-    write("audit.jsonl", &export.await.text);
+    write("audit.jsonl", &export_audit(&cluster, "/audit").await);
 
-    // The state has not been flushed yet, so opening this copy replays the whole log.
+    // Only an erasure has flushed the state, so opening this copy replays everything else from the log.
     cluster.kill(0);
     copy(&cluster.data_dir(0), &out.join("killed"));
 

@@ -11,7 +11,7 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::Recording;
-use super::record::{create, send};
+use super::record::{create, reviewed, send};
 use super::version_two::Team;
 use crate::bodies::request_path;
 use crate::cluster::Cluster;
@@ -47,7 +47,7 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers, github: &Github
     create(
         cluster,
         "/ruled",
-        json!({"governance": {"workflow": {"approvers": [rule]}}}),
+        json!({"governance": {"workflow": {"requireApproval": true, "approvers": [rule]}}}),
     )
     .await;
     let port = json!({"namespace": "/ruled", "key": "port", "value": 5432});
@@ -75,7 +75,7 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers, github: &Github
 async fn record_hierarchy(cluster: &Cluster, team: &Team) {
     create(cluster, "/env", json!({"governance": {}})).await;
     let schema = json!({"properties": {"timeout": {"maximum": 60}, "token": {"x-confman-encrypted": true}}});
-    let governance = json!({"workflow": {}, "schema": {"inline": schema.to_string()}});
+    let governance = json!({"workflow": reviewed(), "schema": {"inline": schema.to_string()}});
     create(cluster, "/env/prod", json!({"governance": governance})).await;
     let changes = json!([{"key": "timeout", "value": 30}, {"key": "region", "value": "eu"},
         {"key": "token", "value": "secret"}]);
@@ -93,7 +93,7 @@ async fn record_pull_request(cluster: &Cluster, team: &Team, github: &Github) {
     github.state.lock().repositories.push(Repository::new(1));
     let source = json!({"forge": "github", "repository": "acme/config-1", "repositoryId": 1, "branch": "main",
         "files": ["config/shop.yaml"]});
-    let settings = json!({"governance": {"workflow": {"pullRequests": source}}});
+    let settings = json!({"governance": {"workflow": {"requireApproval": true, "pullRequests": source}}});
     team.approve_governance(team.ada.put("/namespaces/shop-1", settings).await)
         .await;
     {

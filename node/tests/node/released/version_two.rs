@@ -8,7 +8,7 @@ use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::record::{create, send};
+use super::record::{create, reviewed, send};
 use super::{Recording, Release};
 use crate::bodies::request_path;
 use crate::cluster::Cluster;
@@ -69,7 +69,7 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers, release: Releas
         write_hierarchy(cluster, &team).await;
     }
 
-    create(cluster, "/shop", json!({"governance": {"workflow": {}}})).await;
+    create(cluster, "/shop", json!({"governance": {"workflow": reviewed()}})).await;
     let changes = json!([{"key": "host", "value": "db-1"}, {"key": "port", "value": 5432},
         {"key": "legacy", "value": true}, {"key": "servers[0].größe", "value": 1}]);
     team.submit_and_approve(json!({"namespace": "/shop", "changes": changes}))
@@ -84,7 +84,7 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers, release: Releas
     let changes = json!([{"key": "user", "value": "shop"}, {"key": "tls", "value": true}]);
     let pending = team.submit(json!({"namespace": "/shop", "changes": changes})).await;
 
-    create(cluster, "/sale", json!({"governance": {"workflow": {}}})).await;
+    create(cluster, "/sale", json!({"governance": {"workflow": reviewed()}})).await;
     let freeze = json!({"freeze": {"until": FAR_FUTURE, "reason": "Black Friday"}});
     team.ada.put("/namespaces/sale:freeze", freeze).await.assert_status(200);
     let discount = json!({"namespace": "/sale", "key": "discount", "value": 20});
@@ -107,7 +107,7 @@ async fn write_hierarchy(cluster: &Cluster, team: &Team) {
         async |key: &str, value: Value| send(cluster, Method::PUT, &format!("/config/env/{key}"), Some(value)).await;
     create(cluster, "/env", json!({"governance": {}})).await;
     let schema = json!({"properties": {"replicas": {"maximum": 10}, "token": {"x-confman-encrypted": true}}});
-    let governance = json!({"workflow": {}, "schema": {"inline": schema.to_string()}});
+    let governance = json!({"workflow": reviewed(), "schema": {"inline": schema.to_string()}});
     create(cluster, "/env/prod", json!({"governance": governance})).await;
     put("timeout", json!(30)).await;
     put("region", json!("eu")).await;
