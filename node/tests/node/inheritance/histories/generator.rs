@@ -11,6 +11,7 @@ use std::rc::Rc;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
+use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
 use proptest::prelude::RngExt as _;
 use proptest::test_runner::{RngAlgorithm, TestRng};
 use serde_json::json;
@@ -58,7 +59,11 @@ impl Drop for Generator {
 impl Generator {
     pub(super) fn run(seed: u64) -> Counts {
         let is_upgraded = seed % 4 == 3;
-        let version = if seed.is_multiple_of(3) { 3 } else { 4 };
+        let version = if seed.is_multiple_of(3) {
+            3
+        } else {
+            SUPPORTED_CLUSTER_VERSION
+        };
         let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), version, is_upgraded);
         let mut generator = Self {
             seed,
@@ -79,7 +84,7 @@ impl Generator {
         };
         generator.build_tree();
         generator.can_interrupt = true;
-        let episodes = if version == 4 { EPISODES_AT_VERSION_4 } else { EPISODES };
+        let episodes = if version >= 4 { EPISODES_AT_VERSION_4 } else { EPISODES };
         for _ in 0..episodes {
             if generator.chance(25) {
                 generator.key = generator.pick(&KEYS);
