@@ -17,6 +17,7 @@ mod onboarding;
 mod other_namespaces;
 mod port_forward;
 mod proxies;
+mod released;
 mod review_rules;
 mod reviews;
 mod rollouts;
