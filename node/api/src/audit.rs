@@ -5,7 +5,10 @@
 //! hidden event, so that every export can be verified. `docs/reference/audit-format.md` describes both.
 
 mod bookmark;
+mod detail;
 mod values;
+
+use std::collections::BTreeMap;
 
 use confman_core::audit::{AuditEvent, AuditStub};
 use confman_core::digest::Digest;
@@ -15,13 +18,16 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-pub use confman_core::audit::{AuditAction, ChainError, VerifiedChain};
+pub use confman_core::audit::{AuditAction, AuditDetail, AuditKind, ChainError, OpaqueEvent, VerifiedChain};
 
 pub use self::bookmark::{AuditBookmark, InvalidBookmark};
+pub(crate) use self::detail::AuditDetailSchema;
+pub use self::detail::AuditEventWithDetail;
 pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
 pub use crate::compat::audit::*;
 use crate::config::PositionView;
 use crate::diff::SettingsDiffView;
+use crate::tolerant;
 
 /// One audit event. Its `hash` is the SHA-256 of the event's canonical JSON (RFC 8785) without the `hash` member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +41,8 @@ pub enum AuditLine {
     Begin(AuditBegin),
     /// An event that the caller may read and that matches the query.
     Event(Box<AuditEvent>),
+    /// An event with something that this release does not know. It can be hashed, and is written back byte for byte.
+    Unknown(Box<OpaqueEvent>),
     /// The stub of a hidden event, which keeps the chain verifiable.
     Hidden(AuditStub),
     /// The trailer. An export without it was truncated.
@@ -96,13 +104,22 @@ impl AuditLine {
     /// Parses one line of an export.
     ///
     /// # Errors
-    /// If the line is none of the four kinds, or has an unknown or duplicate member.
+    /// If the line is of no known kind, or has a duplicate member.
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
         let LineKindProbe { begin, hidden, end } = serde_json::from_str(text)?;
         if begin.is_none() && hidden.is_none() && end.is_none() {
-            return serde_json::from_str(text).map(|event| Self::Event(Box::new(event)));
+            return Ok(match serde_json::from_str(text) {
+                Ok(event) => Self::Event(event),
+                Err(_) => Self::Unknown(Box::new(OpaqueEvent::parse(text.trim_end_matches('\n'))?)),
+            });
         }
-        match serde_json::from_str(text)? {
+        // No hash covers these lines, so one must not carry members that make it look like an event.
+        if serde_json::from_str::<BTreeMap<String, &RawValue>>(text)?.len() > 1 {
+            return Err(serde_json::Error::custom(
+                "begin, hidden or end must be the only member of its line",
+            ));
+        }
+        match tolerant::from_slice(text.as_bytes())? {
             NonEventLine::Begin(begin) if begin.format == AuditBegin::FORMAT => Ok(Self::Begin(begin)),
             NonEventLine::Begin(AuditBegin { format, .. }) => Err(serde_json::Error::custom(format!(
                 "format {format} is not {}, the one that this version reads",
@@ -120,6 +137,7 @@ impl AuditLine {
     pub fn write(self, out: &mut Vec<u8>) -> Result<(), serde_json::Error> {
         match self {
             Self::Event(event) => serde_json::to_writer(&mut *out, &event)?,
+            Self::Unknown(event) => out.extend_from_slice(event.json().as_bytes()),
             Self::Begin(begin) => serde_json::to_writer(&mut *out, &NonEventLine::Begin(begin))?,
             Self::Hidden(stub) => serde_json::to_writer(&mut *out, &NonEventLine::Hidden(stub))?,
             Self::End(end) => serde_json::to_writer(&mut *out, &NonEventLine::End(end))?,
@@ -200,6 +218,8 @@ pub struct AuditEventSchema {
     workflow: Option<AuditWorkflowSchema>,
     /// With `values=true`: the old and new settings, from cluster version 4 on. Not hashed.
     settings: Option<SettingsDiffView>,
+    /// With `detail=true`: what the event records. Not hashed.
+    detail: Option<AuditDetailSchema>,
     /// The actor's comment.
     comment: Option<String>,
     /// W3C trace ID of the request that caused the event.

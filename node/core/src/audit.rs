@@ -1,7 +1,11 @@
 //! The audit log: one immutable, hash-chained event for each governed change.
 
 mod chain;
+mod detail;
 mod erased;
+mod kind;
+mod opaque;
+pub(crate) mod wording;
 
 use std::collections::BTreeSet;
 
@@ -14,9 +18,13 @@ use crate::principal::Principal;
 use crate::publish_request::{Operation, PullRequestRecord, RequestState, Terms};
 
 pub use self::chain::{ChainError, VerifiedChain, verify};
+pub use self::detail::AuditDetail;
+pub(crate) use self::detail::step_text;
+pub use self::kind::AuditKind;
+pub use self::opaque::OpaqueEvent;
 pub use crate::compat::audit::*;
 
-/// The kind of an audit event. The serialized name is stable and part of the hash.
+/// The action of an audit event. The serialized name is stable and part of the hash; [`AuditKind`] is more specific.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum AuditAction {
     #[serde(rename = "cluster.initialised")]
@@ -81,6 +89,9 @@ pub enum AuditAction {
     ClusterRecovered,
     #[serde(rename = "request.commented")]
     RequestCommented,
+    /// A value from a newer node. Only clients produce it.
+    #[serde(deserialize_with = "crate::unknown::only_in_response")]
+    Unknown,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

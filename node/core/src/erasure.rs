@@ -91,6 +91,7 @@ pub(crate) fn text_digest(text: &str) -> Digest {
 
 impl Erasure {
     pub const MAX_TARGETS: usize = 32;
+    pub(crate) const SUMMARY_START: &str = "erase every copy of ";
     /// The audit log's comment, and the node's on the request, once every copy is erased.
     pub const FINISHED: &str = "the erasure has finished";
 }

@@ -24,6 +24,8 @@ pub struct VerifiedExport {
     pub hidden: u64,
     /// Number of events whose comment was erased.
     pub erased: u64,
+    /// Number of events that could only be hashed, because they have something that this release does not know.
+    pub unknown: u64,
     pub hash: Digest,
     /// Whether the export has its final line with the event count. Without it, truncation cannot be detected.
     pub has_end: bool,
@@ -55,10 +57,24 @@ pub enum VerifyError {
     BeforeHead { given: u64, expected: u64 },
 }
 
+/// The chain of an export is intact, but this many of its events could only be hashed.
+#[derive(Debug, thiserror::Error)]
+#[error("incomplete: {0} events have something that this release does not know; verify with a later one")]
+pub(super) struct Incomplete(u64);
+
+impl Incomplete {
+    /// The plugin and the independent verifier use the same code.
+    pub(super) const EXIT_CODE: u8 = 8;
+}
+
 pub fn run(args: &AuditArgs) -> anyhow::Result<()> {
     let AuditCommand::Verify { file, head } = &args.command;
     let verified = verify(open_input(file)?, *head)?;
-    Ok(print_summary(&verified)?)
+    print_summary(&verified)?;
+    if verified.unknown > 0 {
+        return Err(Incomplete(verified.unknown).into());
+    }
+    Ok(())
 }
 
 fn open_input(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
@@ -72,7 +88,8 @@ fn open_input(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
 fn print_summary(verified: &VerifiedExport) -> io::Result<()> {
     let (events, hidden, hash) = (verified.events, verified.hidden, verified.hash);
     let mut out = io::stdout().lock();
-    writeln!(out, "verified: {events} events, {hidden} of them hidden")?;
+    let verdict = if verified.unknown == 0 { "verified" } else { "hashed" };
+    writeln!(out, "{verdict}: {events} events, {hidden} of them hidden")?;
     writeln!(out, "head: {events}:{hash}")?;
     if hidden > 0 {
         let note = "note: what hidden events say is not covered, only that they are in their place";
@@ -146,6 +163,7 @@ impl ExportVerifier {
             AuditLine::Begin(_) => return misplaced("it begins an export"),
             AuditLine::End(end) => return self.check_end_line(end),
             AuditLine::Event(event) => self.chain.push(&event),
+            AuditLine::Unknown(event) => self.chain.push_opaque(&event),
             AuditLine::Hidden(stub) => {
                 self.hidden += 1;
                 self.chain.push_hidden(&stub)
@@ -200,6 +218,7 @@ impl ExportVerifier {
             events,
             hidden: self.hidden,
             erased: self.chain.erased(),
+            unknown: self.chain.opaque(),
             hash: self.chain.hash(),
             has_end: self.end.is_some(),
         })

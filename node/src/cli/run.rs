@@ -8,6 +8,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::RunArgs;
+use super::audit::Incomplete;
 use crate::budget::MemoryBudget;
 pub use crate::compat::cli_run::*;
 use crate::egress::EgressProxy;
@@ -151,6 +152,9 @@ pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
     eprintln!("confman-node: {error:#}");
     if error.is::<FatalError>() {
         return ExitCode::from(FATAL_EXIT_CODE);
+    }
+    if error.is::<Incomplete>() {
+        return ExitCode::from(Incomplete::EXIT_CODE);
     }
     ExitCode::FAILURE
 }

@@ -175,6 +175,28 @@ async fn trail_filters_by_actor_key_action_request_and_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn pages_add_detail_on_request_and_filter_by_kind() {
+    let cluster = setup().await;
+    let read = |rest: &str| audit(&cluster, rest, &cluster.reader_key);
+    let plain = read("?kind=config.published").await;
+    assert_eq!(actions(&plain), ["config.published"; 2]);
+    assert!(!plain.text.contains("\"detail\""), "{}", plain.text);
+    for (values, new_value) in [(false, Value::Null), (true, Value::from("round"))] {
+        let response = read(&format!("?kind=config.published&detail=true&values={values}")).await;
+        let newest = response.json()["items"][0].clone();
+        assert_eq!(newest["detail"]["kind"], "config.published");
+        assert_eq!(newest["change"]["newValue"], new_value);
+    }
+    assert!(actions(&read("?kind=rollout.failed").await).is_empty());
+    read("?kind=unknown").await.assert_field("kind");
+    read("?action=Unknown").await.assert_field("action");
+    read("?detail=true")
+        .header("accept", "application/jsonl")
+        .await
+        .assert_field("detail");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn root_admin_can_verify_chain_on_node() {
     let cluster = setup().await;
     let response = audit(&cluster, ":verify?consistency=linearizable", &cluster.reader_key).await;
@@ -209,6 +231,10 @@ async fn verify_command_reports_bad_line_and_possible_truncation() {
     assert_verify(&["-"], &truncated, 0, "truncation cannot be excluded");
     let output = assert_verify(&["-"], &edited, 1, "was altered");
     assert!(output.contains(&format!("line {at}: event evt_")), "{output}");
+    let mut later = lines.clone();
+    later[1] = later[1].replace("cluster.initialised", "cluster.founded");
+    assert_verify(&["-"], &later.join("\n"), 1, "was altered");
+    assert_verify(&["-"], &rechained(&later).join("\n"), 8, "incomplete");
     assert_verify(&["/no/such/file"], "", 1, "cannot be opened");
     assert_verify(&["-", "--head", "0:sha256:00"], "", 2, "");
     let endless = format!("{}\n{}", lines[0], "x".repeat(2 << 20));

@@ -81,6 +81,11 @@ async fn follow_resumes_without_gap_or_duplicate() {
         resumed.close().await;
     }
 
+    let by_kind = terminal.capture("kubectl confman audit payments --kind request.approved");
+    assert!(
+        by_kind.0.contains("request.approved") && !by_kind.0.contains("config.published"),
+        "{by_kind:?}"
+    );
     let follow = "kubectl confman audit payments --follow";
     let recovered = json!({"clusterId": "lost", "path": "/teams/payments", "after": "evt_1_0"});
     let line = format!("echo '{recovered}' > state; {follow} --state-file state");

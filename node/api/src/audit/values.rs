@@ -50,6 +50,8 @@ pub enum OmissionReason {
     Secret,
     /// History retention has deleted the version.
     Expired,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 /// Who acted: a `user`, a `service` (API key or service account) or the `system` (Confman itself).
@@ -62,6 +64,8 @@ pub enum ActorType {
     Service,
     /// The operator or the nodes.
     System,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
 }
 
 impl ActorType {

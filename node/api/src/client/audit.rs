@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use confman_core::audit::AuditAction;
+use confman_core::audit::{AuditAction, AuditKind};
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use reqwest::Response;
@@ -12,7 +12,9 @@ use super::public::{required_header, resource_path};
 use super::query::Query;
 use super::transport::{INDEX_HEADER, RequestKind, TimeoutMode, read_json};
 use super::{Client, ClientError};
-use crate::audit::{AuditBookmark, AuditEventView, AuditEventWithValues, AuditLine, AuditVerifyView};
+use crate::audit::{
+    AuditBookmark, AuditEventView, AuditEventWithDetail, AuditEventWithValues, AuditLine, AuditVerifyView,
+};
 use crate::limits;
 use crate::listing::{Page, Paging};
 
@@ -28,6 +30,8 @@ pub struct AuditQuery {
     pub key: Option<ConfigKey>,
     /// Only events with this action.
     pub action: Option<AuditAction>,
+    /// Only events of this kind. With nodes before 0.5.0, only [`Client::list_audit_events_with_detail`] supports it.
+    pub kind: Option<AuditKind>,
     /// Only events of this publish request.
     pub request: Option<RequestId>,
     /// Only events at or after this time.
@@ -51,6 +55,7 @@ impl AuditQuery {
             actor,
             key,
             action,
+            kind,
             request,
             from,
             to,
@@ -60,6 +65,7 @@ impl AuditQuery {
             .with("actor", actor.as_ref())
             .with("key", key.as_ref())
             .with("action", action.as_ref().and_then(serde_json::Value::as_str))
+            .with("kind", *kind)
             .with("request", request.as_ref())
             .with("from", *from)
             .with("to", *to)
@@ -90,11 +96,18 @@ impl AuditExport {
     /// # Errors
     /// If the connection breaks, or a line is malformed or longer than [`limits::AUDIT_LINE`].
     pub async fn next_line(&mut self) -> Result<Option<AuditLine>, ClientError> {
+        let Some(line) = self.next_raw_line().await? else {
+            return Ok(None);
+        };
+        let text = std::str::from_utf8(&line).map_err(|error| parse_error(&error))?;
+        AuditLine::parse(text).map(Some).map_err(|error| parse_error(&error))
+    }
+
+    /// Like [`Self::next_line`], but returns the line as the node sent it, with its newline. Use it to save an export.
+    pub async fn next_raw_line(&mut self) -> Result<Option<Vec<u8>>, ClientError> {
         loop {
             if let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
-                let line: Vec<u8> = self.buffer.drain(..=end).collect();
-                let text = std::str::from_utf8(&line).map_err(|error| parse_error(&error))?;
-                return AuditLine::parse(text).map(Some).map_err(|error| parse_error(&error));
+                return Ok(Some(self.buffer.drain(..=end).collect()));
             }
             if self.buffer.len() > limits::AUDIT_LINE.value {
                 return Err(ClientError::Unreadable("a line of the export is too long".to_owned()));
@@ -118,6 +131,12 @@ fn parse_error(error: &dyn std::error::Error) -> ClientError {
 
 fn connection_error(error: &dyn std::error::Error) -> ClientError {
     ClientError::Unreachable(format!("the export is broken: {error}"))
+}
+
+/// Whether the node has refused a parameter that came with release 0.5.0.
+fn lacks_details(error: &ClientError) -> bool {
+    let field = error.problem().and_then(|problem| problem.field.as_deref());
+    matches!(field, Some("detail" | "kind"))
 }
 
 impl Client {
@@ -144,6 +163,33 @@ impl Client {
     ) -> Result<Page<AuditEventWithValues>, ClientError> {
         let query = self.audit_page_query(query, order, paging).with_flag("values", true);
         self.get(query.into_path(&resource_path("audit", namespace))).await
+    }
+
+    /// Like [`Self::list_audit_events`], but says what each event records. For nodes before 0.5.0, the client derives
+    /// that and filters by kind itself.
+    pub async fn list_audit_events_with_detail(
+        &self,
+        namespace: &NamespacePath,
+        query: &AuditQuery,
+        order: AuditOrder,
+        paging: &Paging,
+    ) -> Result<Page<AuditEventWithDetail>, ClientError> {
+        let path = resource_path("audit", namespace);
+        let detailed = self.audit_page_query(query, order, paging).with_flag("detail", true);
+        match self.get(detailed.into_path(&path)).await {
+            Err(error) if lacks_details(&error) => {}
+            answer => return answer,
+        }
+        let any_kind = AuditQuery {
+            kind: None,
+            ..query.clone()
+        };
+        let plain = self.audit_page_query(&any_kind, order, paging);
+        let mut page: Page<AuditEventWithDetail> = self.get(plain.into_path(&path)).await?;
+        if let Some(kind) = query.kind {
+            page.items.retain(|item| item.detail.kind == kind);
+        }
+        Ok(page)
     }
 
     /// Returns one page of the events after `after`, oldest first. Nodes before 0.4.0 reject the request with

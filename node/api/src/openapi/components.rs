@@ -12,8 +12,9 @@ use crate::approval_status::{
 };
 use crate::attention::AttentionView;
 use crate::audit::{
-    ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditForgeApprovalSchema, AuditHeadView,
-    AuditPullRequestSchema, AuditResourceSchema, AuditVerifyView, AuditWorkflowSchema, BrokenView, OmissionReason,
+    ActorType, AuditActorSchema, AuditChangeSchema, AuditDetailSchema, AuditEventSchema, AuditForgeApprovalSchema,
+    AuditHeadView, AuditPullRequestSchema, AuditResourceSchema, AuditVerifyView, AuditWorkflowSchema, BrokenView,
+    OmissionReason,
 };
 use crate::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use crate::cluster::{
@@ -134,6 +135,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<SchemaReport>()
         .schema_from::<BrokenRequestView>()
         .schema_from::<AuditEventSchema>()
+        .schema_from::<AuditDetailSchema>()
         .schema_from::<AuditActorSchema>()
         .schema_from::<AuditResourceSchema>()
         .schema_from::<AuditChangeSchema>()

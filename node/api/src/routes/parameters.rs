@@ -60,12 +60,17 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
     ),
     parameter("key", "only events of this key, and of the change sets that have it"),
     parameter("action", "only this action, e.g. config.published"),
+    parameter("kind", "only events with this detail.kind, e.g. rollout.failed"),
     parameter("request", "only events of this publish request"),
     parameter("from", "only events at or after this time (RFC 3339)"),
     parameter("to", "only events before this time (RFC 3339)"),
     parameter(
         "values",
         "true to add actor.type, settings, change.previousValue and change.newValue, except secrets; not for an export",
+    ),
+    parameter(
+        "detail",
+        "true to add detail, which says what each event records; not for an export",
     ),
     parameter(
         "erased",

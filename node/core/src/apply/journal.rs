@@ -3,7 +3,9 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::audit::wording;
 use crate::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditHead, AuditResource, AuditWorkflow};
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::Effect;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
@@ -265,6 +267,24 @@ impl Journal {
         let health = self.target_health.into_values().map(Box::new);
         changes.extend(health.map(Change::PutTargetHealth));
         StateUpdate { outcome, changes }
+    }
+}
+
+/// Spells the name of a principal or a stage for a sentence that a person's text may follow.
+pub(crate) fn name_in_event<V: StateView>(context: &Context<'_, V>, name: &impl std::fmt::Display) -> String {
+    if context.has(Feature::EventDetails) {
+        wording::escape_name(&name.to_string())
+    } else {
+        name.to_string()
+    }
+}
+
+/// Prepares the text of `author` for an event whose action the nodes also use for their own words.
+pub(crate) fn text_in_event<V: StateView>(context: &Context<'_, V>, author: &Principal, text: &str) -> String {
+    if context.has(Feature::EventDetails) {
+        wording::quote_if_ambiguous(author, text)
+    } else {
+        text.to_owned()
     }
 }
 

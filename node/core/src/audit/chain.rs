@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::opaque::OpaqueEvent;
 use super::{AuditEvent, AuditHead, AuditStub};
 use crate::digest::Digest;
 use crate::ids::{LogPosition, Timestamp};
@@ -61,6 +62,7 @@ pub struct VerifiedChain {
     count: u64,
     last: Option<ChainLink>,
     erased: u64,
+    opaque: u64,
     /// By the position of its attestation, each erased event's ID with its stored and its computed hash.
     unattested: BTreeMap<(u64, u32), (String, Digest, Digest)>,
 }
@@ -91,14 +93,35 @@ impl VerifiedChain {
     pub fn push(&mut self, event: &AuditEvent) -> Result<(), ChainError> {
         let computed = event.compute_hash();
         if computed != event.hash {
-            let mismatch = (event.id.clone(), event.hash, computed);
-            let free = event.erased_in().filter(|at| !self.unattested.contains_key(at));
-            self.unattested
-                .insert(free.ok_or_else(|| altered(&mismatch))?, mismatch);
-            self.erased += 1;
+            self.await_attestation(event.erased_in(), (event.id.clone(), event.hash, computed))?;
         }
         self.attest(event)?;
         self.append_link(&event.id, event.previous_hash, ChainLink::from_event(event))
+    }
+
+    /// Like [`Self::push`], for an event that can only be hashed.
+    pub fn push_opaque(&mut self, event: &OpaqueEvent) -> Result<(), ChainError> {
+        let stub = &event.stub;
+        if event.computed_hash != stub.hash {
+            self.await_attestation(
+                event.named_attestation,
+                (stub.id.clone(), stub.hash, event.computed_hash),
+            )?;
+        }
+        self.check_attestation((stub.position.index, stub.seq), event.attested_hashes)?;
+        self.opaque += 1;
+        let link = ChainLink {
+            position: stub.position,
+            seq: stub.seq,
+            time: event.time,
+            hash: stub.hash,
+        };
+        self.append_link(&stub.id, stub.previous_hash, link)
+    }
+
+    /// Number of events so far that could only be hashed.
+    pub const fn opaque(&self) -> u64 {
+        self.opaque
     }
 
     /// Verifies the erased event that names `attestation`, if any. A caller that can look the attestation up may call
@@ -107,9 +130,28 @@ impl VerifiedChain {
     /// # Errors
     /// If `attestation` does not have the hashes of that event.
     pub fn attest(&mut self, attestation: &AuditEvent) -> Result<(), ChainError> {
-        let waiting = self.unattested.remove(&(attestation.position.index, attestation.seq));
-        let wrong = waiting.filter(|(_, given, computed)| attestation.attested_hashes() != Some((*given, *computed)));
-        wrong.map_or(Ok(()), |it| Err(altered(&it)))
+        self.check_attestation(
+            (attestation.position.index, attestation.seq),
+            attestation.attested_hashes(),
+        )
+    }
+
+    fn await_attestation(
+        &mut self,
+        named: Option<(u64, u32)>,
+        mismatch: (String, Digest, Digest),
+    ) -> Result<(), ChainError> {
+        let free = named.filter(|position| !self.unattested.contains_key(position));
+        let position = free.ok_or_else(|| altered(&mismatch))?;
+        self.unattested.insert(position, mismatch);
+        self.erased += 1;
+        Ok(())
+    }
+
+    fn check_attestation(&mut self, position: (u64, u32), hashes: Option<(Digest, Digest)>) -> Result<(), ChainError> {
+        let waiting = self.unattested.remove(&position);
+        let wrong = waiting.filter(|(_, given, computed)| hashes != Some((*given, *computed)));
+        wrong.map_or(Ok(()), |mismatch| Err(altered(&mismatch)))
     }
 
     /// Checks that every erased event so far has had its attestation.

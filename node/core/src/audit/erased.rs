@@ -9,6 +9,12 @@ use crate::principal::Principal;
 
 const MARKER_START: &str = "[erased in ";
 
+/// Returns the position that a marker at the end of `comment` names, if that follows the event's `own`.
+pub(super) fn named_attestation(comment: Option<&str>, own: (u64, u32)) -> Option<(u64, u32)> {
+    let (_, id) = comment?.strip_suffix(']')?.rsplit_once(MARKER_START)?;
+    AuditEvent::parse_id(id).filter(|named| *named > own)
+}
+
 impl AuditEvent {
     /// Parses an event's ID into its log index and its position within that entry.
     pub fn parse_id(id: &str) -> Option<(u64, u32)> {
@@ -23,8 +29,8 @@ impl AuditEvent {
 
     /// The position of the attestation, if this event claims that its comment was erased.
     pub fn erased_in(&self) -> Option<(u64, u32)> {
-        let (_, id) = self.comment.as_deref()?.strip_suffix(']')?.rsplit_once(MARKER_START)?;
-        Self::parse_id(id).filter(|at| *at > (self.position.index, self.seq) && self.compute_hash() != self.hash)
+        let named = named_attestation(self.comment.as_deref(), (self.position.index, self.seq));
+        named.filter(|_| self.compute_hash() != self.hash)
     }
 
     /// If this is an attestation, the erased event's hash before and after.

@@ -1,6 +1,7 @@
 //! Tests of the governance rules through the public API: scenarios, exhaustive tables, invariants over random
 //! histories, and shared test vectors.
 
+mod audit_detail;
 mod audit_trail;
 mod comments;
 mod declarations;

@@ -9,16 +9,17 @@ pub mod verify;
 use std::ops::Bound;
 
 use axum::body::Body;
-use confman_api::audit::{AuditBookmark, AuditEventView};
+use confman_api::audit::AuditBookmark;
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target;
 use confman_core::access::Action;
-use confman_core::audit::AuditEvent;
+use confman_core::audit::{AuditDetail, AuditEvent};
 use confman_core::ids::NamespacePath;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder};
 use http::{HeaderName, HeaderValue, Response};
+use serde::Serialize;
 
 use self::filter::AuditFilter;
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
@@ -28,6 +29,15 @@ use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
 
 const CLUSTER_ID_HEADER: HeaderName = HeaderName::from_static("confman-cluster-id");
+
+/// An event, with or without its values, and its detail if the query asks for that.
+#[derive(Serialize)]
+struct PageItem<E> {
+    #[serde(flatten)]
+    event: E,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detail: Option<AuditDetail>,
+}
 
 /// Returns a page of the matching events that the caller may read, or an export if `Accept` asks for one.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -43,6 +53,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let after = parse_after(ctx, order, is_export)?;
     let range = page_range(ctx, order, limit, after)?;
     let with_values = ctx.bool_parameter("values")?;
+    let with_detail = ctx.bool_parameter("detail")?;
     let actor = ctx.authenticated()?.clone();
     let may_read = |namespaces: &Namespaces| {
         namespaces.contains_key(&namespace) && is_allowed(namespaces, &actor, Action::ReadPublished, &namespace)
@@ -86,12 +97,20 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             failed.map_or(page, Err)
         });
         let page = page.await?;
+        let detail_of = |event: &AuditEvent| with_detail.then(|| event.detail());
         let json = if with_values {
             let page = values::add_to_page(app, ctx.authenticated()?.clone(), page).await?;
-            reply::to_json(&build_page(ctx, limit, page.items, page.next))?
+            let items = page.items.into_iter().map(|loaded| PageItem {
+                detail: detail_of(&loaded.event),
+                event: loaded,
+            });
+            reply::to_json(&build_page(ctx, limit, items.collect(), page.next))?
         } else {
-            let items = page.items.into_iter().map(AuditEventView).collect();
-            reply::to_json(&build_page(ctx, limit, items, page.next))?
+            let items = page.items.into_iter().map(|event| PageItem {
+                detail: detail_of(&event),
+                event,
+            });
+            reply::to_json(&build_page(ctx, limit, items.collect(), page.next))?
         };
         listing::respond_with_json(ctx.headers(), json).await?
     };

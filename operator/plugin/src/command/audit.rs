@@ -7,7 +7,7 @@ mod state;
 use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventView, AuditLine, VerifiedChain};
+use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventWithDetail, AuditKind, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::limits;
@@ -36,6 +36,9 @@ pub(crate) struct Audit {
     /// List only changes of values, each with its request.
     #[arg(long, conflicts_with_all = ["verify", "follow"])]
     values: bool,
+    /// List only events of this kind, as the column WHAT shows it, such as rollout.failed.
+    #[arg(long, value_parser = AuditKind::parse, conflicts_with_all = ["verify", "follow"])]
+    kind: Option<AuditKind>,
     /// Verify the hash chain of the whole audit log: no event was altered, dropped or moved.
     #[arg(long, conflicts_with = "limit")]
     verify: bool,
@@ -71,9 +74,9 @@ pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> 
     }
     let events = found?;
     if events.is_empty() {
-        return Err(
-            FailureKind::NotFound.with_message(format!("there is no event of {} that you may see", location.path()))
-        );
+        let kind = args.kind.map(|kind| format!("{kind} ")).unwrap_or_default();
+        let message = format!("there is no {kind}event of {} that you may see", location.path());
+        return Err(FailureKind::NotFound.with_message(message));
     }
     let wide = options.output.is_wide();
     options.output.print(&json!({"items": events}), || {
@@ -87,14 +90,16 @@ async fn fetch_newest_events(
     namespace: &NamespacePath,
     key: Option<&ConfigKey>,
     args: &Audit,
-) -> Result<Vec<AuditEventView>, Failure> {
+) -> Result<Vec<AuditEventWithDetail>, Failure> {
     let limit = usize::from(args.limit);
     let query = AuditQuery {
         key: key.cloned(),
+        kind: args.kind,
         ..AuditQuery::default()
     };
+    let is_selective = args.values || args.kind.is_some();
     let mut paging = Some(Paging {
-        limit: Some(if args.values { limits::PAGE_SIZE.value } else { limit }),
+        limit: Some(if is_selective { limits::PAGE_SIZE.value } else { limit }),
         cursor: None,
     });
     let mut events = Vec::new();
@@ -102,7 +107,7 @@ async fn fetch_newest_events(
     while let Some(next) = paging.filter(|_| events.len() < limit) {
         let page = nodes
             .client
-            .list_audit_events(namespace, &query, AuditOrder::NewestFirst, &next)
+            .list_audit_events_with_detail(namespace, &query, AuditOrder::NewestFirst, &next)
             .await;
         let what = || match key {
             Some(key) => namespace.join(key),
@@ -110,7 +115,7 @@ async fn fetch_newest_events(
         };
         let page = page.map_err(|error| nodes.to_failure(&format!("read the audit log of {}", what()), &error))?;
         paging = page.next_page();
-        let is_wanted = |AuditEventView(event): &AuditEventView| {
+        let is_wanted = |AuditEventWithDetail { event, .. }: &AuditEventWithDetail| {
             !args.values || (ChangeKind::from_action(event.action) == ChangeKind::Values && event.change.is_some())
         };
         events.extend(page.items.into_iter().filter(is_wanted));
@@ -131,9 +136,6 @@ async fn verify_chain(options: &Options, nodes: &NodeConnection, location: &Conf
     }
     let mut export = export.map_err(|error| nodes.to_failure(what, &error))?;
     let mut chain = VerifiedChain::default();
-    let broken = |error: &dyn std::error::Error| {
-        FailureKind::Integrity.with_message(format!("the audit log failed verification: {error}"))
-    };
     while let Some(line) = export
         .next_line()
         .await
@@ -142,11 +144,16 @@ async fn verify_chain(options: &Options, nodes: &NodeConnection, location: &Conf
         match line {
             AuditLine::Begin(_) => {}
             AuditLine::Event(event) => chain.push(&event).map_err(|error| broken(&error))?,
+            AuditLine::Unknown(event) => chain.push_opaque(&event).map_err(|error| broken(&error))?,
             AuditLine::Hidden(stub) => chain.push_hidden(&stub).map_err(|error| broken(&error))?,
             AuditLine::End(end) => return check_chain_end(options, &chain, &end),
         }
     }
     Err(FailureKind::Runtime.with_message("the audit log download was interrupted: try again"))
+}
+
+fn broken(error: &dyn std::error::Error) -> Failure {
+    FailureKind::Integrity.with_message(format!("the audit log failed verification: {error}"))
 }
 
 fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> Result<(), Failure> {
@@ -158,6 +165,15 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
         );
         return Err(FailureKind::Integrity.with_message(message));
     }
+    chain.check_attested().map_err(|error| broken(&error))?;
+    if chain.opaque() > 0 {
+        return Err(FailureKind::Incomplete.with_message(format!(
+            "the hash chain is intact and ends with {}, but the check is incomplete: {} events have something that \
+             this plugin does not know; upgrade it",
+            end.hash,
+            chain.opaque()
+        )));
+    }
     options.output.print(end, || {
         format!(
             "{SUCCESS}The audit log is intact:{SUCCESS:#} {} events, {} of them not shown to you.\nIt ends with {}\n\
@@ -167,23 +183,23 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
     })
 }
 
-fn format_table(events: &[AuditEventView], has_requests: bool, wide: bool) -> String {
+fn format_table(events: &[AuditEventWithDetail], has_requests: bool, wide: bool) -> String {
     let mut headings = vec!["TIME", "WHAT", "WHO", "WHERE", "VERSION", "COMMENT"];
     headings.extend(has_requests.then_some("REQUEST"));
     headings.extend(wide.then_some("EVENT"));
     let mut table = Table::new(&headings);
-    for AuditEventView(event) in events {
+    for item in events {
+        let event = &item.event;
         let resource = &event.resource;
         let location = resource.key.as_ref().map(|key| resource.namespace.join(key));
         let version = event.change.as_ref().and_then(|change| change.new_version);
-        let action = serde_json::to_value(event.action).unwrap_or_default();
         let comment = match event.workflow.as_ref().and_then(|it| it.pull_request.as_ref()) {
             Some(pull) => pull_requests::describe(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
             None => excerpt(event.comment.as_deref().unwrap_or_default(), 50),
         };
         let mut row: Vec<Cell> = vec![
             Cell::styled(event.time.to_string(), DIM),
-            action.as_str().unwrap_or_default().into(),
+            item.kind_name().into(),
             event.actor.principal.to_string().into(),
             location.unwrap_or_else(|| resource.namespace.to_string()).into(),
             Cell::optional(version),

@@ -4,18 +4,17 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use confman_api::client::RequestFilter;
-use confman_api::comment::CommentView;
-use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FINISHED};
-use confman_api::ids::RequestId;
+use confman_api::audit::AuditKind;
+use confman_api::client::{AuditOrder, AuditQuery, RequestFilter};
+use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView};
 use confman_api::internal::Operation;
-use confman_api::principal::Principal;
+use confman_api::listing::Paging;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
 use crate::client::connection::{Connection, Options};
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::output::table::{Cell, Table, WARNING};
 use crate::request::outcome::with_progress;
@@ -142,17 +141,34 @@ fn replaces(later: &PublishRequest, earlier: &PublishRequest) -> bool {
         && !lines(later, '-').is_disjoint(&lines(earlier, '+'))
 }
 
-/// Waits for the comment with which the nodes end the approved erasure `id`, and returns it.
-pub(crate) async fn await_end(nodes: &NodeConnection, id: &RequestId, timeout: Duration) -> Result<String, Failure> {
+/// Waits for the event with which the nodes end the approved erasure `request`, and returns its comment.
+pub(crate) async fn await_end(
+    nodes: &NodeConnection,
+    request: &PublishRequestView,
+    timeout: Duration,
+) -> Result<String, Failure> {
     let hint = ".\nIt goes on without you, and the nodes comment on the request when it has finished";
-    let is_end = |it: &CommentView| it.author == Principal::nodes() && it.comment.starts_with(FINISHED);
+    let query = AuditQuery {
+        kind: Some(AuditKind::ErasureFinished),
+        request: Some(request.id.clone()),
+        ..AuditQuery::default()
+    };
+    let paging = Paging {
+        limit: None,
+        cursor: None,
+    };
     with_progress(Some(timeout), hint, async |progress| {
-        progress.update(format!("{id} is being carried out"));
+        progress.update(format!("{} is being carried out", request.id));
         loop {
+            let newest = nodes.client.list_audit_events_with_detail(
+                &request.namespace,
+                &query,
+                AuditOrder::NewestFirst,
+                &paging,
+            );
             // An error is most likely an election, after which the new leader resumes the erasure.
-            let comments = collect_pages(async |paging| nodes.client.list_comments(id, &paging).await).await;
-            if let Some(end) = comments.unwrap_or_default().into_iter().find(is_end) {
-                return Ok(end.comment);
+            if let Some(end) = newest.await.ok().and_then(|mut page| page.items.pop()) {
+                return Ok(end.event.comment.unwrap_or_default());
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

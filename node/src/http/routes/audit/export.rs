@@ -54,9 +54,11 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     }
     let reason = "is for pages; an export is always the whole chain";
     reject_parameters(ctx, &["cursor", "limit"], reason)?;
-    if ctx.bool_parameter("values")? {
-        let reason = "is for pages; an export has only the hashed fields, so that it can be verified";
-        return Err(bad_parameter("values", reason));
+    for addition in ["values", "detail"] {
+        if ctx.bool_parameter(addition)? {
+            let reason = "is for pages; an export has only the hashed fields, so that it can be verified";
+            return Err(bad_parameter(addition, reason));
+        }
     }
     if ctx.parameter("order") == Some("newest") {
         let reason = "must be oldest: an export begins with the oldest event";

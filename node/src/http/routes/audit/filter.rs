@@ -3,17 +3,17 @@
 use std::collections::BTreeMap;
 
 use confman_api::problem::Problem;
-use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::ids::{ConfigKey, RequestId, Timestamp};
 use confman_core::principal::{Principal, SubjectError};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, ScanOrder, SnapshotView};
-use http::header::USER_AGENT;
 use serde::Deserialize as _;
 use serde::de::IntoDeserializer as _;
 use serde::de::value::Error;
 
 use crate::http::extract::context::{RequestContext, bad_parameter};
+use crate::http::released_clients;
 
 const MAX_CACHED_SETS: usize = 1_000;
 
@@ -23,12 +23,13 @@ pub(super) struct AuditFilter {
     actor: Option<ActorFilter>,
     key: Option<ConfigKey>,
     action: Option<AuditAction>,
+    kind: Option<AuditKind>,
     request: Option<RequestId>,
     /// Earliest event time, inclusive.
     from: Option<Timestamp>,
     /// Latest event time, exclusive.
     to: Option<Timestamp>,
-    /// Set for the 0.2 client, which fails on a page or export that has an unknown action.
+    /// Set for clients before 0.3, which fail on a page or export that has an unknown action.
     hides_comments: bool,
     /// Whether each of the change sets that were loaded last has `key`.
     sets: BTreeMap<RequestId, bool>,
@@ -62,12 +63,12 @@ impl ActorFilter {
 
 impl AuditFilter {
     pub(super) fn from_query(ctx: &RequestContext) -> Result<Self, Problem> {
-        let agent = ctx.headers().get(USER_AGENT);
         let filter = Self {
-            hides_comments: agent.is_some_and(|agent| agent.as_bytes().starts_with(b"confman-client/0.2.")),
+            hides_comments: released_clients::hides_comments(ctx.headers()),
             actor: parse_parameter(ctx, "actor", ActorFilter::parse)?,
             key: parse_parameter(ctx, "key", ConfigKey::parse)?,
             action: parse_parameter(ctx, "action", parse_action)?,
+            kind: parse_parameter(ctx, "kind", AuditKind::parse)?,
             request: parse_parameter(ctx, "request", RequestId::parse)?,
             from: parse_parameter(ctx, "from", Timestamp::parse)?,
             to: parse_parameter(ctx, "to", Timestamp::parse)?,
@@ -119,6 +120,7 @@ impl AuditFilter {
             && !(self.hides_comments && event.action == AuditAction::RequestCommented)
             && self.from.is_none_or(|from| event.time >= from)
             && self.to.is_none_or(|to| event.time < to)
+            && self.kind.is_none_or(|kind| event.detail().kind == kind)
     }
 
     /// Returns `true` if `event` and all that follow it in `order` are outside the time range. Event times never

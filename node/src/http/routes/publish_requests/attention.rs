@@ -8,7 +8,7 @@ use std::ops::Bound;
 
 use confman_api::attention::AttentionView;
 use confman_api::limits;
-use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState, StepKind};
@@ -101,17 +101,13 @@ impl OwnRequests {
         Ok(own)
     }
 
-    /// Reads an outcome in the form that `docs/reference/audit-format.md` gives. Events arrive newest first.
+    /// Keeps `event` if it is the last outcome of a rollout. Events arrive newest first.
     fn note_rollout(&mut self, id: &RequestId, event: &AuditEvent) {
-        if is_system(&event.actor.principal)
-            && let Some(outcome) = event.comment.as_deref().and_then(|it| it.strip_prefix("rollout "))
-            && let Some((result, rest)) = outcome.split_once(": ")
-            && let Some((target, rest)) = rest.split_once(", at ")
-        {
-            let cause = rest.split_once(": ").map(|(_, cause)| cause);
-            let failure =
-                matches!(result, "failed" | "aborted").then(|| note("rolloutFailed", None, event.time, cause));
-            let rollout = (id.clone(), event.resource.namespace.clone(), target.to_owned());
+        let detail = event.detail();
+        if let Some(target) = &detail.target {
+            let has_failed = matches!(detail.kind, AuditKind::RolloutFailed | AuditKind::RolloutAborted);
+            let failure = has_failed.then(|| note("rolloutFailed", None, event.time, detail.note.as_deref()));
+            let rollout = (id.clone(), event.resource.namespace.clone(), target.clone());
             self.rollouts.entry(rollout).or_insert(failure);
         }
     }

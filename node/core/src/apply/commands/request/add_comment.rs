@@ -6,7 +6,7 @@ use crate::apply::caller::Caller;
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, authorize, check_length, granting_groups, invalid_field,
 };
-use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::journal::{AuditEventBuilder, Journal, text_in_event};
 use crate::apply::workflow::review::groups_if_asked_from_below;
 use crate::audit::AuditAction;
 use crate::comment::Comment;
@@ -45,7 +45,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &AddComment
     let mut event = AuditEventBuilder::new(AuditAction::RequestCommented, caller.principal(), &request.namespace)
         .caller(&caller, granting_groups(&caller.actor, Action::ReadPublished, &lineage))
         .for_request(&request)
-        .comment(Some(&command.text));
+        .comment(Some(&text_in_event(context, caller.principal(), &command.text)));
     if let Some(key) = &command.key {
         event = event.key(key);
     }

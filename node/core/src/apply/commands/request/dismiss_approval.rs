@@ -3,9 +3,10 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, check_length, granting_groups, invalid_field};
-use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::audit::AuditAction;
+use crate::audit::wording::DISMISSAL;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::DismissApproval;
 use crate::publish_request::{RequestState, StepKind};
@@ -52,7 +53,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DismissApp
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, caller.principal(), &request.namespace)
         .caller(&caller, granting_groups(&caller.actor, action, &lineage))
         .for_request(&request)
-        .comment(Some(&format!("dismissed the approval of {person}{reason}")));
+        .comment(Some(&format!("{DISMISSAL}{}{reason}", name_in_event(context, &person))));
     let mut journal = Journal::new(context);
     journal.record_event(event);
     if request.state == RequestState::Approved {

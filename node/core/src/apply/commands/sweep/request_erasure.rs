@@ -4,11 +4,14 @@ use std::collections::BTreeMap;
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, authorize, invalid_field, load_retained_version};
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, authorize, invalid_field, load_retained_version, new_request_id,
+};
 use crate::apply::governance::enact::check_erasable;
 use crate::apply::governance::request::open_governance_request;
 use crate::apply::journal::Journal;
-use crate::audit::AuditEvent;
+use crate::audit::{AuditEvent, AuditKind, step_text};
+use crate::cluster_version::Feature;
 use crate::erasure::{ErasedText, Erasure, ErasureTarget, text_digest};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::outcome::{Outcome, Rejection};
@@ -58,7 +61,7 @@ fn summarize(targets: &[ErasureTarget]) -> String {
     let named = targets.iter().take(MAX_SUMMARIZED_TARGETS).map(ToString::to_string);
     let rest = targets.len().checked_sub(MAX_SUMMARIZED_TARGETS).filter(|it| *it > 0);
     let parts: Vec<String> = named.chain(rest.map(|count| format!("{count} more"))).collect();
-    format!("erase every copy of {}", parts.join(" and "))
+    format!("{}{}", Erasure::SUMMARY_START, parts.join(" and "))
 }
 
 struct Resolver<'c, 'v, V: StateView> {
@@ -82,18 +85,16 @@ impl<V: StateView> Resolver<'_, '_, V> {
             ErasureTarget::Reason { request_id } => {
                 let request = self.load_request(request_id)?;
                 let is_written = request.spec().is_some() || request.is_admin_recovery();
-                self.add_text(request.reason().filter(|_| is_written), Some(request_id))
+                self.add_text(request.reason().filter(|_| is_written), Some(request_id))?
             }
             ErasureTarget::Step { request_id, index } => {
                 let request = self.load_request(request_id)?;
-                let comment = request.steps.get(*index).and_then(|it| it.comment.as_deref());
-                let is_activation = request.activates().is_some();
-                let comment = if is_activation {
-                    comment.and_then(without_own_words)
-                } else {
-                    comment
+                let text = match request.steps.get(*index) {
+                    Some(step) if self.context.has(Feature::EventDetails) => step_text(&request, step),
+                    Some(step) => legacy::step_text(&request, step),
+                    None => None,
                 };
-                self.add_text(comment, Some(request_id))
+                self.add_text(text, Some(request_id))?
             }
             ErasureTarget::Comment { request_id, number } => {
                 self.load_request(request_id)?;
@@ -158,44 +159,99 @@ impl<V: StateView> Resolver<'_, '_, V> {
         };
         let namespace = row.namespace_within(view, self.scope).map_err(ApplyError::Storage)?;
         let text = row.texts_mut().pop().cloned();
-        let text = text.filter(|_| namespace.is_some());
-        let text = text.as_deref();
-        let text = if let Row::Event(_) = row {
-            text.and_then(without_own_words)
-        } else {
-            text
+        let Some(whole) = text.filter(|_| namespace.is_some()) else {
+            return Ok(false);
         };
-        Ok(self.add_text(text, row.request_id()))
+        let text = if let Row::Event(event) = &row {
+            self.event_text(event, &whole)?
+        } else {
+            Some(whole)
+        };
+        self.add_text(text.as_deref(), row.request_id())
     }
 
-    fn add_text(&mut self, text: Option<&str>, request_id: Option<&RequestId>) -> bool {
-        let text = text.filter(|it| !is_marker(it));
-        self.erasure.texts.extend(text.map(|text| ErasedText {
+    /// Returns the part of an event's `comment` that can be erased. The words that say what has happened stay.
+    fn event_text(&self, event: &AuditEvent, comment: &str) -> ApplyResult<Option<String>, V> {
+        if !self.context.has(Feature::EventDetails) {
+            return Ok(legacy::without_own_words(comment).map(str::to_owned));
+        }
+        let detail = event.detail();
+        // A comment from an earlier cluster version may imitate a dismissal. The request then has the same comment.
+        if detail.kind == AuditKind::ApprovalDismissed
+            && let Some(workflow) = &event.workflow
+        {
+            let comments = self
+                .context
+                .view
+                .comments(&workflow.request_id)
+                .map_err(ApplyError::Storage)?;
+            if comments
+                .iter()
+                .any(|written| written.at == event.time && written.text == comment)
+            {
+                return Ok(Some(comment.to_owned()));
+            }
+        }
+        Ok(detail.text.or(detail.note))
+    }
+
+    fn add_text(&mut self, text: Option<&str>, request_id: Option<&RequestId>) -> ApplyResult<bool, V> {
+        let Some(text) = text else { return Ok(false) };
+        if self.is_marker(text)? {
+            return Ok(false);
+        }
+        self.erasure.texts.push(ErasedText {
             digest: text_digest(text),
             request_id: request_id.cloned(),
-        }));
-        text.is_some()
+        });
+        Ok(true)
+    }
+
+    /// Whether `text` is what an erasure leaves in a request. Erasing this erasure's own marker would never end.
+    fn is_marker(&self, text: &str) -> ApplyResult<bool, V> {
+        if !self.context.has(Feature::EventDetails) {
+            return Ok(legacy::is_marker(text));
+        }
+        let named = text.strip_prefix("[erased by ").and_then(|rest| rest.strip_suffix(']'));
+        let Some(id) = named.and_then(|id| RequestId::parse(id).ok()) else {
+            return Ok(false);
+        };
+        let request = self.context.view.request(&id).map_err(ApplyError::Storage)?;
+        Ok(id == new_request_id(self.context)? || request.is_some_and(|request| request.erasure().is_some()))
     }
 }
 
-/// The part of an event's comment that a person wrote. What the nodes put before it says what has happened.
-fn without_own_words(comment: &str) -> Option<&str> {
-    let starts = ["to version ", "dismissed the approval of ", "activates ", "rollout: "];
-    let outcome = comment
-        .strip_prefix("rollout ")
-        .and_then(|it| it.split_once(": revision "));
-    let rest = starts.iter().find_map(|start| comment.strip_prefix(start));
-    match rest.or(outcome.map(|(_, rest)| rest)) {
-        Some(rest) => rest.split_once(": ").map(|(_, quoted)| quoted),
-        None => Some(comment),
-    }
-}
+/// The rules before [`Feature::EventDetails`]. They go by a text alone, and so take a person's first words for the nodes'.
+mod legacy {
+    use crate::publish_request::{PublishRequest, Step};
 
-/// Whether `text` is what an erasure has left.
-fn is_marker(text: &str) -> bool {
-    let rest = ["[erased by pr-", "[erased in evt_"]
-        .iter()
-        .find_map(|start| text.strip_prefix(start));
-    let number = rest.and_then(|it| it.strip_suffix(']'));
-    number.is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_'))
+    pub(super) fn step_text<'a>(request: &PublishRequest, step: &'a Step) -> Option<&'a str> {
+        let comment = step.comment.as_deref()?;
+        if request.activates().is_some() {
+            without_own_words(comment)
+        } else {
+            Some(comment)
+        }
+    }
+
+    pub(super) fn without_own_words(comment: &str) -> Option<&str> {
+        let starts = ["to version ", "dismissed the approval of ", "activates ", "rollout: "];
+        let outcome = comment
+            .strip_prefix("rollout ")
+            .and_then(|it| it.split_once(": revision "));
+        let rest = starts.iter().find_map(|start| comment.strip_prefix(start));
+        match rest.or(outcome.map(|(_, rest)| rest)) {
+            Some(rest) => rest.split_once(": ").map(|(_, quoted)| quoted),
+            None => Some(comment),
+        }
+    }
+
+    /// Whether `text` is what an erasure has left.
+    pub(super) fn is_marker(text: &str) -> bool {
+        let rest = ["[erased by pr-", "[erased in evt_"]
+            .iter()
+            .find_map(|start| text.strip_prefix(start));
+        let number = rest.and_then(|it| it.strip_suffix(']'));
+        number.is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_'))
+    }
 }

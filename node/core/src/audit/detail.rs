@@ -1,0 +1,292 @@
+//! Derives what an audit event records from its hashed fields. Nothing else reads the sentences in a comment.
+//!
+//! The action, the actor and the workflow decide first. A comment is parsed only where they show that the nodes began it,
+//! or where [`super::wording`] keeps people from imitating them. An erasure removes the `text` or `note` that is found
+//! here, so changing either for an existing sentence needs a new cluster version.
+
+use serde::{Deserialize, Serialize};
+
+use super::kind::AuditKind;
+use super::wording::{DISMISSAL, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name};
+use super::{AuditAction, AuditEvent, AuditWorkflow};
+use crate::erasure::Erasure;
+use crate::ids::Timestamp;
+use crate::principal::Principal;
+use crate::publish_request::{Operation, PublishRequest, Step, StepKind};
+
+/// How the nodes begin their remarks on a request. Whatever follows the separator is a cause.
+const REMARKS: [(&str, AuditKind); 6] = [
+    ("returned to review", AuditKind::RequestReopened),
+    ("people wrote this change in Git", AuditKind::PullRequestWritersFound),
+    ("expired at ", AuditKind::RequestExpired),
+    (
+        "it has expired and cannot be taken back",
+        AuditKind::RequestExpiryFailed,
+    ),
+    ("the standby change cannot be activated", AuditKind::StandbyBlocked),
+    ("the standby change can be activated again", AuditKind::StandbyUnblocked),
+];
+
+/// What an event records, with the facts that its other members lack. It is neither stored nor hashed.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct AuditDetail {
+    pub kind: AuditKind,
+    /// The part of the comment that a person wrote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// A cause or summary that the nodes or the operator wrote.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub note: Option<String>,
+    /// The ID of the attestation, if an erasure has removed the end of the comment or all of it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub erased_in: Option<String>,
+    /// The person whose approval was dismissed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub approver: Option<Principal>,
+    /// The version that an instant rollback restored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub to_version: Option<u64>,
+    /// For the outcome of a rollout, the log index of the publish.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub revision: Option<u64>,
+    /// For the outcome of a rollout: `projection NAME`, `watch` or `HTTP readers`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub target: Option<String>,
+    /// For the outcome of a rollout, when it ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended_at: Option<Timestamp>,
+    /// For an attestation, the ID of the event whose comment was erased.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub erased_event: Option<String>,
+    /// The number of copies that a finished erasure or re-encryption had to leave.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remaining_copies: Option<u64>,
+}
+
+impl AuditDetail {
+    fn new(kind: AuditKind) -> Self {
+        Self {
+            kind,
+            ..Self::default()
+        }
+    }
+
+    fn with_text(kind: AuditKind, text: Option<&str>) -> Self {
+        Self {
+            text: text.map(str::to_owned),
+            ..Self::new(kind)
+        }
+    }
+
+    fn with_note(kind: AuditKind, note: Option<&str>) -> Self {
+        Self {
+            note: note.map(str::to_owned),
+            ..Self::new(kind)
+        }
+    }
+
+    /// Takes the whole comment for the words of the event's actor.
+    fn from_actor(kind: AuditKind, event: &AuditEvent) -> Self {
+        if is_system(&event.actor.principal) {
+            Self::with_note(kind, event.comment.as_deref())
+        } else {
+            Self::with_text(kind, event.comment.as_deref())
+        }
+    }
+}
+
+impl AuditEvent {
+    /// Says what this event records.
+    pub fn detail(&self) -> AuditDetail {
+        let specific = match &self.workflow {
+            Some(workflow) => request_event(self, workflow),
+            None => direct_event(self),
+        };
+        let mut detail = specific.unwrap_or_else(|| AuditDetail::from_actor(AuditKind::named_after(self.action), self));
+        // Anyone can type a marker, but only an erasure leaves an event that no longer has its hash.
+        if let Some((index, seq)) = self.erased_in() {
+            let attestation_id = Self::format_id(index, seq);
+            let marker = Self::erasure_marker(&attestation_id);
+            detail.text = detail.text.filter(|text| *text != marker);
+            detail.note = detail.note.filter(|note| *note != marker);
+            detail.erased_in = Some(attestation_id);
+        }
+        detail
+    }
+}
+
+/// Returns the comment of a step without the words that the nodes put before it.
+pub(crate) fn step_text<'a>(request: &PublishRequest, step: &'a Step) -> Option<&'a str> {
+    let comment = step.comment.as_deref()?;
+    if step.kind == StepKind::Published && request.activates().is_some() {
+        after_own_words(comment)
+    } else if step.kind == StepKind::Withdrawn {
+        Some(comment.strip_prefix(QUOTE).unwrap_or(comment))
+    } else {
+        Some(comment)
+    }
+}
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "every other event is what its action says"
+)]
+fn request_event(event: &AuditEvent, workflow: &AuditWorkflow) -> Option<AuditDetail> {
+    let comment = event.comment.as_deref();
+    let is_by_nodes = event.actor.principal == Principal::nodes();
+    Some(match event.action {
+        AuditAction::RequestSubmitted if is_by_nodes => {
+            AuditDetail::with_text(AuditKind::AdminRecoveryRequested, comment)
+        }
+        AuditAction::RequestSubmitted if workflow.operation == Some(Operation::Govern) => governance_request(comment?),
+        AuditAction::RequestApproved if is_by_nodes => AuditDetail::new(AuditKind::PullRequestVerified),
+        AuditAction::RequestSuperseded => AuditDetail::with_note(AuditKind::RequestSuperseded, comment),
+        AuditAction::RequestWithdrawn => withdrawal(comment?)?,
+        AuditAction::RequestCommented => remark(event, comment?)?,
+        AuditAction::ConfigPublished if workflow.terms.standby.is_some() => {
+            AuditDetail::with_text(AuditKind::StandbyActivated, comment.and_then(after_own_words))
+        }
+        AuditAction::ConfigRolledBack if is_by_nodes => AuditDetail::new(AuditKind::RequestExpired),
+        AuditAction::ConfigRolledBack => AuditDetail::from_actor(AuditKind::RequestUndone, event),
+        AuditAction::EntryDescribed if event.resource.key.is_none() => {
+            AuditDetail::from_actor(AuditKind::ErasureStarted, event)
+        }
+        _ => return None,
+    })
+}
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "every other event is what its action says"
+)]
+fn direct_event(event: &AuditEvent) -> Option<AuditDetail> {
+    let comment = event.comment.as_deref()?;
+    let is_by_system = is_system(&event.actor.principal);
+    Some(match event.action {
+        AuditAction::NamespaceUpdated if is_by_system => rollout_outcome(comment).or_else(|| rollout_move(comment))?,
+        AuditAction::NamespaceUpdated => rollout_decision(comment)?,
+        AuditAction::ConfigRolledBack if is_by_system => AuditDetail::from_actor(AuditKind::ConfigWriteUndone, event),
+        AuditAction::ConfigRolledBack => instant_rollback(comment)?,
+        AuditAction::DraftDeleted if is_by_system => AuditDetail::new(AuditKind::DraftErased),
+        AuditAction::EntryDescribed if is_by_system => end_of_sweep(AuditKind::ReencryptionFinished, comment),
+        AuditAction::EntryDescribed if event.resource.key.is_none() => AuditDetail::new(AuditKind::ReencryptionStarted),
+        AuditAction::StampKeyRegistered if comment.contains(" retired by ") => {
+            AuditDetail::from_actor(AuditKind::StampKeyRetired, event)
+        }
+        _ => return None,
+    })
+}
+
+/// The nodes write the reason of a governance request, as a summary of its change.
+fn governance_request(summary: &str) -> AuditDetail {
+    let kind = if summary.starts_with(Erasure::SUMMARY_START) {
+        AuditKind::ErasureRequested
+    } else {
+        AuditKind::RequestSubmitted
+    };
+    AuditDetail::with_note(kind, Some(summary))
+}
+
+fn withdrawal(comment: &str) -> Option<AuditDetail> {
+    if let Some(text) = comment.strip_prefix(QUOTE) {
+        return Some(AuditDetail::with_text(AuditKind::RequestWithdrawn, Some(text)));
+    }
+    let is_replaced = REPLACEMENTS.into_iter().any(|start| comment.starts_with(start));
+    is_replaced.then(|| AuditDetail::with_note(AuditKind::RequestReplaced, Some(comment)))
+}
+
+/// Tells apart the events that share the action `request.commented`.
+fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
+    if let Some(text) = comment.strip_prefix(QUOTE) {
+        return Some(AuditDetail::with_text(AuditKind::RequestCommented, Some(text)));
+    }
+    if !is_system(&event.actor.principal) {
+        return dismissal(comment);
+    }
+    if event.attested_hashes().is_some() {
+        return Some(AuditDetail {
+            erased_event: comment.strip_prefix("erased the comment of ").map(str::to_owned),
+            ..AuditDetail::new(AuditKind::ErasureAttested)
+        });
+    }
+    if event.actor.principal == Principal::operator() {
+        return rollout_outcome(comment);
+    }
+    if comment.starts_with(Erasure::FINISHED) {
+        return Some(end_of_sweep(AuditKind::ErasureFinished, comment));
+    }
+    match REMARKS.into_iter().find(|(start, _)| comment.starts_with(*start)) {
+        Some((_, kind)) => Some(AuditDetail::with_note(kind, after_own_words(comment))),
+        None => rollout_outcome(comment),
+    }
+}
+
+fn dismissal(comment: &str) -> Option<AuditDetail> {
+    let name = own_words(comment).strip_prefix(DISMISSAL)?;
+    Some(AuditDetail {
+        approver: Some(unescape_name(name)?),
+        ..AuditDetail::with_text(AuditKind::ApprovalDismissed, after_own_words(comment))
+    })
+}
+
+fn instant_rollback(comment: &str) -> Option<AuditDetail> {
+    let version = own_words(comment).strip_prefix("to version ")?;
+    Some(AuditDetail {
+        to_version: version.parse().ok(),
+        ..AuditDetail::with_text(AuditKind::ConfigRolledBack, after_own_words(comment))
+    })
+}
+
+fn end_of_sweep(kind: AuditKind, comment: &str) -> AuditDetail {
+    AuditDetail {
+        remaining_copies: after_own_words(comment).unwrap_or("0").parse().ok(),
+        ..AuditDetail::new(kind)
+    }
+}
+
+/// Reads `rollout RESULT: revision INDEX, TARGET, at TIME: CAUSE`.
+fn rollout_outcome(comment: &str) -> Option<AuditDetail> {
+    let (result, rest) = comment.strip_prefix("rollout ")?.split_once(": revision ")?;
+    let (revision, rest) = rest.split_once(", ")?;
+    let (target, rest) = rest.split_once(", at ")?;
+    let kind = AuditKind::from(format!("rollout.{result}"));
+    Some(AuditDetail {
+        revision: revision.parse().ok(),
+        target: Some(target.to_owned()),
+        ended_at: Timestamp::parse(own_words(rest)).ok(),
+        ..AuditDetail::with_note(kind, after_own_words(rest))
+    })
+}
+
+fn rollout_move(comment: &str) -> Option<AuditDetail> {
+    let description = comment.strip_prefix("rollout: ")?;
+    let kind = if description.starts_with("holding back ") {
+        AuditKind::RolloutHeldBack
+    } else {
+        AuditKind::RolloutMoved
+    };
+    Some(AuditDetail::with_note(kind, after_own_words(description)))
+}
+
+fn rollout_decision(comment: &str) -> Option<AuditDetail> {
+    let description = comment.strip_prefix("rollout: ")?;
+    let rest = after_own_words(description);
+    Some(if description.starts_with("holding back ") {
+        // The rest is `aborted by NAME: TEXT`.
+        AuditDetail::with_text(AuditKind::RolloutStopped, rest.and_then(after_own_words))
+    } else if description.starts_with("asked to skip ahead ") {
+        AuditDetail::with_text(AuditKind::RolloutSkipRequested, rest)
+    } else {
+        AuditDetail::with_text(AuditKind::RolloutPromoted, rest)
+    })
+}
+
+fn own_words(sentence: &str) -> &str {
+    sentence.split_once(SEPARATOR).map_or(sentence, |(words, _)| words)
+}
+
+fn after_own_words(sentence: &str) -> Option<&str> {
+    sentence.split_once(SEPARATOR).map(|(_, rest)| rest)
+}
