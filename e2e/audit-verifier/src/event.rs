@@ -8,6 +8,7 @@ use sha2::{Digest as _, Sha256};
 use super::json::{self, Members as _};
 use super::pull_request::PullRequest;
 use super::terms::Terms;
+use super::vocabulary;
 
 pub(super) const NODES: &str = "user:system:confman-node";
 
@@ -34,6 +35,8 @@ pub(super) struct Event {
     pub(super) position: Position,
     /// SHA-256 over the canonical form of everything but `hash`.
     pub(super) computed_hash: String,
+    /// False if it has a member, action, state or term of a later release.
+    pub(super) is_known: bool,
     pub(super) action: String,
     pub(super) principal: String,
     /// The login's name, if it differs from the principal.
@@ -120,6 +123,13 @@ impl Event {
         self.position.time.as_ref()?.parse().ok()
     }
 
+    /// Whether the nodes close an expired request that has nothing left to restore. An export has no `detail`, and only
+    /// the first words tell this from their other comments.
+    pub(super) fn closes_expired_request(&self) -> bool {
+        let comment = self.comment.as_deref().unwrap_or_default();
+        self.action == "request.commented" && self.principal == NODES && comment.starts_with("expired at ")
+    }
+
     fn from_json(mut line: Value) -> Result<Self, String> {
         let position = Position::from_json(&line)?;
         if position.time.is_none() {
@@ -137,6 +147,7 @@ impl Event {
         }
         Ok(Self {
             position,
+            is_known: vocabulary::is_known("", &line),
             action: line.text("action")?,
             principal,
             login,

@@ -2,7 +2,8 @@
 //! code with the product, so that a bug there is not repeated here.
 //!
 //! `verify` parses each line (`event`), checks the hash chain (`chain`, `erasures`), and checks versions and approvals
-//! (`rules`, `approvals`, `undo`, `standby`, `versions`).
+//! (`rules`, `approvals`, `undo`, `standby`, `versions`). What a later release has added is only hashed (`vocabulary`,
+//! `uncertainty`).
 
 mod approvals;
 mod chain;
@@ -13,8 +14,10 @@ mod pull_request;
 mod rules;
 mod standby;
 mod terms;
+mod uncertainty;
 mod undo;
 mod versions;
+mod vocabulary;
 
 use std::io::{self, BufRead, Read as _};
 
@@ -22,6 +25,7 @@ use self::chain::Chain;
 use self::erasures::Erasures;
 use self::event::{Event, Line, Position};
 use self::rules::Rules;
+use self::uncertainty::Uncertainty;
 
 const MAX_LINE_BYTES: usize = 1 << 20;
 /// Further objections are only counted.
@@ -60,9 +64,22 @@ pub struct Report {
     pub unreviewed: u64,
     /// Number of changes that could not be checked, because their request or an erased approval is hidden.
     pub unjudged: u64,
+    /// Number of events that were only hashed, because they have something unknown or depend on an event that has.
+    pub only_hashed: u64,
     /// The first 100 violations.
     pub objections: Vec<Objection>,
     pub more_objections: u64,
+}
+
+impl Report {
+    /// Returns 1 for a violation, 8 if there is none but the verification is incomplete, and otherwise 0.
+    pub fn exit_code(&self) -> u8 {
+        match (self.objections.is_empty(), self.only_hashed) {
+            (false, _) => 1,
+            (true, 0) => 0,
+            (true, _) => 8,
+        }
+    }
 }
 
 /// Reads an export and reports its violations; with `anchor`, also checks that the export contains that head.
@@ -108,6 +125,7 @@ struct Verifier {
     chain: Chain,
     erasures: Erasures,
     rules: Rules,
+    uncertainty: Uncertainty,
     report: Report,
 }
 
@@ -143,9 +161,7 @@ impl Verifier {
             Ok(Line::Event(event)) => {
                 self.check_hash(event);
                 self.check_link(&event.position, anchor);
-                for what in self.rules.check_event(event) {
-                    self.add_objection(format!("{}: {what}", event.position.id));
-                }
+                self.check_rules(event);
             }
             Ok(Line::End { count, hidden, hash }) => {
                 self.report.has_end = true;
@@ -164,8 +180,26 @@ impl Verifier {
         }
     }
 
+    fn check_rules(&mut self, event: &Event) {
+        if self.uncertainty.affects(event) {
+            self.uncertainty.add(event, self.rules.unfinished_request());
+            self.rules.on_skipped_event();
+            self.report.only_hashed += 1;
+            return;
+        }
+        for what in self.rules.check_event(event) {
+            self.add_objection(format!("{}: {what}", event.position.id));
+        }
+    }
+
     fn check_hash(&mut self, event: &Event) {
-        if let Some(what) = self.erasures.check_attestation(event, self.rules.erasure_scope(event)) {
+        // If the rules cannot tell whether an erasure was approved, its attestations must still have the right hashes.
+        let scope = if self.uncertainty.affects(event) {
+            Some(event.namespace.as_str())
+        } else {
+            self.rules.erasure_scope(event)
+        };
+        if let Some(what) = self.erasures.check_attestation(event, scope) {
             self.add_objection(what);
         }
         if event.computed_hash != event.position.hash && !self.erasures.await_attestation(self.line_number, event) {

@@ -9,7 +9,8 @@ use anyhow::Context as _;
 use clap::Parser;
 use confman_audit_verifier::{Anchor, Report, verify};
 
-/// Verifies the chain, the versions and the approvals of an export.
+/// Verifies the chain, the versions and the approvals of an export. Exits with 1 for a violation, and with 8 if events of
+/// a later release could only be hashed.
 #[derive(Debug, Parser)]
 struct Arguments {
     /// The export, or `-` for standard input.
@@ -23,7 +24,7 @@ fn main() -> anyhow::Result<ExitCode> {
     let arguments = Arguments::parse();
     let report = verify(open(&arguments.file)?, arguments.head.as_ref())?;
     print_report(&report)?;
-    Ok(ExitCode::from(u8::from(!report.objections.is_empty())))
+    Ok(ExitCode::from(report.exit_code()))
 }
 
 fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
@@ -52,6 +53,14 @@ fn print_report(report: &Report) -> io::Result<()> {
         report.judged, report.unreviewed, report.unjudged
     )?;
     writeln!(out, "head: {}:{}", report.events, report.hash)?;
+    if report.only_hashed > 0 {
+        let reason = "they have or depend on something that this release does not know";
+        writeln!(
+            out,
+            "incomplete: {} events were only hashed; {reason}",
+            report.only_hashed
+        )?;
+    }
     if !report.has_end {
         writeln!(out, "there is no last line: truncation cannot be excluded")?;
     }

@@ -110,7 +110,13 @@ impl Rules {
     }
 
     pub(super) fn on_hidden_event(&mut self, index: u64) {
-        (self.has_hidden, self.last_hidden_index) = (true, index);
+        self.has_hidden = true;
+        self.last_hidden_index = index;
+        self.on_skipped_event();
+    }
+
+    /// Forgets the change set or undo in progress, because it may continue in events that the rules skip.
+    pub(super) fn on_skipped_event(&mut self) {
         self.undos.on_hidden_event();
         self.set = None;
     }

@@ -88,8 +88,7 @@ impl UndoTracker {
         violations: &mut Vec<String>,
     ) {
         let id = &workflow.request_id;
-        let closes = event.principal == NODES && event.comment.as_ref().is_some_and(|it| it.starts_with("expired at "));
-        let Some(published) = self.published.get_mut(id).filter(|_| closes) else {
+        let Some(published) = self.published.get_mut(id).filter(|_| event.closes_expired_request()) else {
             return;
         };
         published.forget_replaced_keys(versions);

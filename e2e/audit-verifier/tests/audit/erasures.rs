@@ -72,7 +72,7 @@ fn comment(world: &mut World, text: &str) {
     world.apply(Command::AddComment(command)).expect("a comment");
 }
 
-fn erased() -> World {
+pub(crate) fn erased() -> World {
     let (mut world, request_id) = (leaked(), request_id("r1"));
     let target = ErasureTarget::Reason { request_id };
     world.erase("/payments", target).expect("an erasure");

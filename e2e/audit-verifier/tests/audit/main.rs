@@ -6,12 +6,13 @@ mod erasures;
 mod pull_requests;
 mod temporary;
 mod undo;
+mod unknown;
 mod workflows;
 
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
 use confman_audit_verifier::{Anchor, Report, verify};
 use confman_core::access::Role;
-use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::digest::Digest;
 use confman_core::ids::NamespacePath;
 use confman_testing::acts::any_history;
@@ -92,6 +93,7 @@ fn full_export() -> Vec<String> {
 
 fn assert_valid(report: &Report) {
     assert_eq!(report.objections, [], "nothing is wrong");
+    assert_eq!(report.only_hashed, 0, "every event is understood");
     assert!(report.has_end);
 }
 
@@ -177,6 +179,15 @@ fn documented_example_verifies_with_documented_hashes() {
     assert_eq!(third["hash"], Digest::of(canonical.as_bytes()).to_string());
     let fourth: Value = serde_json::from_str(&lines[3]).expect("a stub");
     assert_eq!(fourth["hidden"]["previousHash"], third["hash"]);
+}
+
+#[test]
+fn every_kind_is_documented() {
+    let page = include_str!("../../../../docs/reference/audit-format.md");
+    for kind in AuditKind::known() {
+        let is_action = serde_json::from_value::<AuditAction>(kind.to_string().into()).is_ok();
+        assert!(is_action || page.contains(&format!("`{kind}`")), "{kind}");
+    }
 }
 
 /// Edits or drops events (`change` returns `false` to drop), then renumbers and rechains them, so that only the rules
@@ -343,6 +354,7 @@ proptest! {
         let lines = export(&world, shown);
         let report = verify_lines(&lines, None);
         prop_assert_eq!(&report.objections, &[]);
+        prop_assert_eq!(report.only_hashed, 0);
         let reviewed_actions = [
             AuditAction::ConfigPublished,
             AuditAction::EntryDescribed,
