@@ -97,6 +97,7 @@ impl ChangeKind {
             | AuditAction::IdentityUpdated
             | AuditAction::ClusterGoverned
             | AuditAction::ApiKeyIssued
+            | AuditAction::Unknown
             | AuditAction::ApiKeyRevoked => Self::Governance,
         }
     }

@@ -299,6 +299,7 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         | AuditAction::IdentityUpdated
         | AuditAction::ClusterGoverned
         | AuditAction::ApiKeyIssued
+        | AuditAction::Unknown
         | AuditAction::ApiKeyRevoked
         | AuditAction::RequestCommented
         | AuditAction::DraftUpdated

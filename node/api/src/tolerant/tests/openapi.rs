@@ -98,7 +98,6 @@ fn read_as(schema: &str, json: &Value) -> Result<Value, String> {
         "ApiKeyPage" => read::<Page<crate::api_keys::ApiKeyView>>(json),
         "AuditPage" => Ok(json!([
             read::<Page<crate::audit::AuditEventView>>(json)?,
-            read::<Page<crate::audit::AuditEventWithDetail>>(json)?,
             read::<Page<crate::audit::AuditEventWithValues>>(json)?,
         ])),
         "AuditVerifyView" => read::<crate::audit::AuditVerifyView>(json),
