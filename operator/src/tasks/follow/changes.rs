@@ -42,7 +42,8 @@ pub(super) enum Impact {
 
 impl ChangeBatch {
     pub(super) fn add(&mut self, change: &ChangeView) {
-        self.is_cluster_wide |= change.action == AuditAction::ClusterGoverned;
+        // An action of a newer node may have changed anything.
+        self.is_cluster_wide |= matches!(change.action, AuditAction::ClusterGoverned | AuditAction::Unknown);
         if matches!(
             change.action,
             AuditAction::NamespaceCreated | AuditAction::NamespaceUpdated

@@ -149,7 +149,10 @@ impl ChangeStream<'_> {
             self.fan_out.schedule(&change.namespace);
         } else if matches!(
             change.action,
-            AuditAction::NamespaceUpdated | AuditAction::NamespaceReleased | AuditAction::NamespaceDeleted
+            AuditAction::NamespaceUpdated
+                | AuditAction::NamespaceReleased
+                | AuditAction::NamespaceDeleted
+                | AuditAction::Unknown
         ) {
             self.forget_projections(|object| self.is_target(object, change));
         }
