@@ -1,11 +1,10 @@
 // What an erasure names, and how to tell its requests and traces from others.
-import type { Comment, ErasureTarget, Namespace, PublishRequest } from "./api/types";
+import type { ErasureTarget, Namespace, PublishRequest } from "./api/types";
 import { ancestorsOf, isWithin, joinPath } from "./paths";
 
 const NODES = "user:system:confman-node";
-const FINISHED = /^the erasure has finished(?:; .*: (\d+))?$/;
 
-/** Lists have no targets, but the nodes write the reason of every governance request. */
+/** For titles only. Lists have no targets, but the nodes write the reason of every governance request. */
 export function isErasure({ operation, reason }: { operation: string; reason?: string | null }): boolean {
   return operation === "Govern" && reason?.startsWith("erase every copy of ") === true;
 }
@@ -13,12 +12,6 @@ export function isErasure({ operation, reason }: { operation: string; reason?: s
 /** False for what the nodes wrote, and for what an erasure has left. */
 export function isErasableText(text: string, author: string): boolean {
   return author !== NODES && !/^\[erased by pr-\d+\]$/.test(text);
-}
-
-/** Undefined until the nodes report the end. `inUse` counts the copies that they had to leave. */
-export function outcomeOf(comments: Comment[]): { at: string; inUse: number } | undefined {
-  const report = comments.find(({ author, comment }) => author === NODES && FINISHED.test(comment));
-  return report && { at: report.at, inUse: Number(FINISHED.exec(report.comment)?.[1] ?? 0) };
 }
 
 export function describeTarget(target: ErasureTarget): string {
@@ -35,6 +28,9 @@ export function describeTarget(target: ErasureTarget): string {
       return `the comment on step ${target.index} of request ${target.requestId}`;
     case "event":
       return `the comment of audit event ${target.id}`;
+    default:
+      // A newer node may know other kinds.
+      return JSON.stringify(target);
   }
 }
 

@@ -1,7 +1,8 @@
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 
+import { readAudit } from "./audit";
 import { api, dataOf } from "./client";
-import type { ErasureTarget, Schemas } from "./types";
+import type { ErasureTarget, PublishRequest, Schemas } from "./types";
 import { once } from "./writes";
 
 export type ErasurePlan = Schemas["ErasureView"];
@@ -25,6 +26,21 @@ export function useErasurePlan(erasure: Erasure | undefined): UseQueryResult<Era
     staleTime: Infinity,
     queryFn: () => post(erasure as Erasure, true),
   });
+}
+
+async function findEnd({ id, namespace, steps }: PublishRequest): Promise<Schemas["AuditEvent"] | null> {
+  const filter = { request: id, kind: "erasure.finished", from: steps[0]?.at };
+  let page: Schemas["AuditPage"] | undefined;
+  // A busy node may end a page before it has found anything.
+  do {
+    page = await readAudit(namespace, { ...filter, limit: "1", cursor: page?.pagination.nextCursor ?? undefined });
+  } while (page.items.length === 0 && page.pagination.nextCursor);
+  return page.items[0] ?? null;
+}
+
+/** The audit event with which the nodes ended an approved erasure, or null while it runs. */
+export function useErasureEnd(request: PublishRequest): UseQueryResult<Schemas["AuditEvent"] | null> {
+  return useQuery({ queryKey: ["workflow", "erasure-end", request.id], queryFn: () => findEnd(request) });
 }
 
 export function requestErasure(erasure: Erasure): Promise<ErasurePlan> {

@@ -6,7 +6,8 @@ import { useMutation } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { api, dataOf, fresh, hasStatus } from "../api/client";
+import { readAudit } from "../api/audit";
+import { api, dataOf, hasStatus } from "../api/client";
 import { allPages, MAX_PAGE, usePages } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { useLogin } from "../auth/login";
@@ -29,6 +30,7 @@ import { setQuery, urls, useQueryParameters } from "../urls";
 const FILTERS = [
   { name: "actor", label: "Actor", placeholder: "Name, as shown below" },
   { name: "action", label: "Action", list: "audit-actions" },
+  { name: "kind", label: "Kind", placeholder: "Such as rollout.failed" },
   { name: "key", label: "Key" },
   { name: "request", label: "Request" },
   { name: "from", label: "From", type: "datetime-local" },
@@ -93,6 +95,8 @@ const CSV_COLUMNS: Record<string, (event: Schemas["AuditEvent"]) => string | num
   Comment: ({ comment }) => comment,
   Event: ({ id }) => id,
   Settings: ({ settings }) => settingsSummary(settings),
+  Kind: ({ detail }) => detail?.kind,
+  Text: ({ detail }) => detail?.text,
 };
 
 export function AuditPage(): ReactNode {
@@ -101,10 +105,8 @@ export function AuditPage(): ReactNode {
   const namespace = parameters.get("namespace") ?? me.roles[0]?.namespace ?? "/";
   const filter = Object.fromEntries(FILTERS.map(({ name }) => [name, parameters.get(name) ?? undefined]));
   const path = { path: namespaceTarget(namespace) };
-  const read = async (limit: string, cursor?: string): Promise<Schemas["AuditPage"]> => {
-    const params = { path, query: { ...fresh(), ...filter, values: "true", limit, cursor } };
-    return (await dataOf(api.GET("/api/v1/audit/{path}", { params }))) as Schemas["AuditPage"];
-  };
+  const read = (limit: string, cursor?: string): Promise<Schemas["AuditPage"]> =>
+    readAudit(namespace, { ...filter, values: "true", limit, cursor });
   const events = usePages(["workflow", "audit", namespace, filter], (cursor) => read("50", cursor));
   const fileName = exportName("audit", namespace, filter);
   const exportingCsv = useMutation({
@@ -200,7 +202,7 @@ export function AuditPage(): ReactNode {
       ) : events.data.length === 0 ? (
         <Empty icon={LogIcon} title="No events match" />
       ) : (
-        <DataTable label="Events" head={["Time", "Action", "Actor", "Resource", "Details"]}>
+        <DataTable label="Events" head={["Time", "Kind", "Actor", "Resource", "Details"]}>
           {events.data.map((event) => (
             <EventRow key={event.id} event={event} isInherited={!isWithin(event.resource.namespace, namespace)} />
           ))}
@@ -243,8 +245,15 @@ function Verification(props: { fileName: string; result?: Schemas["AuditVerifyVi
   );
 }
 
+/** The nodes' own sentences are shown whole, since they say more than the detail does. */
+function commentOf({ comment, detail }: Schemas["AuditEvent"]): string | null | undefined {
+  if (detail?.kind === "request.commented" || detail?.kind === "request.withdrawn") return detail.text ?? comment;
+  return detail?.kind === "request.submitted" && detail.note ? plainLoosening(detail.note) : comment;
+}
+
 function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInherited: boolean }): ReactNode {
-  const { action, actor, resource, change, workflow, comment } = event;
+  const { action, actor, resource, change, workflow, detail } = event;
+  const comment = commentOf(event);
   const pull = workflow?.pullRequest;
   return (
     <tr>
@@ -252,7 +261,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
         <Moment at={event.time} />
       </td>
       <td>
-        <Label tone={ACTIONS[action]}>{action}</Label>
+        <Label tone={ACTIONS[action]}>{detail?.kind ?? action}</Label>
       </td>
       <td className="nowrap">
         {actorsOf(event).map((principal) => (
@@ -276,7 +285,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
         <div className="row">
           {workflow && <Link href={urls.request(workflow.requestId)}>{workflow.requestId.slice(0, 13)}</Link>}
           {change?.newVersion != null && <span className="muted">version {change.newVersion}</span>}
-          {action === "entry.described" && workflow && !resource.key && <span>started the erasure</span>}
+          {detail?.kind === "erasure.started" && <span>started the erasure</span>}
           {pull && (
             <span>
               {pull.approvals.length > 0 ? "approved in" : "no approval counts in"} pull request{" "}
@@ -285,11 +294,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
           )}
           {comment && (
             <span>
-              <Visible
-                text={
-                  action === "request.submitted" && workflow?.operation === "Govern" ? plainLoosening(comment) : comment
-                }
-              />
+              <Visible text={comment} />
             </span>
           )}
         </div>

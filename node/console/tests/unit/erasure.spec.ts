@@ -1,8 +1,8 @@
 import { expect, test } from "@playwright/test";
 
-import type { Comment, Namespace, PublishRequest } from "../../src/api/types";
+import type { Namespace, PublishRequest } from "../../src/api/types";
 import { changesOf } from "../../src/diff/changes";
-import { outcomeOf, widerScope } from "../../src/erasure";
+import { widerScope } from "../../src/erasure";
 import { subjectOf, titleOf } from "../../src/title";
 
 test("the wider scope is the nearest namespace that reaches every copy", () => {
@@ -15,14 +15,6 @@ test("the wider scope is the nearest namespace that reaches every copy", () => {
   expect(wider("/a/b", "/a/c", "/x")).toBe("/");
   expect(wider("/a", "/a/sealed")).toBe("/");
   expect(wider("/a/sealed", "/a/b")).toBe("/");
-});
-
-test("only the nodes can say that an erasure has finished", () => {
-  const outcome = (author: string, comment: string): unknown => outcomeOf([{ author, comment, at: "now" } as Comment]);
-  const [nodes, finished] = ["user:system:confman-node", "the erasure has finished"];
-  expect(outcome("user:dev/ada", finished)).toBeUndefined();
-  expect(outcome(nodes, finished)).toEqual({ at: "now", inUse: 0 });
-  expect(outcome(nodes, `${finished}; copies that stay because they are in use: 12`)).toEqual({ at: "now", inUse: 12 });
 });
 
 test("a reason cannot make a change pass for an erasure", () => {

@@ -2,8 +2,7 @@
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { useComments } from "../../api/comments";
-import { useErasurePlan } from "../../api/erasures";
+import { useErasureEnd, useErasurePlan } from "../../api/erasures";
 import { useNamespace } from "../../api/queries";
 import type { ErasureTarget, PublishRequest } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
@@ -11,24 +10,24 @@ import { isOpen } from "../../components/RequestState";
 import { Notice, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
-import { describeTarget, outcomeOf } from "../../erasure";
+import { describeTarget } from "../../erasure";
 import { capitalized } from "../../text";
 import { urls } from "../../urls";
 import { Plan } from "./Plan";
 
 function urlOf(target: ErasureTarget, namespace: string): string {
   if (target.kind === "version") return urls.history(target.namespace, target.key, target.version);
-  return target.kind === "event" ? urls.audit({ namespace }) : urls.request(target.requestId);
+  return "requestId" in target ? urls.request(target.requestId) : urls.audit({ namespace });
 }
 
 export function ErasureReview({ request }: { request: PublishRequest }): ReactNode {
-  const { id, namespace, state } = request;
+  const { namespace, state } = request;
   const targets = request.erasure?.targets ?? [];
   const isAdmin = useIsAdmin(useNamespace(namespace));
   const plan = useErasurePlan(isOpen(state) && isAdmin ? { namespace, targets } : undefined);
   return (
     <section className="stack" aria-label="Erasure">
-      {state === "Published" && <Progress id={id} />}
+      {state === "Published" && <Progress request={request} />}
       <h2>Erasure</h2>
       <ul className="panel list">
         {targets.map((target, index) => (
@@ -59,20 +58,19 @@ export function ErasureReview({ request }: { request: PublishRequest }): ReactNo
   );
 }
 
-function Progress({ id }: { id: string }): ReactNode {
-  const comments = useComments(id).data;
-  if (!comments) return null;
-  const outcome = outcomeOf(comments);
-  if (!outcome) return <Notice tone="info" title="The copies are being erased" />;
+function Progress({ request }: { request: PublishRequest }): ReactNode {
+  const end = useErasureEnd(request).data;
+  if (end === null) return <Notice tone="info" title="The copies are being erased" />;
+  // If the event cannot be read, as on nodes before 0.5.0, the timeline still shows the nodes' report.
+  if (!end?.detail) return null;
+  const inUse = end.detail.remainingCopies ?? 0;
   return (
-    <Notice tone={outcome.inUse > 0 ? "warning" : "success"} title="The erasure has finished">
+    <Notice tone={inUse > 0 ? "warning" : "success"} title="The erasure has finished">
       <p>
-        It ended <Time at={outcome.at} />. Each node then removes the bytes from its files; one that is down does so
-        when it returns. Older backups and copies outside Confman keep them, so rotate the secret.
+        It ended <Time at={end.time} />. Each node then removes the bytes from its files; one that is down does so when
+        it returns. Older backups and copies outside Confman keep them, so rotate the secret.
       </p>
-      {outcome.inUse > 0 && (
-        <p>Copies that stay because they are in use: {outcome.inUse}. Replace them, and erase again.</p>
-      )}
+      {inUse > 0 && <p>Copies that stay because they are in use: {inUse}. Replace them, and erase again.</p>}
     </Notice>
   );
 }
