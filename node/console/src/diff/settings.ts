@@ -73,8 +73,9 @@ function textOf(value: unknown, path: string[]): string | undefined {
   if (path.length > 2 && path[0] === "schema" && path[1] === "inline") return formatJson(value);
   if (typeof value === "boolean" && path[0] !== "schema") return value ? "Yes" : "No";
   if (path.join(".") === "workflow.approvers") {
-    const rule = value as { keys: string[]; subjects: string[]; count?: number };
-    return `${count(rule.count ?? 1, "approval")} from ${rule.subjects.join(" or ")} for ${rule.keys.join(", ")}`;
+    const { keys, subjects, count: needed = 1, ...others } = value as Schemas["ApproverRule"];
+    const rule = `${count(needed, "approval")} from ${subjects.join(" or ")} for ${keys.join(", ")}`;
+    return Object.keys(others).length > 0 ? `${rule} ${JSON.stringify(others)}` : rule;
   }
   return typeof value === "string" && value !== "" ? value : formatJson(value);
 }

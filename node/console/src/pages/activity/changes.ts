@@ -27,7 +27,8 @@ export function kindOf({ action, request, reason, keys }: Activity): [label: str
   if (action === "entry.described" && keys.length === 0) {
     return request ? ["Erasure", "danger"] : [reason ? "Re-encryption" : "Settings"];
   }
-  return [action === "entry.described" ? "Key settings" : "Settings"];
+  if (action === "entry.described") return ["Key settings"];
+  return [action === "namespace.updated" ? "Settings" : action];
 }
 
 /** Reverts a change that has no request. A key that was inherited becomes inherited again. */

@@ -5,13 +5,8 @@ import type { Namespace } from "../../api/types";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { isAhead } from "../../terms";
 import { localTime } from "../../text";
+import { freezeOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
-
-/** The field has no seconds. Dropping those of an untouched time would shorten the freeze, which needs approval. */
-function timeOf(typed: string, stored?: string | null): string | undefined {
-  if (stored && typed === localTime(stored)) return stored;
-  return typed ? new Date(typed).toISOString() : undefined;
-}
 
 export function Freeze({ namespace }: { namespace: Namespace }): ReactNode {
   const own = namespace.settings.governance.freeze;
@@ -27,11 +22,7 @@ export function Freeze({ namespace }: { namespace: Namespace }): ReactNode {
         until: localTime(freeze?.until ?? ""),
         reason: freeze?.reason ?? "",
       }}
-      toBody={({ isOn, from, until, reason }) => ({
-        freeze: isOn
-          ? { from: timeOf(from, freeze?.from), until: timeOf(until, freeze?.until), reason: reason || undefined }
-          : null,
-      })}
+      toBody={(input) => ({ freeze: input.isOn ? freezeOf(input, freeze) : null })}
     >
       {({ input, text, check }) => (
         <>

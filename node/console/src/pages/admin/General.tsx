@@ -7,21 +7,8 @@ import type { Namespace } from "../../api/types";
 import { ErrorAlert } from "../../components/states";
 import { urls } from "../../urls";
 import { deleteNamespace } from "./api";
+import { retentionOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
-
-/** Empty limits are inherited. */
-function retentionOf({
-  versions,
-  days,
-  allCopies,
-}: {
-  versions: string;
-  days: string;
-  allCopies: boolean;
-}): object | null {
-  if (!versions && !days && !allCopies) return null;
-  return { versions: Number(versions), days: Number(days), allCopies: allCopies || undefined };
-}
 
 export function General({ namespace }: { namespace: Namespace }): ReactNode {
   const { path, settings, managedBy, effective } = namespace;
@@ -53,13 +40,21 @@ export function General({ namespace }: { namespace: Namespace }): ReactNode {
         toBody={({ description, owner, inherit, ...limits }) => ({
           ...settings,
           description: description || null,
-          governance: { ...governance, owner: owner || null, inherit, historyRetention: retentionOf(limits) },
+          governance: {
+            ...governance,
+            owner: owner || null,
+            inherit,
+            historyRetention: retentionOf(limits, governance.historyRetention),
+          },
         })}
         toSpec={({ description, owner, inherit, ...limits }) => ({
           description: description || null,
           owner: owner || null,
           inherit,
-          historyRetention: JSON.stringify(limits) === JSON.stringify(retention) ? undefined : retentionOf(limits),
+          historyRetention:
+            JSON.stringify(limits) === JSON.stringify(retention)
+              ? undefined
+              : retentionOf(limits, governance.historyRetention),
         })}
       >
         {({ input, text, check }) => (

@@ -7,7 +7,8 @@ import { useLogin } from "../../auth/login";
 import { Notice } from "../../components/states";
 import { Name } from "../../components/Visible";
 import { urls } from "../../urls";
-import { type Form, ListEditor, options, subjectOf } from "./fields";
+import { type Form, ListEditor, options } from "./fields";
+import { subjectOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
 import { useSubjectHints } from "./subjects";
 
@@ -76,7 +77,7 @@ function Grants({ input, set }: Form<Input>): ReactNode {
       blank={{ subject: "", role: "viewer" }}
       onChange={(grants) => set({ grants })}
     >
-      {({ text, input: { subject } }) => (
+      {({ text, input: { subject, role } }) => (
         <>
           <TextInput
             aria-label="Subject"
@@ -87,7 +88,7 @@ function Grants({ input, set }: Form<Input>): ReactNode {
             inputWrapperOrder={["input", "description"]}
             {...text("subject")}
           />
-          <NativeSelect aria-label="Role" data={options(ROLES)} {...text("role")} />
+          <NativeSelect aria-label="Role" data={options(ROLES, role)} {...text("role")} />
         </>
       )}
     </ListEditor>

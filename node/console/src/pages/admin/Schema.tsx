@@ -18,7 +18,10 @@ import { SettingsForm } from "./SettingsForm";
 const SOURCES = { none: "No schema of its own", inline: "Written here", stored: "A stored schema" };
 const TEMPLATE = '{"type": "object", "properties": {}}';
 
-type Input = Record<"source" | "json" | "path" | "revision", string>;
+type Input = Record<"source" | "json" | "path" | "revision", string> & {
+  /** The stored reference, which may have members without a field. */
+  reference?: Schemas["SchemaReference"];
+};
 
 function inputOf(binding?: Schemas["SchemaBinding"] | null): Input {
   const inline = binding && "inline" in binding ? binding.inline : undefined;
@@ -28,11 +31,12 @@ function inputOf(binding?: Schemas["SchemaBinding"] | null): Input {
     json: inline?.includes("\n") ? inline : JSON.stringify(JSON.parse(inline ?? TEMPLATE), null, 2),
     path: stored?.path ?? "",
     revision: String(stored?.revision ?? 1),
+    reference: stored,
   };
 }
 
-function bindingOf({ source, json, path, revision }: Input): Schemas["SchemaBinding"] {
-  if (source === "stored") return { stored: { path, revision: Number(revision) } };
+function bindingOf({ source, json, path, revision, reference }: Input): Schemas["SchemaBinding"] {
+  if (source === "stored") return { stored: { ...reference, path, revision: Number(revision) } };
   const error = jsonError(json);
   if (error) throw new Error(`The schema is not JSON: ${error}`);
   return { inline: json.trim() };
@@ -59,7 +63,7 @@ export function Schema({ namespace }: { namespace: Namespace }): ReactNode {
             needs another admin's approval.
           </p>
           <div className="fields">
-            <NativeSelect label="Source" data={options(SOURCES)} {...text("source")} />
+            <NativeSelect label="Source" data={options(SOURCES, input.source)} {...text("source")} />
             {input.source === "stored" && (
               <>
                 <TextInput label="Path under /api/v1/schemas" placeholder={namespace.path} required {...text("path")} />

@@ -2,7 +2,7 @@ import { Checkbox, NativeSelect, TextInput } from "@mantine/core";
 import { useQuery } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
-import type { Namespace, Schemas } from "../../api/types";
+import type { Namespace } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
 import { shellCommand } from "../../commands";
 import { CodeBlock } from "../../components/CodeBlock";
@@ -13,6 +13,7 @@ import { Visible } from "../../components/Visible";
 import { capitalized } from "../../text";
 import { getWebhooks } from "./api";
 import { type Form, ListEditor, options } from "./fields";
+import { type WebhookInput, webhookOf } from "./inputs";
 import { KEEP } from "./manifest";
 import { SettingsForm } from "./SettingsForm";
 
@@ -21,16 +22,10 @@ const EVENTS = ["submitted", "commented", "approved", "rejected", "published", "
 const TONES: Record<string, string> = { healthy: "success", failing: "danger", gone: "danger" };
 const BLANK = { name: "", url: "", format: "generic", secret: "", recursive: false, values: "", isNew: true };
 
-type Input = typeof BLANK & Pick<Schemas["WebhookTarget"], "events" | "headers">;
-
-function targetOf({ name, url, format, secret, events, recursive, values, headers }: Input): Schemas["WebhookTarget"] {
-  return { name, url, format, secret, events, recursive, values: values ? values === "true" : undefined, headers };
-}
-
 export function Webhooks({ namespace }: { namespace: Namespace }): ReactNode {
   const { path, settings, managedBy } = namespace;
   const isAdmin = useIsAdmin(namespace);
-  const stored = (settings.webhooks ?? []).map((target): Input => ({
+  const stored = (settings.webhooks ?? []).map((target): WebhookInput => ({
     ...BLANK,
     ...target,
     // Nodes know only the file that the operator made from the Secret.
@@ -49,15 +44,15 @@ export function Webhooks({ namespace }: { namespace: Namespace }): ReactNode {
         namespace={namespace}
         subresource="webhooks"
         stored={{ targets: stored }}
-        toBody={({ targets }) => ({ webhooks: targets.map(targetOf) })}
+        toBody={({ targets }) => ({ webhooks: targets.map(webhookOf) })}
         toSpec={({ targets }) => ({
           webhooks: targets
-            .map(targetOf)
+            .map(webhookOf)
             .map(({ secret, ...rest }) => ({ ...rest, secretRef: secret ? { name: secret } : KEEP })),
         })}
       >
         {({ input, set }) => (
-          <ListEditor<Input>
+          <ListEditor<WebhookInput>
             noun="webhook"
             items={input.targets}
             blank={BLANK}
@@ -71,7 +66,7 @@ export function Webhooks({ namespace }: { namespace: Namespace }): ReactNode {
   );
 }
 
-function Target({ form, namespace }: { form: Form<Input>; namespace: Namespace }): ReactNode {
+function Target({ form, namespace }: { form: Form<WebhookInput>; namespace: Namespace }): ReactNode {
   const { input, set, text, check } = form;
   const keepsSecret = Boolean(namespace.managedBy) && !input.isNew;
   return (
@@ -84,7 +79,7 @@ function Target({ form, namespace }: { form: Form<Input>; namespace: Namespace }
         title="Lower-case letters, digits and dashes"
         {...text("name")}
       />
-      <NativeSelect label="Format" data={options(FORMATS)} {...text("format")} />
+      <NativeSelect label="Format" data={options(FORMATS, input.format)} {...text("format")} />
       <NativeSelect
         label="Old and new values"
         data={options({ "": "The cluster's default", true: "Included, except secrets", false: "Left out" })}
@@ -106,7 +101,7 @@ function Target({ form, namespace }: { form: Form<Input>; namespace: Namespace }
         onChange={(events) => set({ events })}
       >
         <div className="row choices">
-          {EVENTS.map((event) => (
+          {[...new Set([...EVENTS, ...(input.events ?? [])])].map((event) => (
             <Checkbox key={event} value={event} label={event} />
           ))}
         </div>
@@ -129,7 +124,7 @@ function Target({ form, namespace }: { form: Form<Input>; namespace: Namespace }
   );
 }
 
-function secretCommands({ path, managedBy }: Namespace, { secret, url }: Input): string {
+function secretCommands({ path, managedBy }: Namespace, { secret, url }: WebhookInput): string {
   const key = '"whsec_$(openssl rand -base64 24)"';
   const hasToken = url.includes("{secret}");
   const name = shellCommand([secret]);

@@ -2,9 +2,10 @@ import { Checkbox, NativeSelect, Textarea, TextInput } from "@mantine/core";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import type { Namespace, Schemas } from "../../api/types";
+import type { Namespace } from "../../api/types";
 import { urls } from "../../urls";
-import { type Form, linesOf, ListEditor, options, subjectOf } from "./fields";
+import { type Form, ListEditor, options } from "./fields";
+import { openChannels, type WorkflowInput, workflowInputOf, workflowOf } from "./inputs";
 import { SettingsForm } from "./SettingsForm";
 
 const CHOICES = [
@@ -31,75 +32,18 @@ const DURATION = {
   placeholder: "Inherited, or such as 1h",
 };
 
-/** An empty field is inherited. */
-interface Input extends Record<(typeof CHOICES)[number][0], string> {
-  isOwn: boolean;
-  minApprovers: string;
-  maxKeysPerRequest: string;
-  defaultUndoWindow: string;
-  maxUndoWindow: string;
-  approvers: { keys: string; subjects: string; count: string }[];
-}
-
-function inputOf({ settings }: Namespace): Input {
-  const own = settings.governance.workflow;
-  return {
-    isOwn: Boolean(own),
-    requireApproval: String(own?.requireApproval ?? ""),
-    minApprovers: String(own?.minApprovers ?? ""),
-    publish: own?.publish ?? "",
-    rollback: own?.rollback ?? "",
-    warnings: own?.warnings ?? "",
-    protectInherited: String(own?.protectInherited ?? ""),
-    channels: (["kubernetes", "http"] as const).filter((channel) => own?.channels?.[channel]).join(" "),
-    maxKeysPerRequest: String(own?.maxKeysPerRequest ?? ""),
-    defaultUndoWindow: own?.defaultUndoWindow ?? "",
-    autoUndo: String(own?.autoUndo ?? ""),
-    maxUndoWindow: own?.maxUndoWindow ?? "",
-    approvers: (own?.approvers ?? []).map(({ keys, subjects, count = 1 }) => ({
-      keys: keys.join("\n"),
-      subjects: subjects.join("\n"),
-      count: String(count),
-    })),
-  };
-}
-
-/** Keeps what the form has no field for, such as `pullRequests`. */
-function workflowOf(input: Input, { settings }: Namespace): Schemas["Workflow"] | null {
-  if (!input.isOwn) return null;
-  const { autoUndo, channels, protectInherited, requireApproval } = input;
-  const approvers = input.approvers.map(({ keys, subjects, count }) => ({
-    keys: linesOf(keys),
-    subjects: linesOf(subjects).map(subjectOf),
-    count: Number(count),
-  }));
-  return {
-    ...settings.governance.workflow,
-    requireApproval: requireApproval ? requireApproval === "true" : undefined,
-    minApprovers: Number(input.minApprovers) || undefined,
-    publish: input.publish || undefined,
-    rollback: input.rollback || undefined,
-    warnings: input.warnings || undefined,
-    protectInherited: protectInherited ? protectInherited === "true" : undefined,
-    channels: channels ? { kubernetes: channels.includes("kubernetes"), http: channels.includes("http") } : undefined,
-    maxKeysPerRequest: Number(input.maxKeysPerRequest) || undefined,
-    defaultUndoWindow: input.defaultUndoWindow || undefined,
-    autoUndo: autoUndo ? autoUndo === "true" : undefined,
-    maxUndoWindow: input.maxUndoWindow || undefined,
-    approvers: approvers.length > 0 ? approvers : undefined,
-  };
-}
-
 export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
   return (
     <SettingsForm
       namespace={namespace}
       subresource="workflow"
-      stored={inputOf(namespace)}
+      stored={workflowInputOf(namespace)}
       toBody={(input) => ({ workflow: workflowOf(input, namespace) })}
       toSpec={(input) => {
         const workflow = workflowOf(input, namespace);
-        return { workflow: workflow && { ...workflow, channels: workflow.channels && input.channels.split(" ") } };
+        return {
+          workflow: workflow && { ...workflow, channels: workflow.channels && openChannels(workflow.channels) },
+        };
       }}
     >
       {(form) => (
@@ -117,7 +61,7 @@ export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
   );
 }
 
-function Fields({ input, set, text }: Form<Input>): ReactNode {
+function Fields({ input, set, text }: Form<WorkflowInput>): ReactNode {
   return (
     <>
       <div className="fields">
@@ -131,10 +75,13 @@ function Fields({ input, set, text }: Form<Input>): ReactNode {
           <NativeSelect
             key={name}
             label={label}
-            data={options({
-              "": name === "requireApproval" && input.minApprovers ? "Required, as a number is set" : "Inherited",
-              ...choices,
-            })}
+            data={options(
+              {
+                "": name === "requireApproval" && input.minApprovers ? "Required, as a number is set" : "Inherited",
+                ...choices,
+              },
+              input[name],
+            )}
             {...text(name)}
           />
         ))}

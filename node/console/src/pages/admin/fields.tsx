@@ -24,17 +24,10 @@ export function formOf<Input>(input: Input, onChange: (input: Input) => void): F
   };
 }
 
-export function options(labels: Record<string, string>): { value: string; label: string }[] {
-  return Object.entries(labels).map(([value, label]) => ({ value, label }));
-}
-
-export function linesOf(text: string): string[] {
-  return text.split("\n").flatMap((line) => line.trim() || []);
-}
-
-/** The console shows users without `user:`, so it accepts them that way too. */
-export function subjectOf(text: string): string {
-  return text.includes(":") ? text.trim() : `user:${text.trim()}`;
+/** A `selected` value without a label comes from a newer node. It is listed too, or the first option would pass for it. */
+export function options(labels: Record<string, string>, selected?: string): { value: string; label: string }[] {
+  const known = Object.entries(labels).map(([value, label]) => ({ value, label }));
+  return selected === undefined || selected in labels ? known : [...known, { value: selected, label: selected }];
 }
 
 interface ListProps<Item> {

@@ -3,7 +3,7 @@ import { useMemo } from "react";
 
 import { useNamespaces, useRequests } from "../../api/queries";
 import { useLogin } from "../../auth/login";
-import { subjectOf } from "./fields";
+import { subjectOf } from "./inputs";
 
 const MAX_TYPOS = 2;
 

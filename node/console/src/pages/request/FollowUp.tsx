@@ -9,6 +9,7 @@ import { kubectlRevert } from "../../commands";
 import { GuardedButton } from "../../components/GuardedButton";
 import { isOpen } from "../../components/RequestState";
 import { ProposeDialog } from "../../diff/ProposeDialog";
+import { unknownContentRefusal } from "../../unknown";
 import { urls } from "../../urls";
 
 /** What can follow a request: its next revision, or its revert. */
@@ -41,10 +42,11 @@ function Revert({ request }: { request: PublishRequest }): ReactNode {
   );
 }
 
-function Amend({ request: { id, namespace, state, requestedBy } }: { request: PublishRequest }): ReactNode {
+function Amend({ request }: { request: PublishRequest }): ReactNode {
+  const { id, namespace, state, requestedBy } = request;
   const { me } = useLogin();
   const [, navigate] = useLocation();
-  const refusal = useRefusal(namespace, "editor");
+  const refusal = useRefusal(namespace, "editor") ?? unknownContentRefusal(request);
   if (state === "Approved" && requestedBy !== me.principal) return null;
   return (
     <GuardedButton

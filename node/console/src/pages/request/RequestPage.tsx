@@ -22,7 +22,6 @@ import { Visible } from "../../components/Visible";
 import { changesOf } from "../../diff/changes";
 import { CutContext } from "../../diff/cut";
 import { EffectiveChanges } from "../../diff/inherited";
-import { isErasure } from "../../erasure";
 import { isOnStandby, pendingEnd } from "../../terms";
 import { count, shortDigest, splitLinks } from "../../text";
 import { plainLoosening, reasonOf, titleOf } from "../../title";
@@ -82,7 +81,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
   const owner = object ?? governance?.settings?.claim;
   const title = titleOf({ ...request, keys: changes.length }, MAX_HEADING);
   const unchanged = request.changes?.filter((change) => change.unchanged).length ?? 0;
-  const erases = isErasure(request);
+  const erases = Boolean(request.erasure?.targets?.length);
   const action = deletesNamespace
     ? "delete"
     : erases
@@ -283,8 +282,10 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
                 <>
                   until <Moment at={waiting.until} />
                 </>
-              ) : (
+              ) : waiting.reason === "Frozen" ? (
                 "for the freeze to be lifted"
+              ) : (
+                `(${waiting.reason})`
               )}
             </>
           }

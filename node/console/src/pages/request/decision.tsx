@@ -11,6 +11,7 @@ import { CodeBlock } from "../../components/CodeBlock";
 import { Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
 import { capitalized } from "../../text";
+import { unknownContentRefusal } from "../../unknown";
 
 export function useDecision(
   request: PublishRequest,
@@ -28,6 +29,8 @@ export function useDecision(
 }
 
 export function refusalFor(request: PublishRequest, action: ReviewAction, mode: Config["mode"]): Refusal | undefined {
+  const unknown = action === "approve" || action === "publish" ? unknownContentRefusal(request) : undefined;
+  if (unknown) return { code: "unknownContent", message: unknown };
   const refusal = request.review?.refusals?.[action] ?? undefined;
   // A closed channel hides these two reasons.
   if (request.review?.outdated && (action === "approve" || action === "publish")) {
@@ -47,7 +50,9 @@ export function Refused(props: { request: PublishRequest; action: ReviewAction; 
   if (refusal.code === "frozen") return null;
   if (refusal.code === "outdated") return <p className="muted">An outdated request cannot be approved or published.</p>;
   // It is so for everyone, and the message says what cannot be done.
-  const title = refusal.code === "undoUnavailable" ? undefined : `This login cannot ${action}`;
+  const title = ["undoUnavailable", "unknownContent"].includes(refusal.code)
+    ? undefined
+    : `This login cannot ${action}`;
   const kubectl = refusal.code === "channelClosed" ? kubectlReview(request, action) : undefined;
   return (
     <Notice tone="info" title={title}>

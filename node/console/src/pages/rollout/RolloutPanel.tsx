@@ -15,7 +15,7 @@ import { Decide } from "./Decide";
 type Change = Schemas["RolloutChangeView"];
 type Attempt = Schemas["AttemptView"];
 
-const LOOKS: Record<Change["state"], [label: string, tone: string, audience: string]> = {
+const LOOKS: Record<string, [label: string, tone: string, audience: string]> = {
   Queued: ["Queued", "neutral", "No application gets it yet"],
   RollingOut: ["Rolling out", "info", "The selected applications get it"],
   Baking: ["Baking", "info", "All applications get it"],
@@ -106,7 +106,7 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
 
 function ChangeRow({ change }: { change: Change }): ReactNode {
   const { namespace, requestId, firstIndex, keys, state, message } = change;
-  const [label, tone, audience] = LOOKS[state];
+  const [label, tone, audience] = LOOKS[state] ?? [state, "neutral", ""];
   const name = <Visible text={nameOf(change)} />;
   return (
     <li>

@@ -1,0 +1,127 @@
+// Converts between the fields of the settings forms and the settings. A save replaces whole objects, so each conversion
+// starts from the stored object: it may have members that only a newer node knows.
+import type { Namespace, Schemas } from "../../api/types";
+import { localTime } from "../../text";
+
+function linesOf(text: string): string[] {
+  return text.split("\n").flatMap((line) => line.trim() || []);
+}
+
+/** The console shows users without `user:`, so it accepts them that way too. */
+export function subjectOf(text: string): string {
+  return text.includes(":") ? text.trim() : `user:${text.trim()}`;
+}
+
+type Choice = "requireApproval" | "publish" | "rollback" | "warnings" | "protectInherited" | "channels" | "autoUndo";
+
+/** An empty field is inherited. */
+export interface WorkflowInput extends Record<Choice, string> {
+  isOwn: boolean;
+  minApprovers: string;
+  maxKeysPerRequest: string;
+  defaultUndoWindow: string;
+  maxUndoWindow: string;
+  approvers: { keys: string; subjects: string; count: string }[];
+}
+
+/** Their names, in the order of the form's choices. */
+export function openChannels(channels?: Schemas["Channels"] | null): string[] {
+  const all = Object.entries({ kubernetes: false, http: false, ...channels });
+  return all.filter(([, isOpen]) => isOpen).map(([name]) => name);
+}
+
+export function workflowInputOf({ settings }: Namespace): WorkflowInput {
+  const own = settings.governance.workflow;
+  return {
+    isOwn: Boolean(own),
+    requireApproval: String(own?.requireApproval ?? ""),
+    minApprovers: String(own?.minApprovers ?? ""),
+    publish: own?.publish ?? "",
+    rollback: own?.rollback ?? "",
+    warnings: own?.warnings ?? "",
+    protectInherited: String(own?.protectInherited ?? ""),
+    channels: openChannels(own?.channels).join(" "),
+    maxKeysPerRequest: String(own?.maxKeysPerRequest ?? ""),
+    defaultUndoWindow: own?.defaultUndoWindow ?? "",
+    autoUndo: String(own?.autoUndo ?? ""),
+    maxUndoWindow: own?.maxUndoWindow ?? "",
+    approvers: (own?.approvers ?? []).map(({ keys, subjects, count = 1, ...others }) => ({
+      ...others,
+      keys: keys.join("\n"),
+      subjects: subjects.join("\n"),
+      count: String(count),
+    })),
+  };
+}
+
+/** Keeps what the form has no field for, such as `pullRequests`. */
+export function workflowOf(input: WorkflowInput, { settings }: Namespace): Schemas["Workflow"] | null {
+  if (!input.isOwn) return null;
+  const { autoUndo, channels, protectInherited, requireApproval } = input;
+  const stored = settings.governance.workflow;
+  const chosen = channels.split(" ");
+  const approvers = input.approvers.map(({ keys, subjects, count, ...others }) => ({
+    ...others,
+    keys: linesOf(keys),
+    subjects: linesOf(subjects).map(subjectOf),
+    count: Number(count),
+  }));
+  return {
+    ...stored,
+    requireApproval: requireApproval ? requireApproval === "true" : undefined,
+    minApprovers: Number(input.minApprovers) || undefined,
+    publish: input.publish || undefined,
+    rollback: input.rollback || undefined,
+    warnings: input.warnings || undefined,
+    protectInherited: protectInherited ? protectInherited === "true" : undefined,
+    channels: channels
+      ? { ...stored?.channels, kubernetes: chosen.includes("kubernetes"), http: chosen.includes("http") }
+      : undefined,
+    maxKeysPerRequest: Number(input.maxKeysPerRequest) || undefined,
+    defaultUndoWindow: input.defaultUndoWindow || undefined,
+    autoUndo: autoUndo ? autoUndo === "true" : undefined,
+    maxUndoWindow: input.maxUndoWindow || undefined,
+    approvers: approvers.length > 0 ? approvers : undefined,
+  };
+}
+
+/** The field has no seconds. Dropping those of an untouched time would shorten the freeze, which needs approval. */
+function timeOf(typed: string, stored?: string | null): string | undefined {
+  if (stored && typed === localTime(stored)) return stored;
+  return typed ? new Date(typed).toISOString() : undefined;
+}
+
+export function freezeOf(
+  { from, until, reason }: Record<"from" | "until" | "reason", string>,
+  stored?: Schemas["Freeze"] | null,
+): Schemas["Freeze"] {
+  return {
+    ...stored,
+    from: timeOf(from, stored?.from),
+    until: timeOf(until, stored?.until),
+    reason: reason || undefined,
+  };
+}
+
+/** Empty limits are inherited. */
+export function retentionOf(
+  { versions, days, allCopies }: { versions: string; days: string; allCopies: boolean },
+  stored?: Schemas["HistoryRetention"] | null,
+): Schemas["HistoryRetention"] | null {
+  if (!versions && !days && !allCopies) return null;
+  return { ...stored, versions: Number(versions), days: Number(days), allCopies: allCopies || undefined };
+}
+
+/** A copy of the stored webhook, with what the form needs. */
+export interface WebhookInput extends Omit<Schemas["WebhookTarget"], "values"> {
+  format: string;
+  recursive: boolean;
+  values: string;
+  isNew?: boolean;
+}
+
+export function webhookOf(input: WebhookInput): Schemas["WebhookTarget"] {
+  const target = { ...input, values: input.values ? input.values === "true" : undefined };
+  delete target.isNew;
+  return target;
+}
