@@ -1484,7 +1484,6 @@ resolve! {
     confman_node::cli::args::RecoverAdminsArgs [] [admins data_dir reason]
     confman_node::cli::args::RunArgs [] [https_address https_tls_dir]
     confman_node::cli::audit::VerifiedExport [] [erased]
-    confman_node::net::serve::Listener [heard] []
     confman_node::node::Addresses [] [https]
     confman_node::node::HttpsOptions [] [address tls_dir]
     confman_node::node::NodeOptions [] [https]

@@ -85,8 +85,11 @@ const PLACES: &[(&[RouteId], Object, &[&str])] = &[
 impl Release {
     /// The release of the client that sent `headers`.
     pub(super) fn of(headers: &HeaderMap) -> Self {
-        let agent = headers.get(USER_AGENT);
-        match agent.and_then(|agent| agent.as_bytes().strip_prefix(b"confman-client/0.")) {
+        // The client of 0.1.0 sends no `User-Agent`. Neither do some other programs, which must lose nothing that 0.4 showed.
+        let Some(agent) = headers.get(USER_AGENT) else {
+            return Self::V4;
+        };
+        match agent.as_bytes().strip_prefix(b"confman-client/0.") {
             Some([b'1', b'.', ..]) => Self::V1,
             Some([b'2', b'.', ..]) => Self::V2,
             Some([b'3', b'.', ..]) => Self::V3,

@@ -278,7 +278,10 @@ pub(crate) fn http2_client() -> reqwest::Client {
 
 fn builder() -> reqwest::ClientBuilder {
     let tls = tls_client(None, None);
-    reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy()
+    reqwest::Client::builder()
+        .user_agent("confman-tests")
+        .tls_backend_preconfigured(tls)
+        .no_proxy()
 }
 
 pub(crate) async fn get(url: &str, key: Option<&str>) -> Result<HttpResponse, String> {

@@ -26,6 +26,8 @@ pub(crate) enum FailureKind {
     Integrity,
     /// There are differences, and `--exit-code` was given.
     DiffFound,
+    /// The audit log is intact, but events of a later release could only be hashed.
+    Incomplete,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,6 +58,7 @@ impl FailureKind {
             Self::Timeout => 5,
             Self::Integrity => 6,
             Self::DiffFound => 7,
+            Self::Incomplete => 8,
         }
     }
 

@@ -1,5 +1,7 @@
 //! A cluster of one node with the config namespace `/teams/payments`, declared and governed through Kubernetes.
 
+use std::path::PathBuf;
+
 use confman_api::digest::Digest;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
 use confman_operator_testing::api::ApiExt as _;
@@ -28,27 +30,32 @@ impl Cluster {
     }
 
     pub(crate) async fn with_identity(identity: Value) -> Self {
-        Box::pin(Self::start(identity, Value::Null, None)).await
+        Self::with_node_binary(identity, None).await
+    }
+
+    /// Like `with_identity`, optionally with another build of `confman-node`.
+    pub(crate) async fn with_node_binary(identity: Value, binary: Option<PathBuf>) -> Self {
+        Box::pin(Self::start(identity, Value::Null, None, binary)).await
     }
 
     pub(crate) async fn with_defaults(defaults: Value) -> Self {
-        Box::pin(Self::start(Value::Null, defaults, None)).await
+        Box::pin(Self::start(Value::Null, defaults, None, None)).await
     }
 
     /// Starts a cluster whose Secret `sealing` has the encryption `keys`.
     pub(crate) async fn with_encryption_keys(keys: &str) -> Self {
-        Box::pin(Self::start(Value::Null, Value::Null, Some(keys))).await
+        Box::pin(Self::start(Value::Null, Value::Null, Some(keys), None)).await
     }
 
     pub(crate) fn terminal(&self) -> Terminal {
         Terminal::new(&self.world.namespace, self.nodes.http_url(0))
     }
 
-    async fn start(identity: Value, defaults: Value, encryption_keys: Option<&str>) -> Self {
+    async fn start(identity: Value, defaults: Value, encryption_keys: Option<&str>, binary: Option<PathBuf>) -> Self {
         let world = World::empty().await;
         world.bind_role("confman-view", &["ada", "bob"]).await;
         world.bind_role("confman-governor", &["bob"]).await;
-        let nodes = LocalNodes::new(1);
+        let nodes = LocalNodes::with_binary(1, binary);
         // The test setup exempts some Kubernetes namespaces from admission, so the operator must skip its installation
         // check.
         let operator = world.run_operator(&nodes, true).await;

@@ -76,7 +76,7 @@ fn apply_config_set(terminal: &Terminal) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs Node.js and Chromium; make test runs it"]
+#[ignore = "needs Node.js and Chromium; make test-all runs it"]
 async fn two_users_review_in_browser() {
     let cluster = Cluster::serving().await;
     let terminal = cluster.terminal();

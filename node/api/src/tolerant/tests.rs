@@ -4,10 +4,10 @@ mod openapi;
 
 use std::collections::BTreeMap;
 
-use confman_core::erasure::ErasureTarget;
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{Operation, RequestState, StepKind};
+use confman_core::sweep::ErasureTarget;
 use serde_json::{Value, json};
 
 use super::{decode, from_slice};

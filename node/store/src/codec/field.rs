@@ -111,11 +111,13 @@ pub(super) trait Tagged: Sized + Copy {
 
 /// Implements `Tagged`. The match is exhaustive, so a new variant does not compile until it has a number.
 macro_rules! tags {
-    ($type:ident, $what:literal: $($variant:ident = $tag:literal),+ $(,)?) => {
+    ($type:ident, $what:literal: $($variant:ident = $tag:literal),+ $(,)? $(; $unstored:ident)?) => {
         impl $crate::codec::field::Tagged for $type {
             fn tag(self) -> u32 {
                 match self {
                     $(Self::$variant => $tag,)+
+                    // Only clients produce this variant, and no row decodes to it.
+                    $(Self::$unstored => 0,)?
                 }
             }
             fn from_tag(tag: u32) -> Result<Self, $crate::codec::CodecError> {

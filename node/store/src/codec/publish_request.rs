@@ -17,14 +17,14 @@ use super::proto::{
 };
 use super::{CodecError, Kind, Record};
 
-tags!(Operation, "operation": Put = 1, Delete = 2, Rollback = 3, Govern = 4);
+tags!(Operation, "operation": Put = 1, Delete = 2, Rollback = 3, Govern = 4; Unknown);
 tags!(
     RequestState, "request state":
-    PendingReview = 1, Approved = 2, Published = 3, Rejected = 4, Withdrawn = 5, Superseded = 6,
+    PendingReview = 1, Approved = 2, Published = 3, Rejected = 4, Withdrawn = 5, Superseded = 6; Unknown
 );
 tags!(
     StepKind, "step kind":
-    Submitted = 1, Approved = 2, Rejected = 3, Withdrawn = 4, Published = 5, Superseded = 6,
+    Submitted = 1, Approved = 2, Rejected = 3, Withdrawn = 4, Published = 5, Superseded = 6; Unknown
 );
 
 impl TermsBody {

@@ -148,7 +148,8 @@ impl LoginProvider for KubernetesLoginProvider {
                 | FailureKind::NotFound
                 | FailureKind::Timeout
                 | FailureKind::Integrity
-                | FailureKind::DiffFound => {
+                | FailureKind::DiffFound
+                | FailureKind::Incomplete => {
                     ClientError::Problem(Box::new(Problem::new(ProblemType::Forbidden, message)))
                 }
             })

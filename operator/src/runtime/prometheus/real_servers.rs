@@ -70,7 +70,7 @@ async fn assert_answers(client: &Client, now: i64) {
 }
 
 #[tokio::test]
-#[ignore = "downloads Prometheus; `make test` runs it"]
+#[ignore = "downloads Prometheus; `make test-all` runs it"]
 async fn prometheus_answers_checks_and_baselines() -> anyhow::Result<()> {
     let (dir, port, now) = (tempfile::tempdir()?, ReservedPort::new()?, Timestamp::now().as_second());
     std::fs::write(dir.path().join("samples"), samples(now))?;
@@ -89,7 +89,7 @@ async fn prometheus_answers_checks_and_baselines() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "downloads VictoriaMetrics; `make test` runs it"]
+#[ignore = "downloads VictoriaMetrics; `make test-all` runs it"]
 async fn victoria_metrics_answers_checks_and_baselines() -> anyhow::Result<()> {
     let (dir, port) = (tempfile::tempdir()?, ReservedPort::new()?);
     let mut command = tool("victoria-metrics", dir.path());

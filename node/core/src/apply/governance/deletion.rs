@@ -81,7 +81,7 @@ pub(crate) fn write_deletion<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     namespace: &ConfigNamespace,
-) -> Result<GovernanceAudit, Rejection> {
+) -> GovernanceAudit {
     journal.put(Change::DeleteNamespace(namespace.path.clone()));
     if context.has(Feature::ComposableSettings) {
         // This row outlives the namespace, and so shows that the path has been in use.
@@ -90,8 +90,8 @@ pub(crate) fn write_deletion<V: StateView>(
             revision: context.position.index,
         });
     }
-    Ok(GovernanceAudit {
+    GovernanceAudit {
         action: AuditAction::NamespaceDeleted,
         change: AuditChange::from_digests(Some(governance_digest(&namespace.settings)), None),
-    })
+    }
 }

@@ -37,25 +37,25 @@ pub(crate) fn apply_settings<V: StateView>(
     change: &SettingsChange,
 ) -> ApplyResult<GovernanceAudit, V> {
     if request.deletes_namespace() {
-        return Ok(write_deletion(context, journal, namespace)?);
+        return Ok(write_deletion(context, journal, namespace));
     }
     let lineage = context.lineage(&namespace.path)?;
     let settings = change.applied_to(&namespace.settings);
     let governance = &settings.governance;
     let ancestors = lineage.get(1..).unwrap_or(&[]);
-    if !context.has(Feature::ComposableSettings) {
-        check_workflow_in_hierarchy(context, &namespace.path, None, governance.workflow, ancestors)?;
-    } else {
+    if context.has(Feature::ComposableSettings) {
         // Other fields may have changed since the request was opened.
         rules::check_settings(context, &settings)?;
         check_update(context, namespace, &settings, ancestors)?;
+    } else {
+        check_workflow_in_hierarchy(context, &namespace.path, None, governance.workflow, ancestors)?;
     }
     rules::check_schema_exists(context, governance)?;
     if let Some(claim) = &change.claim {
         // The object may have been recreated for another path since the request was opened.
         check_may_declare(context, claim, &namespace.path)?;
     }
-    let (enabled_at, pull_request_ledger) = follow_source(context, namespace, &settings)?;
+    let (enabled_at, pull_request_ledger) = follow_source(context, namespace, &settings);
     // Replace the stamp too: the previous one covered only the previous settings. After a recovery the object keeps
     // both, so that its next stamp can follow this one.
     let (claim, governance_stamp) = if request.is_admin_recovery() {
@@ -276,21 +276,21 @@ fn follow_source<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
     settings: &NamespaceSettings,
-) -> Result<(Option<Timestamp>, Option<Arc<Ledger>>), Rejection> {
+) -> (Option<Timestamp>, Option<Arc<Ledger>>) {
     let [before, after] = [&namespace.settings, settings].map(|it| it.governance.review_rules.pull_requests.as_ref());
     let Some(after) = after.filter(|after| before.is_none_or(|before| !before.has_same_files(after))) else {
-        return Ok((None, namespace.pull_request_ledger.clone()));
+        return (None, namespace.pull_request_ledger.clone());
     };
     let enabled_at = Some(context.time);
     if !context.has(Feature::Contribution) {
-        return Ok((enabled_at, None));
+        return (enabled_at, None);
     }
     if before.is_some_and(|before| before.has_same_branch(after)) {
-        return Ok((None, namespace.pull_request_ledger.clone()));
+        return (None, namespace.pull_request_ledger.clone());
     }
     let ledger = Ledger {
         enabled_at,
         ..Ledger::default()
     };
-    Ok((enabled_at, Some(Arc::new(ledger))))
+    (enabled_at, Some(Arc::new(ledger)))
 }

@@ -143,10 +143,10 @@ impl<'a> ConfigSetName<'a> {
     pub(crate) fn of_submission<V: StateView>(
         context: &Context<'_, V>,
         statement: &'a RequesterStatement,
-    ) -> Result<Option<Self>, Rejection> {
+    ) -> Option<Self> {
         let has_revisions = context.has(Feature::Revisions);
         let set = Self::from_object(&statement.kubernetes_namespace, &statement.name);
-        Ok(set.filter(|set| has_revisions && request_name(set.name, &statement.nonce) == statement.name))
+        set.filter(|set| has_revisions && request_name(set.name, &statement.nonce) == statement.name)
     }
 
     fn of_last_edit<V: StateView>(

@@ -39,7 +39,9 @@ pub(super) fn failure_to_problem(Failure { kind, message }: Failure) -> Problem 
         FailureKind::NotFound => ProblemType::NotFound,
         FailureKind::Timeout => ProblemType::OutcomeUnknown,
         FailureKind::Integrity => ProblemType::Conflict,
-        FailureKind::Runtime | FailureKind::BrokenPipe | FailureKind::DiffFound => ProblemType::Internal,
+        FailureKind::Runtime | FailureKind::BrokenPipe | FailureKind::DiffFound | FailureKind::Incomplete => {
+            ProblemType::Internal
+        }
     };
     Problem::new(kind, message)
 }

@@ -47,7 +47,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteName
     let loosened = deletion::find_loosenings(context, &lineage)?;
     let mut journal = Journal::new(context);
     if loosened.is_empty() {
-        let audit = deletion::write_deletion(context, &mut journal, namespace)?;
+        let audit = deletion::write_deletion(context, &mut journal, namespace);
         let groups = granting_groups(&caller.actor, Action::DeleteNamespace, &lineage);
         let event = AuditEventBuilder::new(audit.action, caller.principal(), path);
         journal.record_event(event.caller(&caller, groups).change(audit.change));

@@ -44,7 +44,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReleaseNam
     }
     let withdrawn = withdrawn.as_ref().map(|request| &request.id);
     if namespace.settings.governance.goes_with_object && is_deletable(context, path, withdrawn)? {
-        let audit = deletion::write_deletion(context, &mut journal, &namespace)?;
+        let audit = deletion::write_deletion(context, &mut journal, &namespace);
         journal.record_event(AuditEventBuilder::new(audit.action, &Principal::operator(), path).change(audit.change));
         return Ok(journal.finish(outcome));
     }

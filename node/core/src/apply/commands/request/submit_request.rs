@@ -32,7 +32,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
     for key in command.spec.keys() {
         check_key_is_not_namespace(context, &path, key)?;
     }
-    let set = ConfigSetName::of_submission(context, statement)?;
+    let set = ConfigSetName::of_submission(context, statement);
     let last_edit = set.map(|set| set.unpublished_edit(context, &path)).transpose()?;
     let submission = Submission {
         id: command.request_id.clone(),
