@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["assets/CodeEditor-BxCgvy89.js","assets/rolldown-runtime-Dl_DZoUm.js","assets/index-Bj0lDD76.js","assets/index-BzueyOUy.css","assets/syntax-CYbpyUYb.js"])))=>i.map(i=>d[i]);
-import{At as e,Zn as t}from"./index-Bj0lDD76.js";var n=e(`editor`,async()=>(await t(async()=>{let{CodeEditor:e}=await import(`./CodeEditor-BxCgvy89.js`);return{CodeEditor:e}},__vite__mapDeps([0,1,2,3,4]))).CodeEditor);export{n as t};
