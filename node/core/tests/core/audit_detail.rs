@@ -149,7 +149,8 @@ fn name_with_a_separator_is_no_part_of_the_text() {
 #[test]
 fn commands_record_events_of_their_kinds() {
     let start = "operator initialises c1 admins=root,ruth unreviewed rollback=instant; operator raises 5
-        root makes /p editor=ada publisher=bob admin=ann; bob writes /p/rate value=1; bob writes /p/rate value=2";
+        root makes /p editor=ada publisher=bob admin=ann => declared *
+        bob writes /p/rate value=1; bob writes /p/rate value=2";
     for (steps, kinds) in [
         (
             "ada asks /p/rate value=3 undo=1h called=r; bob approves r http; bob undoes r http",
@@ -184,7 +185,7 @@ fn commands_record_events_of_their_kinds() {
 #[test]
 fn abort_keeps_the_publishers_text_apart_and_has_an_outcome() {
     let steps = "operator initialises c1 admins=root,ruth; operator raises 5
-        root makes /p editor=ada publisher=bob; root makes /p/eu rollout
+        root makes /p editor=ada publisher=bob; root makes /p/eu rollout => declared *
         ada asks /p/rate value=3 called=r; bob approves r http; operator starts /p/eu";
     let mut world = run_to_world("abort", steps).expect("every step is accepted");
     let abort = DecideRollout {
@@ -206,4 +207,42 @@ fn abort_keeps_the_publishers_text_apart_and_has_an_outcome() {
     assert_eq!(detail.target.as_deref(), Some("HTTP readers"));
     assert_eq!(detail.ended_at, Some(outcome.time));
     assert!(detail.revision.is_some() && detail.text.is_none(), "{detail:?}");
+}
+
+#[test]
+fn names_in_rollouts_and_activations_are_escaped_from_version_five() {
+    for (version, colon) in [(4, ":"), (5, "%3A")] {
+        let steps = format!(
+            "operator initialises c1 admins=root,ruth; operator raises {version}
+            root makes /p editor=ada publisher=bob,user:ops:; root makes /p/eu rollout stage-name=eu: => declared *
+            ada asks /p/rate value=3 called=r; bob approves r http
+            root makes /q editor=ada publisher=bob,user:ops:; ada asks /q/rate value=1 called=q; bob approves q http
+            ada asks /q/rate value=0 standby=off expires=1h called=s; user:ops: approves s http
+            bob activates s called=a; operator starts /p/eu"
+        );
+        let mut world = run_to_world("names", &steps).expect("every step is accepted");
+        for (name, is_abort) in [("user:ops:", false), ("bob", false), ("user:ops:", true)] {
+            let promote = RolloutDecision::Promote {
+                is_full: false,
+                is_retry: false,
+            };
+            let command = DecideRollout {
+                actor: caller(name),
+                namespace: path("/p/eu"),
+                decision: if is_abort { RolloutDecision::Abort } else { promote },
+                revision: None,
+                comment: None,
+                batch: None,
+            };
+            world.apply(Command::DecideRollout(command)).expect("a decision");
+        }
+        for words in [
+            "stage eu",
+            "approved by user:ops",
+            "promoted by user:ops",
+            "aborted by user:ops",
+        ] {
+            assert!(stores(&world, &format!("{words}{colon}")), "{words}, version {version}");
+        }
+    }
 }

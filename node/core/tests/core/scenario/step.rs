@@ -110,9 +110,8 @@ impl<'a> Step<'a> {
     pub(super) fn settings(&self) -> NamespaceSettings {
         let soak = self.option("soak").map(|soak| (SOAK_LABEL.to_owned(), soak.to_owned()));
         let stages = r#"{"rollout":{"stages":[{"name":"canary","readers":["key:canary"]}]}}"#;
-        let rollout = self
-            .has("rollout")
-            .then(|| (SAFEGUARDS_LABEL.to_owned(), stages.to_owned()));
+        let stages = stages.replacen("canary", self.option("stage-name").unwrap_or("canary"), 1);
+        let rollout = self.has("rollout").then(|| (SAFEGUARDS_LABEL.to_owned(), stages));
         NamespaceSettings {
             webhooks: self.webhooks(),
             labels: soak.into_iter().chain(rollout).collect(),

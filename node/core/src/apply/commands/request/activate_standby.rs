@@ -4,7 +4,7 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize, check_length, granting_groups, invalid_field};
 use crate::apply::inheritance::{check_not_frozen, effect_of_request};
-use crate::apply::journal::Journal;
+use crate::apply::journal::{Journal, name_in_event};
 use crate::apply::workflow::activation::publish_activation;
 use crate::apply::workflow::publication::Publisher;
 use crate::apply::workflow::terms::reject_hold;
@@ -52,7 +52,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
     check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
 
     let approvers = count_approvals(&standby, &lineage, identity).approvers;
-    let approvers: Vec<_> = approvers.iter().map(ToString::to_string).collect();
+    let approvers: Vec<_> = approvers.iter().map(|person| name_in_event(context, person)).collect();
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     let note = format!(
         "activates {name} for {period}, approved by {}{reason}",

@@ -5,7 +5,7 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, authorize, check_length, granting_groups};
-use crate::apply::journal::AuditEventBuilder;
+use crate::apply::journal::{AuditEventBuilder, name_in_event};
 use crate::audit::AuditAction;
 use crate::ids::Timestamp;
 use crate::outcome::Rejection;
@@ -69,7 +69,7 @@ fn abort<V: StateView>(
         }
         moving.rollout.begin(&queued, context.position.index);
     }
-    let by = format!("by {}", caller.principal());
+    let by = format!("by {}", name_in_event(context, caller.principal()));
     moving.end_running(RolloutResult::Aborted, &by);
     moving.fail(&format!("aborted {by}{reason}"))
 }
@@ -100,7 +100,7 @@ fn promote<V: StateView>(
         ),
         None => (moving.check_batch(command.batch.as_ref(), is_retry)?, is_full),
     };
-    let mut promoters = caller.principal().to_string();
+    let mut promoters = name_in_event(context, caller.principal());
     if skips_soak {
         let identity = &context.cluster()?.identity;
         let is_second = |first: &&Promotion| {
@@ -114,7 +114,7 @@ fn promote<V: StateView>(
             moving.rollout.promotion = Some(Promotion { by, is_full, changes });
             return Ok(description);
         };
-        promoters = format!("{} and {promoters}", first.by);
+        promoters = format!("{} and {promoters}", name_in_event(context, &first.by));
     }
     let moved = match position {
         Some(at) if is_full && at < bake => moving.enter_stage(bake),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::outcome;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
-use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::effect::inheriting_descendants;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, iter_lineage};
@@ -126,7 +126,10 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let Context { position: at, time, .. } = self.context;
         self.rollout.enter_stage(&self.rules, position, at.index, *time);
         match self.rules.stages.get(position) {
-            Some(stage) => format!("stage {} gets {}", stage.name, self.describe(&running)),
+            Some(stage) => {
+                let name = name_in_event(self.context, &stage.name);
+                format!("stage {name} gets {}", self.describe(&running))
+            }
             None => format!("every reader gets {}; the bake begins", self.describe(&running)),
         }
     }
