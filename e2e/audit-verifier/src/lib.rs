@@ -194,7 +194,8 @@ impl Verifier {
 
     fn check_hash(&mut self, event: &Event) {
         // If the rules cannot tell whether an erasure was approved, its attestations must still have the right hashes.
-        let scope = if self.uncertainty.affects(event) {
+        // An unknown member of the attestation itself is no reason to doubt what the rules know of its request.
+        let scope = if self.uncertainty.covers_request_of(event) {
             Some(event.namespace.as_str())
         } else {
             self.rules.erasure_scope(event)

@@ -53,7 +53,8 @@ fn print_report(report: &Report) -> io::Result<()> {
         report.judged, report.unreviewed, report.unjudged
     )?;
     writeln!(out, "head: {}:{}", report.events, report.hash)?;
-    if report.only_hashed > 0 {
+    // An altered event is often unknown too, and must not look like one of a later release.
+    if report.only_hashed > 0 && report.objections.is_empty() {
         let reason = "they have or depend on something that this release does not know";
         writeln!(
             out,

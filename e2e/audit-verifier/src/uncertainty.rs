@@ -33,6 +33,12 @@ impl Uncertainty {
         !event.is_known || self.subtrees.iter().any(|subtree| path.starts_with(subtree.as_str()))
     }
 
+    /// Whether the rules have skipped an earlier event of the request that `event` belongs to.
+    pub(super) fn covers_request_of(&self, event: &Event) -> bool {
+        let workflow = event.workflow.as_ref();
+        workflow.is_some_and(|workflow| self.requests.contains(&workflow.request_id))
+    }
+
     /// Records that the rules skip `event`, which may have `interrupted` the events of a change set or an undo.
     pub(super) fn add(&mut self, event: &Event, interrupted: Option<&str>) {
         self.requests.extend(interrupted.map(str::to_owned));

@@ -75,7 +75,7 @@ fn unknown_event_excuses_no_violation_elsewhere() {
 }
 
 #[test]
-fn unknown_attestation_covers_its_erased_event() {
+fn unknown_attestation_covers_its_erased_event_only_in_an_approved_erasure() {
     let mut lines = export(&erased(), |_| true);
     let last = lines
         .iter()
@@ -87,6 +87,12 @@ fn unknown_attestation_covers_its_erased_event() {
     let report = verify_lines(&lines, None);
     assert_eq!((report.exit_code(), report.erased), (8, 4), "{report:?}");
     assert_eq!(verify_in_product(&lines), Ok(1));
+
+    let mut forged: Value = serde_json::from_str(&extended).expect("JSON");
+    forged["workflow"]["requestId"] = json!("never-submitted");
+    lines[last] = rehash(forged).to_string();
+    let report = verify_lines(&lines, None);
+    assert_eq!((report.exit_code(), report.erased), (1, 3), "{report:?}");
 }
 
 #[test]
