@@ -9,7 +9,7 @@ use crate::output::suggestion;
 
 const EXIT_CODES: &str = "\
 Exit codes: 0 success, 1 failure, 2 usage error, 3 denied, rejected or undone, 4 not found, 5 timeout, 6 integrity failure, \
-7 differences found (with --exit-code).
+7 differences found (with --exit-code), 8 audit verification incomplete.
 
 A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (payments/rate-limit), or a whole path \
 (/teams/payments/rate-limit).";
