@@ -8,8 +8,7 @@ use confman_core::proposal::{
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::sweep::ErasureTarget;
 use confman_testing::builders::{
-    KEY, caller, governance, http_review_command, path, request_id, sign, spec, stamped_review_command, subject,
-    workflow,
+    KEY, caller, governance, path, request_id, sign, spec, stamped_review_command, subject, workflow,
 };
 use confman_testing::world::World;
 use serde_json::json;
@@ -131,9 +130,10 @@ fn withdrawal_cannot_pass_for_an_amendment() {
 fn name_with_a_separator_is_no_part_of_the_text() {
     let mut world = World::with_floor(workflow(2));
     submit(&mut world, 5, "a reason");
-    let statement = world.review_statement("bob", "r1", Decision::Approve);
+    let mut statement = world.review_statement("bob", "r1", Decision::Approve);
+    statement.user.username = subject(ODD_NAME).name;
     world
-        .apply(http_review_command("r1", caller(ODD_NAME), &statement))
+        .apply(stamped_review_command("r1", sign(statement, KEY)))
         .expect("an approval");
     let dismissal = DismissApproval {
         actor: caller("bob"),
