@@ -12,10 +12,12 @@ mod gate;
 mod namespaces;
 mod plain_secrets;
 mod reencryption;
+mod relations;
 mod rollout;
 mod rule_patterns;
 mod schemas;
 mod secret_schemas;
+mod served;
 mod spec;
 mod spring_overrides;
 #[cfg(test)]
@@ -35,9 +37,8 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::{
-    Command, DeclareNamespace, Proposal, PutNamespace, RolloutDecision, RolloutStep, UpdateEntryMetadata,
-};
+use confman_core::proposal::{Command, DeclareNamespace, Proposal, PutNamespace, RolloutStep, UpdateEntryMetadata};
+use confman_core::rollout::Choice;
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
@@ -49,6 +50,7 @@ use parking_lot::RwLock;
 use self::active_schemas::ActiveSchemaCache;
 pub(crate) use self::gate::{Gate, MaskedRequest, is_withheld_from_projection};
 pub use self::namespaces::SchemaImpact;
+use self::relations::Intent;
 pub use self::schemas::{compile_with_references, own_schema_text};
 use self::secret_schemas::SecretSchemaCache;
 use self::spec::{http_reviewer, reject_plain_secrets};
@@ -204,7 +206,14 @@ impl Validator {
             Command::PutDraft(put) if put.is_deletion => {}
             Command::PutDraft(put) => {
                 let edit = Edit::single_value(&put.key, Some(&put.value));
-                put.verdict = self.build_verdict(view, &put.namespace, &edit, ValidationPurpose::Write, &|_| false)?;
+                put.verdict = self.build_verdict(
+                    view,
+                    &put.namespace,
+                    &edit,
+                    ValidationPurpose::Write,
+                    Intent::default(),
+                    &|_| false,
+                )?;
                 self.protect_secret(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
             }
             Command::DeleteEntry(delete) => {
@@ -250,16 +259,9 @@ impl Validator {
             Command::UndoRollout(undo) => undo.verdict = self.validate_undo(view, &undo.request_id, None)?,
             Command::UndoWrite(undo) => undo.verdict = self.validate_undo_of_write(view, undo)?,
             Command::MoveRollout(step) if step.step == RolloutStep::Start => {
-                step.batch = self.choose_batch(view, &step.namespace, false)?;
+                step.batch = self.choose_batch(view, &step.namespace, Choice::default())?;
             }
-            Command::DecideRollout(decide) => {
-                let is_idle = view
-                    .stored_rollout(&decide.namespace)?
-                    .is_some_and(|it| it.attempt.is_none());
-                if let (RolloutDecision::Promote { is_retry, .. }, true) = (decide.decision, is_idle) {
-                    decide.batch = self.choose_batch(view, &decide.namespace, is_retry)?;
-                }
-            }
+            Command::DecideRollout(decide) => decide.batch = self.validate_decision(view, decide)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
                 if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
@@ -312,9 +314,16 @@ impl Validator {
         let edit = Edit::single_value(key, Some(value));
         // Violations need no filtering: only editors read drafts, and an editor may read every descendant that
         // inherits the value.
-        let verdict = self
-            .state
-            .read(|view| self.build_verdict(view, namespace, &edit, ValidationPurpose::Write, &|_| true))?;
+        let verdict = self.state.read(|view| {
+            self.build_verdict(
+                view,
+                namespace,
+                &edit,
+                ValidationPurpose::Write,
+                Intent::default(),
+                &|_| true,
+            )
+        })?;
         Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
     }
 
@@ -327,8 +336,19 @@ impl Validator {
         edit: &Edit<'_>,
         actor: Option<&Actor>,
     ) -> Result<Option<Verdict>, ValidationError> {
+        self.validate_edit(view, namespace, edit, Intent::default(), actor)
+    }
+
+    fn validate_edit(
+        &self,
+        view: &SnapshotView<'_>,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        intent: Intent<'_>,
+        actor: Option<&Actor>,
+    ) -> Result<Option<Verdict>, ValidationError> {
         let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
-        let mut verdict = self.build_verdict(view, namespace, edit, ValidationPurpose::Write, &may_read)?;
+        let mut verdict = self.build_verdict(view, namespace, edit, ValidationPurpose::Write, intent, &may_read)?;
         self.add_warnings(view, namespace, edit, &may_read, &mut verdict)?;
         Ok(verdict)
     }

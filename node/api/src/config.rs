@@ -258,6 +258,7 @@ mod tests {
             is_sensitive: false,
             schema_revision: None,
             expiry: None,
+            restores: None,
         }
     }
 

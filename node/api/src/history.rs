@@ -145,6 +145,7 @@ mod tests {
             is_sensitive: false,
             schema_revision: None,
             expiry: None,
+            restores: None,
         }
     }
 

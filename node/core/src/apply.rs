@@ -6,7 +6,7 @@
 //! 2. `commands` dispatches to the command's handler, which identifies and authorizes the caller.
 //! 3. The handler checks the rules: `workflow` for requests, `governance` for settings, `validation` for schemas.
 //! 4. `journal` collects the changed rows, audit events and webhook deliveries.
-//! 5. `staging` holds the changed values back from the applications that a rollout protects.
+//! 5. `staging` withholds the changed values from the applications that a rollout protects.
 //! 6. `settings_history` keeps the old and new settings.
 //!
 //! Nothing here writes. The store commits the returned changes atomically.
@@ -23,6 +23,7 @@ mod request_status;
 mod settings_history;
 mod staging;
 mod steps;
+mod unsettled;
 mod validation;
 mod workflow;
 

@@ -136,6 +136,10 @@ pub struct AuditChange {
     pub previous_digest: Option<Digest>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_digest: Option<Digest>,
+    /// Set if the event looks past changes that have ended or are unsettled, in a way that releases before 0.5.0 did not
+    /// allow: the version that an undo restores, or the one against which a published request was submitted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rests_on: Option<u64>,
 }
 
 impl AuditChange {
@@ -146,6 +150,7 @@ impl AuditChange {
             new_version: None,
             previous_digest,
             new_digest,
+            rests_on: None,
         }
     }
 
@@ -155,6 +160,7 @@ impl AuditChange {
             new_version: Some(new.number),
             previous_digest: live.and_then(|version| version.digest),
             new_digest: new.digest,
+            rests_on: None,
         }
     }
 }

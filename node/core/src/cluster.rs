@@ -56,6 +56,9 @@ pub struct ClusterRecord {
     pub initial_version: Option<u16>,
     #[serde(default, skip_serializing_if = "Sweeps::is_unused")]
     pub sweeps: Sweeps,
+    /// Log index at which an upgraded cluster got [`Feature::UnsettledChanges`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub layers_since: Option<u64>,
 }
 
 /// The cluster-wide governance that a `ConfmanCluster` declares: root admins, identity settings and delegations.
@@ -96,6 +99,11 @@ const fn first_version() -> u16 {
 }
 
 impl ClusterRecord {
+    /// Returns whether the log entry at `index` was applied with [`Feature::UnsettledChanges`].
+    pub(crate) fn has_layers_at(&self, index: u64) -> bool {
+        self.has(Feature::UnsettledChanges) && self.layers_since < Some(index)
+    }
+
     /// Returns whether the cluster's version has `feature`.
     pub const fn has(&self, feature: Feature) -> bool {
         feature.is_in(self.version)

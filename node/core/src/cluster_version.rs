@@ -39,6 +39,9 @@ pub enum Feature {
     EventDetails,
     /// The nodes validate a namespace's rollout rules.
     RolloutSettings,
+    /// Rules consider every view that can be served while changes are temporary or in a rollout, and a change that has
+    /// ended leaves no trace.
+    UnsettledChanges,
 }
 
 impl Feature {
@@ -56,7 +59,7 @@ impl Feature {
             | Self::Contribution
             | Self::Revisions
             | Self::NestedKeys => 4,
-            Self::EventDetails | Self::RolloutSettings => 5,
+            Self::EventDetails | Self::RolloutSettings | Self::UnsettledChanges => 5,
         }
     }
 

@@ -10,6 +10,7 @@ mod compute;
 mod fingerprint;
 mod protection;
 mod request;
+mod shields;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,6 +19,7 @@ pub use crate::entry::Origin;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, NamespaceSettings};
 use crate::outcome::Rejection;
+use crate::unsettled::Unsettled;
 use crate::value::{ConfigValue, ValueType};
 use crate::verdict::OverrideImpact;
 
@@ -89,6 +91,8 @@ pub struct KeyEffect {
     key: ConfigKey,
     before: Option<EffectiveValue>,
     after: Option<EffectiveValue>,
+    /// True if the new value differs from the one beneath the key's temporary and failed changes.
+    differs_beneath: bool,
 }
 
 impl KeyEffect {
@@ -110,13 +114,17 @@ impl KeyEffect {
         self.before() != self.after()
     }
 
+    fn is_final(&self) -> bool {
+        self.after.as_ref().is_some_and(|after| after.is_final)
+    }
+
     fn was_final(&self) -> bool {
         self.before.as_ref().is_some_and(|before| before.is_final)
     }
 
-    /// Returns whether applications read a different value afterwards.
+    /// Returns whether applications read a different value afterwards, at once or when an unsettled change ends.
     pub fn changes_value(&self) -> bool {
-        self.before().map(|origin| origin.digest) != self.after().map(|origin| origin.digest)
+        self.differs_beneath || self.before().map(|origin| origin.digest) != self.after().map(|origin| origin.digest)
     }
 }
 
@@ -135,6 +143,8 @@ pub struct ViewEffect {
     /// The keys that this namespace, or one between it and the edited namespace, overrides. Keyed by index into
     /// `base_keys`.
     overrides: Arc<BTreeMap<usize, KeyEffect>>,
+    /// The keys whose override is left out of `overrides`, each with a change whose end would take the override away.
+    unshielded: Vec<(ConfigKey, Arc<Unsettled>)>,
 }
 
 impl ViewEffect {
@@ -175,6 +185,18 @@ impl ViewEffect {
         self.keys().filter(|key| key.changes_value())
     }
 
+    /// The keys that this view gets from the edit only without an unsettled change, each with that change. The other
+    /// methods describe the view as if those changes had ended.
+    pub fn unshielded(&self) -> &[(ConfigKey, Arc<Unsettled>)] {
+        &self.unshielded
+    }
+
+    /// The keys whose published values change.
+    pub(crate) fn published_changes(&self) -> impl Iterator<Item = &KeyEffect> {
+        self.changes()
+            .filter(|change| self.unshielded.iter().all(|(key, _)| *key != change.key))
+    }
+
     /// Returns whether no namespace below the edited one overrides an edited key in this view. The view then changes
     /// exactly as the edited namespace's does.
     pub fn has_no_overrides(&self) -> bool {
@@ -190,6 +212,8 @@ pub struct Effect {
     descendants: Vec<ViewEffect>,
     /// The inherited value of each key that the edit adds to the namespace or removes from it.
     inherited: BTreeMap<ConfigKey, Origin>,
+    /// For each key with temporary or failed changes, how the edit differs from the value beneath them.
+    beneath: Vec<KeyEffect>,
     /// The edited keys that are live and final before or after the edit, except those that it deletes.
     final_keys: Vec<ConfigKey>,
     /// The changed keys that a descendant overrides, and that Spring may merge.

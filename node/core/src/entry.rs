@@ -182,6 +182,10 @@ pub struct Version {
     /// Set if an expiring request published the version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expiry: Option<Expiry>,
+    /// If an undo or expiry wrote this version, the earlier one that it stands for; 0 for the state before the first.
+    /// Recorded from cluster version 5 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restores: Option<u64>,
 }
 
 /// When and to what a temporary version returns.

@@ -57,6 +57,7 @@ pub mod sweep;
 mod sweep_record;
 pub mod text;
 mod unknown;
+pub mod unsettled;
 pub mod value;
 pub mod verdict;
 pub mod warning;

@@ -573,6 +573,12 @@ impl ConfigNamespace {
             .or(self.pull_request_ledger.as_ref().and_then(|it| it.repository_id))
     }
 
+    /// Returns whether the operator writes this namespace's values to `ConfigMap`s, for which it is made a viewer.
+    pub fn is_projected(&self) -> bool {
+        let viewers = self.settings.governance.roles.get(&Role::Viewer);
+        viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
+    }
+
     pub(crate) fn ledger(&self) -> Ledger {
         self.pull_request_ledger.as_deref().cloned().unwrap_or_default()
     }

@@ -156,6 +156,7 @@ impl Command {
                 Feature::Contribution.version()
             }
             Self::ReportPullRequestCheck(command) if command.writers.is_some() => Feature::Contribution.version(),
+            Self::DecideRollout(command) if command.request_id.is_some() => Feature::UnsettledChanges.version(),
             Self::SetIdentity(command) => command.identity.min_cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,

@@ -5,15 +5,20 @@
 //! is always the last good one plus whole changes.
 
 mod batch;
+mod change;
 mod held_values;
+mod ledger;
+mod legacy;
 mod progress;
 
 use std::net::IpAddr;
 
-pub use self::batch::{Batch, waits_for_ancestor};
+pub use self::batch::{Batch, Choice, waits_for_ancestor};
 pub use self::held_values::HeldValues;
-use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
-pub use crate::namespace::rollout_record::{Attempt, HeldChange, HeldState, Promotion, Rollout, SelectedPod};
+use crate::ids::{NamespacePath, RequestId, Timestamp};
+pub use crate::namespace::rollout_record::{
+    Attempt, HeldChange, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind,
+};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::Terms;
 use crate::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK, ReaderRules, ReaderStageRules};
@@ -71,24 +76,5 @@ impl Attempt {
             Some(uid) => pod.uid == uid,
             None => address.is_some_and(|address| pod.addresses.contains(&address)),
         })
-    }
-}
-
-impl HeldChange {
-    pub fn is_running(&self) -> bool {
-        self.state == HeldState::Running
-    }
-
-    pub fn is_paused(&self) -> bool {
-        self.state == HeldState::Paused
-    }
-
-    /// Whether this entry has a publish in common with the log indexes `first..=last` of `namespace`.
-    pub fn overlaps(&self, namespace: &NamespacePath, first: u64, last: u64) -> bool {
-        self.namespace == *namespace && self.first_index <= last && first <= self.index
-    }
-
-    pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {
-        self.versions.keys().chain(self.finals.keys())
     }
 }

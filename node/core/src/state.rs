@@ -6,6 +6,7 @@ use std::sync::Arc;
 use crate::api_key::ApiKeyRecord;
 use crate::audit::{AuditEvent, AuditHead};
 use crate::cluster::{ClusterRecord, StampKey};
+use crate::cluster_version::Feature;
 use crate::comment::Comment;
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
@@ -23,6 +24,10 @@ pub trait StateView {
 
     /// The cluster record, or `None` before bootstrap.
     fn cluster(&self) -> Result<Option<Arc<ClusterRecord>>, Self::Error>;
+    /// Returns whether the cluster's version has `feature`. Before bootstrap, it has none.
+    fn has(&self, feature: Feature) -> Result<bool, Self::Error> {
+        Ok(self.cluster()?.is_some_and(|cluster| cluster.has(feature)))
+    }
     fn stamp_key(&self, key_id: &str) -> Result<Option<StampKey>, Self::Error>;
     /// The ID of the request that used this stamp nonce, if any.
     fn nonce(&self, nonce: &str) -> Result<Option<RequestId>, Self::Error>;

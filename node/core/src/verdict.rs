@@ -59,6 +59,10 @@ pub struct ValidatedViews {
     /// or may not show it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub forbids_undo: bool,
+    /// The rollouts in which an urgent change or an ending would make a view invalid, beside or without the changes that
+    /// are running there.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub conflicts: BTreeSet<NamespacePath>,
 }
 
 /// What the leader read besides the edited keys. Writes to anything else do not invalidate its verdict.
@@ -75,6 +79,9 @@ pub struct ReadSet {
     /// True if the leader compared the settings inside objects and files with the patterns of the approver rules.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub approver_rules: bool,
+    /// The namespaces whose rollout's views the leader validated.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub rollouts: BTreeSet<NamespacePath>,
 }
 
 /// What a change affects beyond the keys that it names, as found by parsing values.

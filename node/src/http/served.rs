@@ -84,6 +84,8 @@ pub(crate) struct Served {
     owner: Option<NamespacePath>,
     /// ID of the attempt whose changes the caller gets; 0 for none.
     pub(crate) attempt: u64,
+    /// Log indexes of the activations that the caller gets, even if that attempt ends.
+    activations: Vec<u64>,
     /// Log index at which a rollout last switched the caller's view; 0 if none has.
     pub(crate) switched_at: u64,
     /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
@@ -120,10 +122,21 @@ impl Served {
             if let Some(attempt) = selected {
                 (served.attempt, served.switched_at) = (attempt.id, served.switched_at.max(attempt.selected_at));
             }
-            let changes = rollout.changes.iter();
-            let held = changes
-                .filter(|it| !(it.is_paused() || (is_for_everyone && it.is_running())))
-                .count();
+            let mut held = 0;
+            for change in &rollout.changes {
+                let mut has_everyone = change.is_paused() || (is_for_everyone && change.is_running());
+                if change.is_activation() {
+                    let kept_by = change.kept_by.as_deref();
+                    has_everyone |= kept_by.is_some_and(|kept| kept.is_for_everyone);
+                    let is_kept = kept_by
+                        .zip(application)
+                        .is_some_and(|(kept, reader)| reader.is_selected(kept, namespace));
+                    if is_kept || change.is_paused() || (selected.is_some() && change.is_running()) {
+                        served.activations.push(change.index);
+                    }
+                }
+                held += usize::from(!has_everyone);
+            }
             let name = match (application, selected) {
                 (Some(_), Some(_)) if !is_for_everyone => "canary",
                 (Some(_), _) if held > 0 => "held",
@@ -140,8 +153,21 @@ impl Served {
     pub(crate) fn for_projection(namespaces: &Namespaces, namespace: &NamespacePath) -> Self {
         let mut ancestors = inheritance_chain(iter_ancestry(namespaces, namespace)).skip(1);
         let found = ancestors.find_map(|owner| {
-            let attempt = owner.active_rollout()?.attempt.as_ref();
+            let rollout = owner.active_rollout()?;
+            let attempt = rollout.attempt.as_ref();
+            let is_kept = |change: &&HeldChange| {
+                change
+                    .kept_by
+                    .as_ref()
+                    .is_some_and(|kept| kept.selects_namespace(namespace))
+            };
             Some(Self {
+                activations: rollout
+                    .changes
+                    .iter()
+                    .filter(is_kept)
+                    .map(|change| change.index)
+                    .collect(),
                 owner: Some(owner.path.clone()),
                 attempt: attempt
                     .filter(|it| it.selects_namespace(namespace))
@@ -173,7 +199,7 @@ impl Served {
             .filter_map(|it| it.active_rollout())
             .flat_map(|it| &it.changes);
         let held = changes.filter(|it| it.namespace == *source && !(self.attempt > 0 && it.is_running()));
-        held.count()
+        held.filter(|change| !self.activations.contains(&change.index)).count()
     }
 
     /// Adds the caller's last switch to `index`, which therefore rises with every change of what they are served.
@@ -188,7 +214,9 @@ impl Served {
     pub(crate) fn cache_key_part(&self) -> String {
         let owner = self.owner.as_ref();
         let staged = owner.map(|owner| format!("{owner} {} {}", self.attempt, self.switched_at));
-        staged.unwrap_or_default()
+        let mut part = staged.unwrap_or_default();
+        part.extend(self.activations.iter().map(|index| format!(" {index}")));
+        part
     }
 
     /// Returns what the caller sees in an earlier state. If `view` is newer than this decision, the caller gets only
@@ -198,7 +226,9 @@ impl Served {
         let rollout = rollout.transpose()?.flatten().filter(|it| !it.changes.is_empty());
         Ok(rollout.map(|rollout| {
             let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.id == self.attempt);
-            rollout.held_values(|change: &HeldChange| is_selected && change.is_running())
+            rollout.held_values(|change: &HeldChange| {
+                (is_selected && change.is_running()) || self.activations.contains(&change.index)
+            })
         }))
     }
 

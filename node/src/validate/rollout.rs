@@ -3,37 +3,90 @@
 
 use std::collections::BTreeSet;
 
+use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, inheriting_descendants};
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
-use confman_core::proposal::UndoWrite;
-use confman_core::rollout::{Batch, HeldChange, HeldValues, Rollout, governing_rollout};
+use confman_core::proposal::{DecideRollout, RolloutDecision, UndoWrite};
+use confman_core::rollout::{Batch, Choice, HeldChange, HeldValues, Rollout, governing_rollout};
+use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Unsettled, View, Withheld, combinations};
 use confman_core::verdict::Verdict;
 use confman_store::SnapshotView;
 
+use super::relations::Intent;
+use super::served::{Comparison, ServedViews, Unpublished};
 use super::view_object::ViewObject;
 use super::violations::ValidationPurpose;
 use super::{ValidationError, Validator};
 use crate::auth::access::{inheritance_layers, iter_ancestry, lineage};
 
+/// The most changes that a refusal names.
+const MAX_NAMED_CHANGES: usize = 5;
+
 impl Validator {
+    /// Returns the changes that a promotion may start, or that may keep running after an abort.
+    pub(super) fn validate_decision(
+        &self,
+        view: &SnapshotView<'_>,
+        command: &DecideRollout,
+    ) -> Result<Option<Batch>, ValidationError> {
+        let (path, named) = (&command.namespace, command.request_id.as_ref());
+        let Some(rollout) = view.stored_rollout(path)? else {
+            return Ok(None);
+        };
+        match command.decision {
+            RolloutDecision::Promote { is_retry, .. } if rollout.attempt.is_none() || named.is_some() => self
+                .choose_batch(
+                    view,
+                    path,
+                    Choice {
+                        is_retry,
+                        is_manual: true,
+                        named,
+                    },
+                ),
+            RolloutDecision::Promote { .. } => Ok(None),
+            RolloutDecision::Abort => {
+                let next = rollout.after_aborting(&rollout.changes_to_abort(named));
+                let mut changes = next.served();
+                let is_unaffected = changes.is_empty() || changes == rollout.served();
+                // Nothing may stop an abort, so what cannot be validated counts as invalid.
+                match (!is_unaffected).then(|| self.find_invalid_view(view, path, &next)) {
+                    None | Some(Ok(None)) => {}
+                    Some(Err(error @ (ValidationError::TakesLong | ValidationError::State(_)))) => return Err(error),
+                    Some(Ok(Some(_)) | Err(_)) => changes.clear(),
+                }
+                Ok(Some(Batch {
+                    revision: rollout.revision,
+                    changes,
+                }))
+            }
+        }
+    }
+
     /// Chooses the first batch that could start in the rollout of `path` and leaves every served view valid. Returns
     /// `None` if none could start; the state machine then says why.
     pub(super) fn choose_batch(
         &self,
         view: &SnapshotView<'_>,
         path: &NamespacePath,
-        is_retry: bool,
+        choice: Choice<'_>,
     ) -> Result<Option<Batch>, ValidationError> {
         let (lineage, mut first_violation) = (lineage(view.namespaces(), path), None);
         let Some(rollout) = view.stored_rollout(path)? else {
             return Ok(None);
         };
-        let batches = rollout.batches(iter_lineage(&lineage), is_retry).into_iter();
+        let batches = rollout.batches_for(iter_lineage(&lineage), choice).into_iter();
         for changes in batches.filter(|it| rollout.can_start(it)) {
-            let Some(violation) = self.find_invalid_view(view, path, &rollout, &changes)? else {
+            let violation = if view.has(Feature::UnsettledChanges)? && !rollout.has_only_undos(&changes) {
+                self.find_invalid_view(view, path, &rollout.after_starting(&changes))?
+            } else {
+                self.legacy_find_invalid_view(view, path, &rollout, &changes)?
+            };
+            let Some(violation) = violation else {
                 let revision = rollout.revision;
                 return Ok(Some(Batch { revision, changes }));
             };
@@ -42,28 +95,85 @@ impl Validator {
         let Some(violation) = first_violation else {
             return Ok(None);
         };
-        let detail = format!(
-            "the next change would violate the schema without one that is held back: {violation}. Undo or revert the \
-             held change, publish a fix, or retry it"
-        );
+        let detail = format!("the next change would violate the schema: {violation}");
         Err(Rejection::RolloutRefused { detail })?
     }
 
+    /// Describes a violation in a view that the rollout of `path` could serve in the state `next`, and that its last good
+    /// view does not have.
     fn find_invalid_view(
+        &self,
+        state: &SnapshotView<'_>,
+        path: &NamespacePath,
+        next: &Rollout,
+    ) -> Result<Option<String>, ValidationError> {
+        let mut views = ServedViews::new(self, state);
+        for namespace in governed_namespaces(state, path)? {
+            let schemas = &self.active_schemas(state, &namespace)?.schema_set;
+            if schemas.is_property_only() {
+                continue;
+            }
+            let layers = inheritance_layers(state.namespaces(), &namespace);
+            let providers: Vec<_> = layers.iter().collect();
+            let temporary = views.temporary_changes(&providers)?;
+            // What an ancestor has not accepted can still fail there, and is then taken from this rollout's readers too.
+            let above = Withheld::by(lineage(state.namespaces(), path).iter().skip(1).rev());
+            let may_fail = above.changes().iter().filter(|unsettled| {
+                unsettled.change.is_running() && next.entries().all(|own| own.index != unsettled.change.index)
+            });
+            let may_end: Vec<_> = temporary.iter().chain(may_fail).collect();
+            let mut violations_without = |omitted: &[&HeldChange], ended: &[&HeldChange]| {
+                let view_without = |omitted| View {
+                    providers: providers.clone(),
+                    omitted,
+                };
+                let comparison = Comparison {
+                    before: view_without(next.entries().chain(ended.iter().copied()).collect()),
+                    after: view_without([omitted, ended].concat()),
+                    edit: &Unpublished::default(),
+                    keys: &[],
+                };
+                views.new_violations(schemas, &comparison)
+            };
+            // A violation of the permanent values is older than their schema, and stays in effect.
+            let known = violations_without(
+                &[],
+                &Vec::from_iter(temporary.iter().map(|unsettled| &unsettled.change)),
+            )?;
+            for ended in std::iter::once(Vec::new()).chain(combinations(&may_end)) {
+                let ended_changes: Vec<_> = ended.iter().map(|unsettled| &unsettled.change).collect();
+                for omitted in next.views().iter().skip(1) {
+                    let mut found = violations_without(omitted, &ended_changes)?;
+                    remove_known(&mut found, &known);
+                    self.mask_violations(state, &layers, schemas, &mut found)?;
+                    let Some(first) = found.first() else { continue };
+                    let withheld = omitted.iter().filter(|change| change.keys().next().is_some());
+                    let withheld = withheld.map(|change| Unsettled::in_rollout(path, change).to_string());
+                    let others: Vec<_> = withheld
+                        .chain(may_end.iter().map(ToString::to_string))
+                        .take(MAX_NAMED_CHANGES)
+                        .collect();
+                    return Ok(Some(format!(
+                        "in {namespace}, {}. Publish a fix, or settle another change first: {}",
+                        describe(first),
+                        others.join(". Also, ")
+                    )));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn legacy_find_invalid_view(
         &self,
         view: &SnapshotView<'_>,
         path: &NamespacePath,
         rollout: &Rollout,
         batch: &BTreeSet<u64>,
     ) -> Result<Option<String>, ValidationError> {
-        let is_governed = |it: &&NamespacePath| {
-            governing_rollout(iter_ancestry(view.namespaces(), it)).is_some_and(|(owner, _)| owner.path == *path)
-        };
-        let descendants = inheriting_descendants(view, path)?;
-        let paths = descendants.iter().map(|it| &it.path).filter(is_governed);
         let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
         let audiences = [Some(false), rollout.attempt.as_ref().map(|_| true)];
-        for namespace in [path].into_iter().chain(paths) {
+        for namespace in &governed_namespaces(view, path)? {
             for is_selected in audiences.into_iter().flatten() {
                 let has = |it: &HeldChange| (is_selected || is_baking) && it.is_running();
                 let (before, after) = (
@@ -71,7 +181,9 @@ impl Validator {
                     rollout.held_values(|it| batch.contains(&it.index) || has(it)),
                 );
                 if let Some(violation) = self.first_new_violation(view, namespace, Some(before), after)? {
-                    return Ok(Some(format!("in {namespace}, {violation}")));
+                    return Ok(Some(format!(
+                        "in {namespace}, {violation}. Undo or revert the withheld change, publish a fix, or retry it"
+                    )));
                 }
             }
         }
@@ -99,17 +211,11 @@ impl Validator {
         let mut found = violations(Some(after))?;
         for held in [before, None] {
             if !found.is_empty() {
-                let known = violations(held)?;
-                found.retain(|it| {
-                    !known
-                        .iter()
-                        .any(|known| (&known.pointer, &known.keyword) == (&it.pointer, &it.keyword))
-                });
+                remove_known(&mut found, &violations(held)?);
             }
         }
         self.mask_violations(view, &layers, schemas, &mut found)?;
-        let first = found.first();
-        Ok(first.map(|it| format!("{} {}", it.pointer, it.message).trim().to_owned()))
+        Ok(found.first().map(describe))
     }
 
     /// Returns the verdict on restoring the value that a direct write replaced.
@@ -118,9 +224,43 @@ impl Validator {
         view: &SnapshotView<'_>,
         undo: &UndoWrite,
     ) -> Result<Option<Verdict>, ValidationError> {
-        let previous = view.permanent_version(&undo.namespace, &undo.key, undo.version.saturating_sub(1))?;
+        let restored = History::new(view).restored(&undo.namespace, &undo.key, undo.version.saturating_sub(1))?;
+        let previous = view.version(&undo.namespace, &undo.key, restored.number)?;
+        let ended = view
+            .version(&undo.namespace, &undo.key, undo.version)?
+            .as_ref()
+            .map(HeldChange::for_direct_write);
+        let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
         let value = previous.and_then(|version| version.value);
         let edit = Edit::single_value(&undo.key, value.as_ref());
-        self.build_verdict(view, &undo.namespace, &edit, ValidationPurpose::Undo, &|_| false)
+        self.build_verdict(view, &undo.namespace, &edit, ValidationPurpose::Undo, intent, &|_| {
+            false
+        })
     }
+}
+
+/// Lists `path` and the descendants whose readers its rollout serves.
+fn governed_namespaces(view: &SnapshotView<'_>, path: &NamespacePath) -> Result<Vec<NamespacePath>, ValidationError> {
+    let mut governed = vec![path.clone()];
+    for descendant in inheriting_descendants(view, path)? {
+        let governing = governing_rollout(iter_ancestry(view.namespaces(), &descendant.path));
+        governed.extend(
+            governing
+                .filter(|(owner, _)| owner.path == *path)
+                .map(|_| descendant.path.clone()),
+        );
+    }
+    Ok(governed)
+}
+
+fn remove_known(found: &mut Vec<Violation>, known: &[Violation]) {
+    found.retain(|new| {
+        !known
+            .iter()
+            .any(|old| old.pointer == new.pointer && old.keyword == new.keyword)
+    });
+}
+
+fn describe(violation: &Violation) -> String {
+    format!("{} {}", violation.pointer, violation.message).trim().to_owned()
 }

@@ -1,17 +1,20 @@
 //! Validates publish requests: a single key, or the combined result of a change set.
 
 use confman_core::effect::Edit;
-use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::principal::Actor;
 use confman_core::proposal::{ActivateStandby, Review};
-use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec};
+use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec, RequestState, Terms};
+use confman_core::rollout::HeldChange;
 use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Withheld};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
 use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
 
+use super::relations::{Delivery, Intent};
 use super::verdict::validates_effective_views;
 use super::violations::ValidationPurpose;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator, can_read_namespace};
@@ -33,7 +36,13 @@ impl Validator {
             let given = change.value.filter(|_| change.operation == Operation::Put);
             (change.key, given.or(stored.as_ref()))
         });
-        self.validate_write(view, namespace, &Edit::Values(values.collect()), actor)
+        let values: Vec<_> = values.collect();
+        let listed = if spec.is_change_set() { values.as_slice() } else { &[] };
+        let intent = Intent {
+            delivery: delivery_of(spec.terms),
+            unchanged: &keys_beneath_temporary_values(view, namespace, listed)?,
+        };
+        self.validate_edit(view, namespace, &Edit::Values(values), intent, actor)
     }
 
     pub(super) fn validate_request(
@@ -47,8 +56,22 @@ impl Validator {
         };
         let is_validated = request.spec().is_some() || validates_effective_views(view)?;
         let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
+        let unchanged: Vec<_> = request
+            .changes()
+            .filter(|change| change.is_unchanged)
+            .map(|change| change.key)
+            .collect();
+        let is_activation = request.is_standby() && request.state == RequestState::Approved;
+        let intent = Intent {
+            delivery: if is_activation {
+                Delivery::Activation
+            } else {
+                delivery_of(request.terms)
+            },
+            unchanged: &unchanged,
+        };
         match namespace.and_then(|namespace| request.to_edit(&namespace)) {
-            Some(edit) => self.validate_write(view, &request.namespace, &edit, actor),
+            Some(edit) => self.validate_edit(view, &request.namespace, &edit, intent, actor),
             None => Ok(None),
         }
     }
@@ -76,7 +99,7 @@ impl Validator {
         }
         let standby = view.request(&command.request_id)?;
         let activation = standby.as_ref().and_then(|it| it.last_activation());
-        activation.map_or(Ok(None), |id| self.validate_undo(view, id, Some(&command.actor)))
+        self.validate_undo(view, activation.unwrap_or(&command.request_id), Some(&command.actor))
     }
 
     /// Returns the verdict on restoring the values that request `id` replaced.
@@ -93,7 +116,16 @@ impl Validator {
         let replaced = request.replaced_values(view)?;
         let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
         let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
-        let mut verdict = self.build_verdict(view, &request.namespace, &edit, ValidationPurpose::Undo, &may_read)?;
+        let ended = HeldChange::for_request(&request);
+        let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
+        let mut verdict = self.build_verdict(
+            view,
+            &request.namespace,
+            &edit,
+            ValidationPurpose::Undo,
+            intent,
+            &may_read,
+        )?;
         if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
             // The live version need not be checked, because an undo is void once one of its keys has changed. Before
             // cluster version 3, an undo may also change immutable keys.
@@ -102,6 +134,37 @@ impl Validator {
         }
         Ok(verdict)
     }
+}
+
+const fn delivery_of(terms: Terms) -> Delivery<'static> {
+    if terms.urgent {
+        Delivery::Urgent
+    } else {
+        Delivery::Ordinary
+    }
+}
+
+/// Lists the keys for which a change set has the permanent value beneath a temporary one, and which it is therefore
+/// expected to leave alone. Publishing validates what it really writes.
+fn keys_beneath_temporary_values<'k>(
+    view: &SnapshotView<'_>,
+    namespace: &NamespacePath,
+    values: &[(&'k ConfigKey, Option<&ConfigValue>)],
+) -> Result<Vec<&'k ConfigKey>, ReadError> {
+    let mut keys = Vec::new();
+    if values.is_empty() || view.list_expiring_request_ids()?.is_empty() {
+        return Ok(keys);
+    }
+    let mut history = History::new(view);
+    for &(key, value) in values {
+        let stack = history.stack(namespace, key, &Withheld::default())?;
+        keys.extend(
+            stack
+                .filter(|stack| stack.settled.digest == value.map(ConfigValue::digest))
+                .map(|_| key),
+        );
+    }
+    Ok(keys)
 }
 
 /// Returns the reviewer of a review sent over HTTP, or `None` for a stamped review from a Kubernetes object.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use confman_core::cluster_version::Feature;
 use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
@@ -13,6 +13,7 @@ use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
 use confman_schema::{NamespaceDocument, PinnedValidators, SchemaSet, Stopwatch};
 use confman_store::SnapshotView;
 
+use super::relations::Intent;
 use super::view_schemas::ViewSchemas;
 use super::violations::{ValidationPurpose, ViolationFinder};
 use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
@@ -24,8 +25,7 @@ const MAX_INLINE_DESCENDANTS: usize = 8;
 
 /// Returns `true` if the cluster version validates effective views, rather than only a namespace's own values.
 pub(super) fn validates_effective_views(state: &SnapshotView<'_>) -> Result<bool, ValidationError> {
-    let version = state.cluster()?.map(|cluster| cluster.version);
-    Ok(version >= Some(EFFECTIVE_VIEWS_VERSION))
+    Ok(state.has(Feature::EffectiveViews)?)
 }
 
 impl Validator {
@@ -36,6 +36,7 @@ impl Validator {
         namespace: &NamespacePath,
         edit: &Edit<'_>,
         purpose: ValidationPurpose,
+        intent: Intent<'_>,
         may_read: MayRead<'_>,
     ) -> Result<Option<Verdict>, ValidationError> {
         let is_effective = validates_effective_views(state)?;
@@ -85,7 +86,11 @@ impl Validator {
             set_key_rules(&mut verdict, rules.collect());
         }
         let started = Stopwatch::start();
-        let report = ViolationFinder::new(self, state, edit, purpose).run(&schemas, may_read)?;
+        let mut finder = ViolationFinder::new(self, state, edit, purpose);
+        if state.has(Feature::UnsettledChanges)? {
+            finder.include_unsettled(effect.own_view(), edit, intent);
+        }
+        let report = finder.run(&schemas, may_read)?;
         verdict.violations = report.violations;
         if is_effective {
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
@@ -94,6 +99,7 @@ impl Validator {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),
                 approver_rules: patterns.is_some(),
+                rollouts: report.rollouts.read,
             };
             verdict.views = Some(Box::new(ValidatedViews {
                 fingerprint: effect.fingerprint(state, &read_set)?,
@@ -104,6 +110,7 @@ impl Validator {
                     patterns: patterns.unwrap_or_default(),
                 },
                 forbids_undo: report.forbids_undo,
+                conflicts: report.rollouts.conflicts,
             }));
         } else {
             // Only a single-key edit records the live version. A change set whose keys have changed is superseded

@@ -8,6 +8,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::outcome::Rejection;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Withheld};
 use confman_core::value::ConfigValue;
 use confman_schema::{
     DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceDocument, ParsedValue, PinnedValidators, SchemaSet, Stopwatch,
@@ -16,7 +17,8 @@ use confman_schema::{
 use confman_store::SnapshotView;
 
 use super::plain_secrets;
-use super::view_object::ViewObject;
+use super::relations::{Intent, Relations, RolloutFindings};
+use super::served::{ServedViews, Unpublished};
 use super::view_schemas::ViewSchemas;
 use super::{MayRead, ValidationError, Validator};
 
@@ -39,6 +41,7 @@ pub(super) struct ViolationReport {
     pub(super) violations: Vec<Violation>,
     /// Whether any violation concerns an immutable or encrypted key, which rules out an undo.
     pub(super) forbids_undo: bool,
+    pub(super) rollouts: RolloutFindings,
 }
 
 /// A key's effective value before or after the edit.
@@ -58,7 +61,17 @@ pub(super) struct ViolationFinder<'a, 'v> {
     /// Caches values, so that each is parsed and decrypted once however many views include it.
     value_cache: BTreeMap<(&'a NamespacePath, &'a ConfigKey, u64), Option<ViewValue>>,
     pinned: PinnedValidators,
-    view_object: ViewObject<'a, 'v>,
+    views: ServedViews<'a, 'v>,
+    /// Set if the edit is also validated in the views that unsettled changes lead to.
+    publication: Option<Publication<'a>>,
+    findings: RolloutFindings,
+}
+
+struct Publication<'a> {
+    /// The view of the edited namespace.
+    source: &'a ViewEffect,
+    edit: Unpublished<'a>,
+    intent: Intent<'a>,
 }
 
 impl<'a, 'v> ViolationFinder<'a, 'v> {
@@ -75,8 +88,16 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             new_values: edit.new_values().collect(),
             value_cache: BTreeMap::new(),
             pinned: PinnedValidators::new(validator.memory.pinned_schema_bytes()),
-            view_object: ViewObject::new(validator, state),
+            views: ServedViews::new(validator, state),
+            publication: None,
+            findings: RolloutFindings::default(),
         }
+    }
+
+    /// Also validates the views that unsettled changes lead to. `source` is the view of the edited namespace.
+    pub(super) fn include_unsettled(&mut self, source: &'a ViewEffect, edit: &Edit<'a>, intent: Intent<'a>) {
+        let edit = intent.unpublished(source.path(), edit);
+        self.publication = Some(Publication { source, edit, intent });
     }
 
     /// Returns the new violations in every view. A descendant's violations are listed only if `may_read` allows that
@@ -100,6 +121,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
                 Some(cached) => cached.clone(),
                 None => self.validate_view(view, schema_set)?,
             };
+            self.allow_replacing_failed_values(&mut violations)?;
             if is_shared {
                 without_overrides.entry(set).or_insert_with(|| violations.clone());
             }
@@ -138,6 +160,8 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
         } else {
             own
         };
+        report.forbids_undo |= self.findings.has_hidden_violation;
+        report.rollouts = self.findings;
         Ok(report)
     }
 
@@ -172,7 +196,8 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             after.push((key, new_value.map(|it| it.parsed)));
             before.push((key, self.load_value(key, old)?.map(|it| it.parsed)));
         }
-        if before == after {
+        let relations = self.check_relations(view, schema_set)?;
+        if before == after && relations.is_none() {
             return Ok(violations);
         }
         let keys: Vec<_> = before.iter().map(|(key, _)| *key).collect();
@@ -180,6 +205,11 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             NamespaceDocument::default().with_parsed(values.iter().cloned())
         };
         let (only_before, only_after) = (object_with(&before), object_with(&after));
+        if let Some(mut found) = relations {
+            found.extend(schema_set.transition_violations(&only_before, &only_after, keys));
+            violations.extend(limit_violations(found));
+            return Ok(violations);
+        }
         if schema_set.is_property_only() {
             self.validator.pin_validators(&mut self.pinned, schema_set)?;
             violations.extend(
@@ -188,7 +218,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             );
             return Ok(violations);
         }
-        let object = self.view_object.load(view.layers().map(|layer| &layer.path))?;
+        let object = self.views.object.load(view.layers().map(|layer| &layer.path))?;
         let stored = after
             .into_iter()
             .map(|(key, parsed)| (key, object.replace(key, parsed)));
@@ -206,6 +236,45 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             object.replace(key, parsed);
         }
         Ok(violations)
+    }
+
+    /// Returns the violations in all views that `view` can become, or `None` if its published one is all that matters.
+    fn check_relations(
+        &mut self,
+        view: &ViewEffect,
+        schemas: &SchemaSet,
+    ) -> Result<Option<Vec<Violation>>, ValidationError> {
+        let Some(publication) = self.publication.as_ref().filter(|_| !schemas.is_property_only()) else {
+            return Ok(None);
+        };
+        self.validator.pin_validators(&mut self.pinned, schemas)?;
+        let mut relations = Relations {
+            views: &mut self.views,
+            findings: &mut self.findings,
+            schemas,
+            effect: view,
+            source: publication.source.path(),
+            edit: &publication.edit,
+            delivery: publication.intent.delivery,
+        };
+        relations.check()
+    }
+
+    /// An immutable key is not fixed to a value that has failed, since applications do not have that value.
+    fn allow_replacing_failed_values(&self, violations: &mut Vec<Violation>) -> Result<(), ValidationError> {
+        let has_immutable = violations.iter().any(|violation| violation.keyword == IMMUTABLE);
+        let Some(Publication { source, .. }) = self.publication.as_ref().filter(|_| has_immutable) else {
+            return Ok(());
+        };
+        let withheld = Withheld::by(source.lineage().iter().rev());
+        let mut history = History::new(self.state);
+        for key in source.keys().map(KeyEffect::key) {
+            if history.has_only_failed_values(source.lineage(), key, &withheld)? {
+                let pointer = confman_core::json::pointer_token(key.as_str());
+                violations.retain(|violation| violation.keyword != IMMUTABLE || violation.pointer != pointer);
+            }
+        }
+        Ok(())
     }
 
     /// Returns the origins of the old and the new value, swapped when validating a later undo.
@@ -229,7 +298,7 @@ impl<'a, 'v> ViolationFinder<'a, 'v> {
             return Ok(cached.clone());
         }
         let parse = |value: &ConfigValue| {
-            let meter = &mut self.view_object.meter;
+            let meter = &mut self.views.object.meter;
             Ok::<_, ValidationError>(ViewValue {
                 parsed: self.validator.schema_value(&origin.namespace, key, value, meter)?,
                 is_plain: !origin.is_new() && plain_secrets::is_plain_text(value),

@@ -246,7 +246,9 @@ impl Journal {
         let max_per_view = (MAX_INHERITED_EVENTS / affected.len().max(1)).max(1);
         let mut rows = Vec::new();
         for view in affected {
-            let key_events = view.changes().filter_map(|change| events.get(&Some(change.key())));
+            let key_events = view
+                .published_changes()
+                .filter_map(|change| events.get(&Some(change.key())));
             let mut listed: Vec<u32> = key_events.copied().take(max_per_view).collect();
             if effect.is_governance() && listed.is_empty() {
                 // No event matched by key: a change of `inherit` has one event for all keys, and a change of `final`

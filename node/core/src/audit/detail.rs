@@ -7,7 +7,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::kind::AuditKind;
-use super::wording::{DISMISSAL, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name};
+use super::wording::{DISMISSAL, ENDED_EARLY, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name};
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::erasure::Erasure;
 use crate::ids::Timestamp;
@@ -213,6 +213,12 @@ fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
     }
     if event.actor.principal == Principal::operator() {
         return rollout_outcome(comment);
+    }
+    if comment.starts_with(ENDED_EARLY) {
+        return Some(AuditDetail::with_text(
+            AuditKind::RequestUndone,
+            after_own_words(comment),
+        ));
     }
     if comment.starts_with(Erasure::FINISHED) {
         return Some(end_of_sweep(AuditKind::ErasureFinished, comment));

@@ -8,6 +8,8 @@ use crate::principal::Principal;
 pub(super) const SEPARATOR: &str = ": ";
 pub(super) const QUOTE: &str = "commented: ";
 pub(crate) const DISMISSAL: &str = "dismissed the approval of ";
+/// Starts the nodes' remark on a temporary change that someone has ended while later changes covered all of its keys.
+pub(crate) const ENDED_EARLY: &str = "ended early by ";
 /// The nodes withdraw a request with these words, in the name of the person who replaces it.
 pub(super) const REPLACEMENTS: [&str; 2] = ["amended as ", "newer settings were asked for"];
 

@@ -72,7 +72,10 @@ impl Effect {
     /// The approver rules that the protected views impose. A rule appears once for each view that it applies to.
     pub(crate) fn protected_rules<'a>(&'a self, cluster: &'a ClusterRecord) -> impl Iterator<Item = MatchedRule<'a>> {
         // All views have the same edited keys.
-        let edited = self.own.keys().filter(|key| self.is_governance || key.changes_origin());
+        let edited = self
+            .own
+            .keys()
+            .filter(|key| self.is_governance || key.changes_origin() || key.changes_value());
         let mut matcher = KeyMatcher::new(edited.map(KeyEffect::key), cluster);
         let rules = self.protected_views(cluster).flat_map(ViewEffect::rules);
         rules.filter(move |MatchedRule { view, rule, .. }| {
@@ -106,7 +109,7 @@ impl Effect {
     pub fn replacements(&self) -> impl Iterator<Item = &KeyEffect> {
         let overrides = self.descendants.iter().flat_map(|view| view.overrides.values());
         let is_flipped = |key: &KeyEffect| self.is_governance && self.final_keys().contains(&key.key);
-        let keys = self.own.keys().chain(overrides);
+        let keys = self.own.keys().chain(overrides).chain(&self.beneath);
         keys.filter(move |key| key.changes_origin() || is_flipped(key))
     }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::shields::Shields;
 use super::{Edit, Effect, EffectiveValue, KeyEffect, Origin, ViewEffect, spring_may_merge};
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -43,8 +44,15 @@ impl Effect {
         let (mut effect, becomes_final) = compute_own_effect(view, namespace, ancestors, edit, true)?;
         // A new namespace has no keys, so the views of its descendants do not change.
         if !matches!(edit, Edit::Create) {
-            effect.add_descendants(view, &becomes_final)?;
+            let mut shields = Shields::new(view, &namespace.path)?;
+            if let Some(shields) = &mut shields {
+                shields.look_beneath(&mut effect)?;
+            }
+            effect.add_descendants(view, &becomes_final, shields.as_mut())?;
             effect.merged_keys = effect.find_merged_keys(view, edit)?;
+            if let Some(shields) = shields {
+                shields.add_merged_descendants(&mut effect);
+            }
         }
         Ok(Some(effect))
     }
@@ -91,7 +99,12 @@ impl Effect {
         Ok(merged)
     }
 
-    fn add_descendants<V: StateView>(&mut self, view: &V, becomes_final: &BTreeSet<usize>) -> Result<(), V::Error> {
+    fn add_descendants<V: StateView>(
+        &mut self,
+        view: &V,
+        becomes_final: &BTreeSet<usize>,
+        mut shields: Option<&mut Shields<'_, V>>,
+    ) -> Result<(), V::Error> {
         let namespaces = inheriting_descendants(view, self.own.path())?;
         if namespaces.is_empty() {
             return Ok(());
@@ -106,12 +119,29 @@ impl Effect {
                 .find_map(|above| positions.get(above));
             let parent = position.and_then(|it| self.descendants.get(*it)).unwrap_or(&self.own);
             let mut overrides = Arc::clone(&parent.overrides);
+            let mut unshielded = parent.unshielded.clone();
+            if let Some(shields) = &mut shields {
+                let final_keys = becomes_final.iter().filter_map(|index| keys.get(*index).copied());
+                if shields.has_returning_override(&namespace.path, final_keys)? {
+                    self.override_impact.overridden.insert(namespace.path.clone());
+                }
+            }
             for (index, own) in load_stored_values(view, &namespace.path, &keys)? {
                 if becomes_final.contains(&index) {
                     self.override_impact.overridden.insert(namespace.path.clone());
                 }
                 if let Some(above) = parent.overrides.get(&index).or(parent.base_keys.get(index)) {
+                    let gaps = shields
+                        .as_mut()
+                        .map(|shields| shields.find_gaps(&namespace.path, above));
+                    let gaps = gaps.transpose()?.unwrap_or_default();
+                    if !gaps.is_empty() {
+                        unshielded.extend(gaps.into_iter().map(|change| (above.key.clone(), change)));
+                        continue;
+                    }
+                    unshielded.retain(|(key, _)| *key != above.key);
                     let key = KeyEffect {
+                        differs_beneath: above.differs_beneath && above.is_final(),
                         key: above.key.clone(),
                         before: resolve_override(above.before.clone(), Some(own.clone())),
                         after: resolve_override(above.after.clone(), Some(own)),
@@ -127,6 +157,7 @@ impl Effect {
                 layer_count: parent.layer_count + 1,
                 base_keys: Arc::clone(&parent.base_keys),
                 overrides,
+                unshielded,
             };
             positions.insert(namespace.path.as_str(), self.descendants.len());
             self.descendants.push(child);
@@ -192,6 +223,7 @@ fn compute_own_effect<V: StateView>(
             key,
             before: resolve_override(above.clone().filter(|_| inherits_before), before),
             after: resolve_override(above.filter(|_| inherits_after), change.after),
+            differs_beneath: false,
         });
     }
     let after = std::iter::once(&edited).chain(ancestors);
@@ -206,9 +238,11 @@ fn compute_own_effect<V: StateView>(
             layer_count: 1 + if inherits_after { providers.len() } else { 0 },
             base_keys: shared.into(),
             overrides: Arc::default(),
+            unshielded: Vec::new(),
         },
         descendants: Vec::new(),
         inherited,
+        beneath: Vec::new(),
         final_keys,
         merged_keys: Vec::new(),
         override_impact: OverrideImpact::default(),

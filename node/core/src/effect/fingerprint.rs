@@ -74,6 +74,12 @@ impl Effect {
                 input.push_field(b'r', &origin.namespace.join(key), origin.version);
             }
         }
+        for path in &read.rollouts {
+            let rollout = view.namespace(path)?.and_then(|owner| owner.rollout.clone());
+            let newest = rollout.as_ref().and_then(|rollout| rollout.changes.last());
+            input.push_field(b'q', path.as_str(), newest.map_or(0, |change| change.index));
+            input.push_field(b'm', path.as_str(), rollout.map_or(0, |rollout| rollout.revision));
+        }
         Ok(Digest::of(&input.0))
     }
 }

@@ -12,10 +12,9 @@ use crate::hold::{Hold, frozen_lineages};
 use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
 use crate::obstacles::reviewer_subjects;
-use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequestedChange, RequiredRule, Subject};
+use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequiredRule, Subject};
 use crate::reviewers::is_submitted_by_machine;
 use crate::state::StateView;
-use crate::value::ConfigValue;
 
 impl PublishRequest {
     /// The edit that publishing this request in `namespace` would make, or `None` if it cannot alter a view.
@@ -40,26 +39,6 @@ impl PublishRequest {
     /// The edit of the request's keys, including those that already have the requested value.
     pub fn to_value_edit(&self) -> Edit<'_> {
         Edit::Values(self.changes().map(|change| (change.key, change.value)).collect())
-    }
-
-    /// The changes that an undo takes back. An expiring request leaves the keys alone that have been published since.
-    pub(crate) fn undoable_changes<V: StateView>(&self, view: &V) -> Result<Vec<RequestedChange<'_>>, V::Error> {
-        let mut changes = Vec::new();
-        for change in self.effective_changes() {
-            let is_replaced = self.awaits_expiry()
-                && view.entry(&self.namespace, change.key)?.map(|it| it.last_version) != change.published_version;
-            changes.extend((!is_replaced).then_some(change));
-        }
-        Ok(changes)
-    }
-
-    /// The values that an undo restores, which are never temporary ones; `None` for a key that the undo deletes.
-    pub fn replaced_values<V: StateView>(&self, view: &V) -> Result<Vec<(&ConfigKey, Option<ConfigValue>)>, V::Error> {
-        let bases = self.undoable_changes(view)?.into_iter().map(|change| {
-            let base = view.permanent_version(&self.namespace, change.key, change.base_version)?;
-            Ok((change.key, base.and_then(|base| base.value)))
-        });
-        bases.collect()
     }
 
     /// Among the protected views of `effect`, the one whose freeze holds this request back longest at `time`.

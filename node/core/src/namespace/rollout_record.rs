@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
-use crate::principal::Principal;
+use crate::principal::{Actor, Principal};
 
 /// The replicated progress of a namespace's rollout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,8 +27,13 @@ pub struct Rollout {
     pub blocked: Option<String>,
     /// The first of the two people that it takes to skip a soak.
     pub promotion: Option<Promotion>,
-    /// Log indexes of the newest good changes that replaced a value which never became good. Their undo is staged.
+    /// Log indexes of the newest good changes that replaced a value which never became good, before cluster version 5.
+    /// Their undo is staged.
     pub replaced_unproven: BTreeSet<u64>,
+    /// The changes that were never accepted, and whose keys accepted changes have all overwritten, oldest first. They
+    /// return to `changes` if those end.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub covered: Vec<HeldChange>,
 }
 
 /// A published change that some applications do not get yet, or that can still fail.
@@ -42,16 +47,43 @@ pub struct HeldChange {
     /// Where it was published.
     pub namespace: NamespacePath,
     pub request_id: Option<RequestId>,
-    /// The version that each key had before; 0 if it had no value.
+    /// The version that readers get without this change, for each key that no accepted change covers; 0 for no value.
     pub versions: BTreeMap<ConfigKey, u64>,
     /// The `final` flag that each key had before, if the change flips it.
     pub finals: BTreeMap<ConfigKey, bool>,
-    /// True for an undo that needs no stages, only a check that the views stay valid with it.
+    /// True for an undo from before cluster version 5 that needs no stages, only a check that the views stay valid.
     pub is_undo: bool,
     /// True if it goes ahead of the others, and soaks only briefly.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_urgent: bool,
     pub state: HeldState,
+    /// `None` for a permanent change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub temporary: Option<TemporaryKind>,
+    /// The version before each one that the change wrote, deletions included. It lets a walk through a key's history skip
+    /// all publishes of a merged entry.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub bases: BTreeMap<ConfigKey, u64>,
+    /// The earlier changes whose values this one lists or carries, by key and log index. It does not start without them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub needs: BTreeSet<(ConfigKey, u64)>,
+    /// Log indexes of the temporary changes that hide some of its values, which a stage would therefore not test.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub hidden_by: BTreeSet<u64>,
+    /// Log index of its last failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_at: Option<u64>,
+    /// For an activation, the readers that earlier attempts have given it to. They keep it in every state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_by: Option<Box<Attempt>>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum TemporaryKind {
+    Expiring,
+    /// The activation of a standby change.
+    Activation,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,6 +136,9 @@ pub struct SelectedPod {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Promotion {
     pub by: Principal,
+    /// The person's login and groups, to check that they still count. Recorded from cluster version 5 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<Actor>,
     pub is_full: bool,
     /// Log indexes of the changes that the person agreed to.
     pub changes: BTreeSet<u64>,

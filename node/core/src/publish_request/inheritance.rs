@@ -34,6 +34,11 @@ pub struct Inheritance {
 }
 
 impl PublishRequest {
+    /// The inherited value that the request replaces or reveals for `key`.
+    pub(crate) fn inherited_origin(&self, key: &ConfigKey) -> Option<&Origin> {
+        self.inheritance.as_ref()?.inherited.get(key)
+    }
+
     /// Returns whether the approvers must include admins, although publishers may approve too. That is the case if a
     /// final value would override a descendant's value, or if a governance change alters values that need extra
     /// approvals.

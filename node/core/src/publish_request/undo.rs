@@ -28,6 +28,12 @@ impl PublishRequest {
         step.filter(|_| has_published).map(|step| step.at)
     }
 
+    /// The log index at which the request was published.
+    pub(crate) fn published_index(&self) -> Option<u64> {
+        let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
+        step.map(|step| step.position.index)
+    }
+
     /// Returns whether the request was published in an earlier, since deleted namespace at the same path.
     pub fn predates_namespace(&self, namespace: &ConfigNamespace) -> bool {
         self.published_at().is_some_and(|time| time < namespace.created_at)

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::{HeldChange, HeldState, Rollout};
-use crate::ids::NamespacePath;
+use super::{HeldChange, Rollout};
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 
 /// Changes with which the leader found the served views valid.
@@ -16,6 +16,26 @@ pub struct Batch {
     pub revision: u64,
     /// Log indexes of the changes.
     pub changes: BTreeSet<u64>,
+}
+
+/// Which changes a move may start. The default is the operator's choice.
+#[derive(Clone, Copy, Default)]
+pub struct Choice<'a> {
+    /// Starts failed changes rather than queued ones.
+    pub is_retry: bool,
+    /// A publisher may also start a change that no stage can test, because a temporary value hides it.
+    pub is_manual: bool,
+    /// The only change to start.
+    pub named: Option<&'a RequestId>,
+}
+
+impl Choice<'_> {
+    fn allows(self, change: &HeldChange) -> bool {
+        // An activation that has failed goes on from the stage that it has reached, and only by name.
+        let is_waiting = change.is_queued() || (change.has_failed() && !change.is_activation());
+        let is_testable = change.hidden_by.is_empty() || change.is_urgent;
+        is_waiting && (is_testable || self.is_manual) && self.named.is_none_or(|id| change.has_id(id))
+    }
 }
 
 /// Finds the ancestor whose rollout keeps the publishes `first..=last` of `source` from the first namespace of
@@ -30,22 +50,41 @@ pub fn waits_for_ancestor<'a>(
     chain.find_map(|ancestor| {
         let rollout = ancestor.active_rollout()?;
         let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.selects_namespace(own));
-        let mut changes = rollout.changes.iter();
-        let held = changes
-            .find(|it| it.overlaps(source, first, last) && !(it.is_paused() || (is_selected && it.is_running())))?;
+        let is_released = |change: &HeldChange| {
+            let is_kept = change.kept_by.as_ref().is_some_and(|kept| kept.selects_namespace(own));
+            is_kept || change.is_paused() || (is_selected && change.is_running())
+        };
+        let mut entries = rollout.entries();
+        let held = entries.find(|change| change.overlaps(source, first, last) && !is_released(change))?;
         Some((&ancestor.path, held))
     })
 }
 
 impl Rollout {
-    /// Lists the batches that could start, best first: undos, urgent changes, then the changes of one namespace, so that a failure holds
-    /// back no other namespace's change, then all together. With `is_retry`, those that have failed are added to each.
-    ///
-    /// `lineage` starts with the namespace of this rollout.
+    /// Like [`Self::batches_for`], for the operator.
     pub fn batches<'a>(
         &self,
         lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
         is_retry: bool,
+    ) -> Vec<BTreeSet<u64>> {
+        self.batches_for(
+            lineage,
+            Choice {
+                is_retry,
+                ..Choice::default()
+            },
+        )
+    }
+
+    /// Lists the batches that could start, best first: undos, activations, urgent changes, the changes of one namespace
+    /// (so that a failure withholds no other namespace's change), and then all together. A retry starts the failed
+    /// changes, alone or with the queued ones.
+    ///
+    /// `lineage` starts with the namespace of this rollout.
+    pub fn batches_for<'a>(
+        &self,
+        lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
+        choice: Choice<'_>,
     ) -> Vec<BTreeSet<u64>> {
         let lineage: Vec<_> = lineage.into_iter().collect();
         let is_released = |it: &&HeldChange| {
@@ -54,16 +93,17 @@ impl Rollout {
         let waiting = self
             .changes
             .iter()
-            .filter(|it| !it.is_running() && !it.is_paused())
+            .filter(|change| choice.allows(change))
             .filter(is_released);
-        let (queued, failed): (Vec<_>, Vec<_>) = waiting.partition(|it| it.state == HeldState::Queued);
+        let (queued, failed): (Vec<_>, Vec<_>) = waiting.partition(|change| change.is_queued());
         let indexes = |changes: &[&HeldChange], is_wanted: &dyn Fn(&HeldChange) -> bool| -> BTreeSet<u64> {
             changes.iter().filter(|it| is_wanted(it)).map(|it| it.index).collect()
         };
         let (all_queued, all_failed) = (indexes(&queued, &|_| true), indexes(&failed, &|_| true));
         let mut batches = Vec::new();
-        if !is_retry {
+        if !choice.is_retry {
             batches.push(indexes(&queued, &|it| it.is_undo));
+            batches.push(indexes(&queued, &HeldChange::is_activation));
             batches.push(indexes(&queued, &|it| it.is_urgent));
             let sources = queued.iter().map(|it| &it.namespace);
             batches.extend(sources.map(|source| indexes(&queued, &|it| it.namespace == *source)));
@@ -72,8 +112,33 @@ impl Rollout {
             batches.extend([all_failed.clone(), &all_failed | &all_queued]);
         }
         let mut seen = BTreeSet::from([BTreeSet::new()]);
-        batches.retain(|batch| seen.insert(batch.clone()));
-        batches
+        let whole = batches.into_iter().map(|batch| self.with_needs_met(batch));
+        whole.filter(|batch| seen.insert(batch.clone())).collect()
+    }
+
+    /// Drops the changes from `batch` that need one which it lacks.
+    pub(super) fn with_needs_met(&self, mut batch: BTreeSet<u64>) -> BTreeSet<u64> {
+        loop {
+            let unmet =
+                self.indexes(|change| batch.contains(&change.index) && self.unmet_need(change, &batch).is_some());
+            if unmet.is_empty() {
+                return batch;
+            }
+            batch = &batch - &unmet;
+        }
+    }
+
+    /// Finds a withheld change whose value `change` lists or carries, and that `batch` neither includes nor overwrites.
+    pub fn unmet_need(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<&HeldChange> {
+        let writes = |other: &HeldChange, key: &ConfigKey| {
+            other.namespace == change.namespace && other.versions.contains_key(key)
+        };
+        change.needs.iter().find_map(|(key, index)| {
+            let mut writers = self.changes.iter().filter(|other| writes(other, key));
+            let needed = writers.find(|other| other.overlaps(&change.namespace, *index, *index))?;
+            let is_overwritten = writers.any(|later| later.index > change.index && batch.contains(&later.index));
+            (!is_overwritten && !batch.contains(&needed.index)).then_some(needed)
+        })
     }
 
     /// Whether `batch` can start now: nothing is running, or it has only undos or only urgent changes.

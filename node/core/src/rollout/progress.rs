@@ -1,4 +1,4 @@
-//! The transitions of a [`Rollout`]. The commands decide whether one is allowed.
+//! Moves the attempt of a [`Rollout`] through its stages. The commands decide whether a move is allowed.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,6 @@ use crate::safeguards::ReaderRules;
 
 /// Beyond this many changes, neighbours are merged, so that frequent writes cannot grow the record without bound.
 const MAX_CHANGES: usize = 64;
-const MAX_REPLACED_UNPROVEN: usize = 256;
 
 impl Rollout {
     pub(crate) fn running(&self) -> BTreeSet<u64> {
@@ -27,13 +26,18 @@ impl Rollout {
             let mut rest = self.changes.iter().enumerate().skip(at + 1);
             let (next, later) = rest.find(|(_, it)| it.namespace == earlier.namespace)?;
             let is_alike = std::mem::discriminant(&earlier.state) == std::mem::discriminant(&later.state);
-            (is_alike && !earlier.is_running() && earlier.is_urgent == later.is_urgent).then_some((at, next))
+            let is_alike = is_alike && earlier.is_urgent == later.is_urgent;
+            (is_alike && can_merge(earlier) && can_merge(later)).then_some((at, next))
         });
         let Some((at, next)) = pair else { return false };
         let earlier = self.changes.remove(at);
         if let Some(later) = self.changes.get_mut(next - 1) {
             later.versions.extend(earlier.versions);
             later.finals.extend(earlier.finals);
+            later.bases.extend(earlier.bases);
+            later.hidden_by.extend(earlier.hidden_by);
+            later.needs.extend(earlier.needs);
+            later.needs.retain(|(_, index)| *index < earlier.first_index);
             (later.first_index, later.request_id, later.is_undo) = (earlier.first_index, None, false);
         }
         true
@@ -53,6 +57,7 @@ impl Rollout {
     /// Begins an attempt for `batch`, before its first stage. Of an attempt that it overtakes, urgent changes join it,
     /// those that every reader has are paused, and the others are queued again.
     pub(crate) fn begin(&mut self, batch: &BTreeSet<u64>, index: u64) {
+        self.keep_activations();
         if let Some(overtaken) = self.attempt.take() {
             for change in self.changes.iter_mut().filter(|it| it.is_running()) {
                 if overtaken.is_for_everyone {
@@ -93,8 +98,41 @@ impl Rollout {
         self.mark_moved(index);
     }
 
-    /// Returns every reader to the last good view, and gives the running changes this `state`.
+    /// Lets the activation at log index `activation` go on alone, from the stage that it has reached.
+    pub(crate) fn resume_activation(&mut self, activation: u64, index: u64) {
+        self.begin(&BTreeSet::from([activation]), index);
+        for change in self.changes.iter_mut().filter(|change| change.is_running()) {
+            if change.index != activation {
+                change.state = HeldState::Queued;
+            } else if let Some(reached) = &change.kept_by {
+                self.attempt = Some(Attempt {
+                    id: index,
+                    is_urgent: true,
+                    selected_at: index,
+                    ..Attempt::clone(reached)
+                });
+            }
+        }
+    }
+
+    /// Notes which readers have the running activations, before the attempt that has selected them ends.
+    pub(super) fn keep_activations(&mut self) {
+        let Some(attempt) = &self.attempt else { return };
+        let running = self.changes.iter_mut().filter(|change| change.is_running());
+        for change in running.filter(|change| change.is_activation()) {
+            let kept = change.kept_by.get_or_insert_default();
+            kept.stage.clone_from(&attempt.stage);
+            kept.is_for_everyone |= attempt.is_for_everyone;
+            kept.readers.extend(attempt.readers.iter().cloned());
+            kept.namespaces.extend(attempt.namespaces.iter().cloned());
+            kept.pods.retain(|pod| !attempt.pods.contains(pod));
+            kept.pods.extend(attempt.pods.iter().cloned());
+        }
+    }
+
+    /// Ends the attempt, and gives the running changes this `state`. The paused ones bake again.
     pub(crate) fn stop(&mut self, state: &HeldState, index: u64) {
+        self.keep_activations();
         for change in self.changes.iter_mut().filter(|it| it.is_running()) {
             change.state = state.clone();
         }
@@ -117,42 +155,9 @@ impl Rollout {
             true
         })
     }
+}
 
-    /// Adds `batch` to the last good view. Earlier changes lose the keys that it overwrites.
-    pub(crate) fn accept(&mut self, batch: &BTreeSet<u64>, index: u64) {
-        // Readers that have the batch already see no difference.
-        let has_reached_everyone =
-            *batch == self.running() && self.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
-        let mut kept: Vec<HeldChange> = Vec::new();
-        for change in std::mem::take(&mut self.changes) {
-            if batch.contains(&change.index) {
-                for earlier in kept.iter_mut().filter(|it| it.namespace == change.namespace) {
-                    let count = earlier.versions.len();
-                    earlier.versions.retain(|key, _| !change.versions.contains_key(key));
-                    earlier.finals.retain(|key, _| !change.finals.contains_key(key));
-                    self.replaced_unproven
-                        .extend((earlier.versions.len() < count).then_some(change.index));
-                }
-                self.replaced_unproven
-                    .extend((change.first_index < change.index).then_some(change.index));
-            }
-            kept.push(change);
-        }
-        kept.retain(|it| !batch.contains(&it.index) && it.keys().next().is_some());
-        self.changes = kept;
-        while self.replaced_unproven.len() > MAX_REPLACED_UNPROVEN {
-            self.replaced_unproven.pop_first();
-        }
-        if let Some(finished) = self
-            .attempt
-            .take_if(|_| !self.changes.iter().any(HeldChange::is_running))
-        {
-            self.switched_at = self.switched_at.max(finished.selected_at);
-        }
-        if has_reached_everyone {
-            self.mark_moved(index);
-        } else {
-            self.mark_switched(index);
-        }
-    }
+/// A temporary change must stay by itself to end by itself. In a partly covered one, `bases` would skip an accepted change.
+fn can_merge(change: &HeldChange) -> bool {
+    !change.is_running() && !change.is_temporary() && change.bases.len() <= change.versions.len()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Row;
-use super::usage::held_versions;
+use super::usage::{held_versions, unsettled_stack};
 use crate::entry::{ConfigEntry, Version};
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{HistoryRetention, effective_retention, iter_lineage};
@@ -113,7 +113,8 @@ fn expire_versions<V: StateView>(
         prune_up_to(view, &mut entry, previous, cutoff)?
     } else {
         let undo = view.permanent_version(namespace, key, previous)?;
-        let needed = held_versions(view, namespace, key)?.into_iter();
+        let unsettled = unsettled_stack(view, namespace, key)?.map(|stack| stack.oldest_version());
+        let needed = held_versions(view, namespace, key)?.into_iter().chain(unsettled);
         let first_needed = needed.fold(undo.map_or(0, |it| it.number), u64::min);
         prune_versions(view, &mut entry, retention, first_needed, now)?
     };

@@ -3,10 +3,12 @@
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::state::StateView;
+use crate::unsettled::{History, Stack, Withheld};
 
 /// The open request that has each value, and whether that is a standby change.
 type ProposedValues = BTreeMap<(ConfigKey, Digest), (RequestId, bool)>;
@@ -45,6 +47,14 @@ impl<'v, V: StateView> Usage<'v, V> {
             return Ok(Some(format!(
                 "{path} returns to it when a temporary change ends; publish another value first"
             )));
+        }
+        if let Some(stack) = unsettled_stack(view, namespace, key)? {
+            let mut beneath = stack.changes().zip(stack.layers().skip(1));
+            if let Some((above, _)) = beneath.find(|(_, layer)| layer.digest == Some(digest)) {
+                return Ok(Some(format!(
+                    "applications can still get it as {path}, because {above}"
+                )));
+            }
         }
         for number in held_versions(view, namespace, key)? {
             if is_it(view.version(namespace, key, number)?) {
@@ -105,4 +115,16 @@ pub(super) fn held_versions<V: StateView>(
         numbers.extend(view.permanent_version(namespace, key, *number)?.map(|it| it.number));
     }
     Ok(numbers)
+}
+
+/// The states that `key` can have, if it is unsettled. Before cluster version 5, only [`held_versions`] are known.
+pub(super) fn unsettled_stack<V: StateView>(
+    view: &V,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+) -> Result<Option<Stack>, V::Error> {
+    if !view.has(Feature::UnsettledChanges)? {
+        return Ok(None);
+    }
+    History::new(view).stack(namespace, key, &Withheld::around(view, namespace)?)
 }

@@ -152,6 +152,7 @@ pub fn version(name: &str, value: ConfigValue) -> Version {
         is_sensitive: false,
         schema_revision: None,
         expiry: None,
+        restores: None,
     }
 }
 

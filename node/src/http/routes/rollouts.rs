@@ -73,6 +73,7 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
         decision,
         revision: given.revision,
         comment: given.comment,
+        request_id: None,
         batch: None,
     });
     let result = write::propose(app, incoming, command).await?;

@@ -269,6 +269,7 @@ pub(super) mod tests {
                 new_version: Some(3),
                 previous_digest: None,
                 new_digest: Some(Digest::of(b"x")),
+                rests_on: None,
             }),
             workflow: None,
             comment: None,

@@ -126,6 +126,7 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
         batch: None,
     };
     let promote = DecideRollout {
+        request_id: None,
         actor: actor(),
         namespace: namespace.clone(),
         decision: RolloutDecision::Promote {

@@ -308,6 +308,7 @@ pub fn version(namespace: &str, name: &str, number: u64, value: &str) -> Version
         is_sensitive: true,
         schema_revision: Some(12),
         expiry: None,
+        restores: None,
     }
 }
 
@@ -382,6 +383,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             new_version: Some(5),
             previous_digest: Some(digest(4)),
             new_digest: Some(digest(5)),
+            rests_on: None,
         }),
         workflow: Some(AuditWorkflow {
             request_id: request_id("request-1"),
@@ -505,6 +507,7 @@ pub fn cluster_record() -> ClusterRecord {
         identity_set_at: None,
         initial_version: None,
         sweeps: confman_core::sweep::Sweeps::default(),
+        layers_since: None,
     }
 }
 
@@ -668,6 +671,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         is_undo: false,
         is_urgent: false,
         state,
+        ..HeldChange::new(confman_core::ids::NamespacePath::root(), index)
     };
     let rollout = Rollout {
         enabled_at: Some(3),
@@ -690,10 +694,12 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
         }),
         blocked: Some("pod api-0 has not fetched".to_owned()),
         promotion: Some(Promotion {
+            login: None,
             by: Principal::user("bob"),
             is_full: true,
             changes: [9].into(),
         }),
+        covered: Vec::new(),
         replaced_unproven: [5].into(),
     };
     ConfigNamespace {

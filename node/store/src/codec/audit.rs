@@ -82,12 +82,14 @@ impl From<&AuditChange> for AuditChangeBody {
             new_version,
             previous_digest,
             new_digest,
+            rests_on,
         } = change;
         Self {
             previous_version: *previous_version,
             new_version: *new_version,
             previous_digest: previous_digest.map(encode_digest),
             new_digest: new_digest.map(encode_digest),
+            rests_on: *rests_on,
         }
     }
 }
@@ -100,6 +102,7 @@ impl TryFrom<AuditChangeBody> for AuditChange {
             new_version: body.new_version,
             previous_digest: decode_optional_digest(body.previous_digest.as_deref(), "event.change.previousDigest")?,
             new_digest: decode_optional_digest(body.new_digest.as_deref(), "event.change.newDigest")?,
+            rests_on: body.rests_on,
         })
     }
 }

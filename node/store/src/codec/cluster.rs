@@ -30,6 +30,7 @@ impl Record for ClusterRecord {
             identity_set_at,
             initial_version,
             sweeps,
+            layers_since,
         } = self;
         ClusterRecordBody {
             cluster_id: cluster_id.to_string(),
@@ -44,6 +45,7 @@ impl Record for ClusterRecord {
             governance_request: governance_request.as_ref().map(ToString::to_string),
             identity_set_at: identity_set_at.map(Timestamp::as_millis),
             initial_version: initial_version.map(u32::from),
+            layers_since: *layers_since,
             sweeps: (!sweeps.is_unused()).then(|| DocumentBody::from_value(sweeps)),
         }
     }
@@ -62,6 +64,7 @@ impl Record for ClusterRecord {
             governance_request: parse_optional_id(body.governance_request.as_deref(), "cluster.governanceRequest")?,
             identity_set_at: body.identity_set_at.map(decode_time),
             initial_version: decode_optional_u16(body.initial_version, "cluster.initialVersion")?,
+            layers_since: body.layers_since,
             sweeps: decode_optional_json(body.sweeps.as_ref(), "cluster.sweeps")?.unwrap_or_default(),
         })
     }

@@ -116,6 +116,7 @@ impl Record for Version {
             is_sensitive,
             schema_revision,
             expiry,
+            restores,
         } = self;
         VersionBody {
             namespace: namespace.to_string(),
@@ -130,6 +131,7 @@ impl Record for Version {
             position: Some((*position).into()),
             is_sensitive: *is_sensitive,
             schema_revision: *schema_revision,
+            restores: *restores,
             expires_at: expiry.map(|it| it.at.as_millis()),
             returns_to: expiry.map_or(0, |it| it.returns_to),
         }
@@ -149,6 +151,7 @@ impl Record for Version {
             position: required(body.position, "version.position")?.into(),
             is_sensitive: body.is_sensitive,
             schema_revision: body.schema_revision,
+            restores: body.restores,
             expiry: body.expires_at.map(|at| Expiry {
                 at: decode_time(at),
                 returns_to: body.returns_to,

@@ -1,7 +1,9 @@
 //! Handlers for the commands that move a rollout to HTTP readers, or react to its failure.
 
 pub(super) mod decide_rollout;
+mod legacy;
 pub(super) mod move_rollout;
 mod moving;
 mod outcome;
+mod retry;
 pub(super) mod undo_write;

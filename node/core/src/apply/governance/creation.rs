@@ -6,6 +6,7 @@ use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::unsettled::search;
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -149,6 +150,13 @@ fn check_path_is_not_key<V: StateView>(context: &Context<'_, V>, path: &Namespac
     let Ok(key) = ConfigKey::parse(name) else {
         return Ok(());
     };
+    if context.non_plain_entry(&parent, &key)?.is_some()
+        && let Some(deletion) = search(context, &parent, |history, withheld| {
+            history.unsettled_deletion(&parent, &key, withheld)
+        })?
+    {
+        Err(deletion.refuse(format!("{path} is a key whose deletion is not settled")))?;
+    }
     match context.entry(&parent, &key)? {
         Some(entry) if entry.live.is_some() => Err(Rejection::NameTaken { path: path.to_string() })?,
         Some(_) | None => Ok(()),

@@ -2,6 +2,7 @@
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::Journal;
+use crate::apply::unsettled::{find_returning_key, may_have_values};
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, RequestId};
@@ -39,7 +40,11 @@ pub(crate) fn find_occupant<V: StateView>(
         let open = context.view.open_requests_in(path).map_err(ApplyError::Storage)?;
         occupant = open.into_iter().find(|id| Some(id) != ignored).map(Occupant::Request);
     }
-    Ok(occupant.map(|occupant| occupant.to_string()))
+    if let Some(occupant) = occupant {
+        return Ok(Some(occupant.to_string()));
+    }
+    let returning = find_returning_key(context, path)?;
+    Ok(returning.map(|(key, deletion)| format!("the key {key}, whose deletion is not settled ({deletion})")))
 }
 
 /// Lists what deleting the empty namespace at the start of `lineage` would loosen: the values that its readers get, and
@@ -68,8 +73,7 @@ pub(crate) fn find_loosenings<V: StateView>(
 
 fn inherits_values<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> ApplyResult<bool, V> {
     for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
-        let keys = context.view.list_keys(&ancestor.path, 1);
-        if !keys.map_err(ApplyError::Storage)?.is_empty() {
+        if may_have_values(context, &ancestor.path)? {
             return Ok(true);
         }
     }

@@ -2,11 +2,14 @@
 //! the parent's values.
 
 use crate::access::{Action, Role};
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, load_retained_version};
+use crate::apply::context::{ApplyResult, Context, Lineage, load_retained_version};
 use crate::apply::inheritance::effect_of_edit;
+use crate::apply::unsettled::{may_have_values, search};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, is_protected};
-use crate::namespace::{ConfigNamespace, RoleAssignments, grants_new_right, is_new_right};
+use crate::namespace::{
+    ConfigNamespace, RoleAssignments, grants_new_right, inheritance_chain, is_new_right, iter_lineage,
+};
 use crate::principal::Principal;
 use crate::state::StateView;
 
@@ -61,7 +64,30 @@ fn inherits_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) ->
             return Ok(true);
         }
     }
-    Ok(false)
+    may_inherit_unsettled_secret(context, lineage)
+}
+
+/// Returns whether readers of the new namespace can get a secret that an unsettled change has replaced or deleted.
+fn may_inherit_unsettled_secret<V: StateView>(context: &Context<'_, V>, lineage: &Lineage) -> ApplyResult<bool, V> {
+    let [new, ancestors @ ..] = lineage else {
+        return Ok(false);
+    };
+    search(context, &new.path, |history, withheld| {
+        for provider in inheritance_chain(iter_lineage(lineage)).skip(1) {
+            for key in history.keys_ever_written(&provider.path)? {
+                if history.stack(&provider.path, &key, withheld)?.is_none() {
+                    continue;
+                }
+                for (path, layer) in history.inheritable(ancestors, &key, withheld)?.layers {
+                    let version = context.view.version(&path, &key, layer.number)?;
+                    if version.is_some_and(|version| version.value.is_some() && version.is_secret()) {
+                        return Ok(true);
+                    }
+                }
+            }
+        }
+        Ok(false)
+    })
 }
 
 /// Returns whether Spring clients might read the `new` namespace as a profile of its parent.
@@ -85,6 +111,5 @@ pub(super) fn could_be_spring_profile<V: StateView>(
     if !has_viewers || !is_protected(ancestors, context.cluster()?) {
         return Ok(false);
     }
-    let keys = context.view.list_keys(&parent.path, 1).map_err(ApplyError::Storage)?;
-    Ok(!keys.is_empty())
+    may_have_values(context, &parent.path)
 }

@@ -7,15 +7,19 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{submission_step, withdraw_open_request};
+use crate::apply::unsettled::{check_request_reveals_settled_values, check_rollout_can_go};
 use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::{NamespacePath, RequestId};
 use crate::loosening::Loosening;
 use crate::namespace::ConfigNamespace;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RecoverAdmins;
-use crate::publish_request::{GovernanceChange, PublishRequest, RequestState, Requirements, Subject, Terms};
+use crate::publish_request::{
+    GovernanceChange, PublishRequest, RequestState, Requirements, SettingsScope, Subject, Terms,
+};
 use crate::stamp::{GovernanceStatement, Signed, stamp_digest};
 use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
@@ -45,6 +49,13 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     verdict: Option<&Verdict>,
 ) -> ApplyResult<StateUpdate, V> {
     let current = lineage.first().ok_or(Rejection::ClusterNotInitialised)?;
+    if let GovernanceChange::Settings(change) = &change
+        && context.has(Feature::UnsettledChanges)
+        && change.scope != SettingsScope::Deletion
+        && change.applied_to(&current.settings).safeguards().rollout.is_none()
+    {
+        check_rollout_can_go(current)?;
+    }
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;
     // Link the request from its namespace or cluster so that the next change finds it. Do not bump the revision, since
@@ -102,6 +113,7 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     let reason = request.reason().map(str::to_owned);
     let submitted = submission_step(context, identity, caller, reason.as_deref());
     request.steps.push(submitted);
+    check_request_reveals_settled_values(context, &request, lineage)?;
     if let Some(effect) = effect_of_request(context, &request, lineage, verdict)? {
         request.record_effect(&effect, context.cluster()?);
     }

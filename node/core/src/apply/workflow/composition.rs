@@ -1,22 +1,88 @@
 //! Decides how a request composes with temporary and scheduled changes of the same keys.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::apply::context::{ApplyError, ApplyResult, Context, check_key_is_not_namespace};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace};
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
+use crate::effect::spring_may_merge;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::publish_request::{Operation, PublishRequest, RequestedChange};
 use crate::state::StateView;
+use crate::unsettled::{Changed, History, Layer, Withheld};
 
 /// A request whose key has had more versions than this since its submission is outdated.
 const MAX_LATER_VERSIONS: u64 = 32;
 
-/// Returns whether `request` may still be published although the key of `change` is now at version `last`.
+/// Returns whether a permanent change that the reviewers of `request` have not seen stands on the key of `change`, which
+/// is now at version `last`.
+pub(super) fn is_outdated<V: StateView>(
+    context: &Context<'_, V>,
+    history: &mut History<'_, V>,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+    last: u64,
+) -> ApplyResult<bool, V> {
+    if context.has(Feature::UnsettledChanges) {
+        let changed = history.changed_since(&request.namespace, change.key, change.base_version);
+        if !matches!(changed.map_err(ApplyError::Storage)?, Changed::Permanently(_)) {
+            return Ok(false);
+        }
+    }
+    Ok(!composes_with_later_versions(context, request, change, last)?)
+}
+
+/// Rejects publishing `request` over a temporary change that came after its submission. It can be published once that
+/// has ended. A kill switch goes on top of anything.
+pub(super) fn check_replaces_nothing_unseen<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+) -> ApplyResult<(), V> {
+    if !context.has(Feature::UnsettledChanges) || request.activates().is_some() {
+        return Ok(());
+    }
+    let mut history = History::new(context.view);
+    for change in request.effective_changes() {
+        let (namespace, key) = (&request.namespace, change.key);
+        let changed = history.changed_since(namespace, key, change.base_version);
+        if let Changed::Temporarily(later) = changed.map_err(ApplyError::Storage)?
+            && !composes_with_later_versions(context, request, &change, context.last_version(namespace, key)?)?
+        {
+            Err(later.refuse(format!("{key} has a temporary value that is newer than this request")))?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the reviewed version of each key for `change.restsOn`, unless cluster version 4 would have published `request`
+/// too.
+pub(super) fn bases_for_audit<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+) -> ApplyResult<BTreeMap<ConfigKey, u64>, V> {
+    let mut is_new_rule = false;
+    if !context.has(Feature::UnsettledChanges) {
+        return Ok(BTreeMap::new());
+    }
+    if let Some(standby) = request.activates() {
+        is_new_rule = legacy_find_changed_base(context, &context.load_request(standby)?)?.is_some();
+    } else {
+        for change in request.effective_changes() {
+            let last = context.last_version(&request.namespace, change.key)?;
+            is_new_rule |= !composes_with_later_versions(context, request, &change, last)?;
+        }
+    }
+    let changes = request.effective_changes().filter(|_| is_new_rule);
+    Ok(changes
+        .map(|change| (change.key.clone(), change.base_version))
+        .collect())
+}
+
+/// Returns whether `request` may follow each single version of the key of `change`, up to `last`.
 ///
 /// A temporary change that has ended leaves nothing to overwrite. A scheduled request also follows those that are
 /// scheduled before it, or that its reviewers could see waiting.
-pub(super) fn composes_with_later_versions<V: StateView>(
+fn composes_with_later_versions<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
     change: &RequestedChange<'_>,
@@ -76,8 +142,60 @@ pub(super) fn permanent_digest<V: StateView>(
     Ok(version.map_err(ApplyError::Storage)?.and_then(|it| it.digest))
 }
 
-/// Finds a key of `standby` whose value is no longer the one that its reviewers saw.
+/// Finds a key of `standby` whose value is no longer the one that its reviewers saw. A change counts only once it has
+/// settled, since until then the kill switch may be needed against it.
 pub(super) fn find_changed_base<'r, V: StateView>(
+    context: &Context<'_, V>,
+    standby: &'r PublishRequest,
+) -> ApplyResult<Option<&'r ConfigKey>, V> {
+    if !context.has(Feature::UnsettledChanges) {
+        return legacy_find_changed_base(context, standby);
+    }
+    let (namespace, lineage) = (&standby.namespace, context.lineage(&standby.namespace)?);
+    let mut history = History::new(context.view);
+    let withheld = Withheld::by(lineage.iter().rev());
+    let bases = standby.temporary.iter().flat_map(|state| &state.bases);
+    for (change, base) in standby.changes().zip(bases) {
+        check_key_is_not_namespace(context, namespace, change.key)?;
+        let layers = history
+            .layers(namespace, change.key, &withheld)
+            .map_err(ApplyError::Storage)?;
+        let is_reviewed = |layer: &Layer| layer.temporary.is_none() && layer.digest == *base;
+        // An object or file repeats the rest of the inherited one, and would bring its old content back.
+        let repeats_inherited = base.is_none() && change.value.is_some_and(|value| spring_may_merge(change.key, value));
+        if !layers.iter().any(is_reviewed)
+            || (repeats_inherited
+                && has_other_inherited_value(&mut history, &withheld, &lineage, standby, change.key)
+                    .map_err(ApplyError::Storage)?)
+        {
+            return Ok(Some(change.key));
+        }
+    }
+    Ok(None)
+}
+
+fn has_other_inherited_value<V: StateView>(
+    history: &mut History<'_, V>,
+    withheld: &Withheld,
+    lineage: &Lineage,
+    standby: &PublishRequest,
+    key: &ConfigKey,
+) -> Result<bool, V::Error> {
+    let Some((_, ancestors)) = lineage.split_first().filter(|(own, _)| own.settings.governance.inherit) else {
+        return Ok(false);
+    };
+    let mut possible = history.inheritable(ancestors, key, withheld)?.layers;
+    possible.retain(|(_, layer)| layer.temporary.is_none() && layer.digest.is_some());
+    if let Some(reviewed) = standby.inherited_origin(key)
+        && let Some(digest) = history.permanent_digest_of(reviewed, key)?
+    {
+        return Ok(possible.iter().all(|(_, layer)| layer.digest != Some(digest)));
+    }
+    let submitted = standby.steps.first().map_or(0, |step| step.position.index);
+    Ok(!possible.is_empty() && possible.iter().all(|(_, layer)| layer.index > submitted))
+}
+
+fn legacy_find_changed_base<'r, V: StateView>(
     context: &Context<'_, V>,
     standby: &'r PublishRequest,
 ) -> ApplyResult<Option<&'r ConfigKey>, V> {

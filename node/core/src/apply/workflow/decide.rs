@@ -16,9 +16,10 @@ use crate::publish_request::{PublishRequest, RequestSpec, RequestState, Requirem
 use crate::reviewers::{Approvals, count_approvals, required_in_confman};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
+use crate::unsettled::History;
 use crate::webhook::WebhookEvent;
 
-use super::composition::{composes_with_later_versions, find_changed_base};
+use super::composition::{find_changed_base, is_outdated};
 use super::review::Review;
 
 pub(crate) struct ApprovalTally {
@@ -136,11 +137,12 @@ fn stale_base_reason<V: StateView>(
         Subject::Key(_) if request.is_standby() => Ok(find_changed_base(context, request)?
             .map(|key| format!("{key} has another value than the one that its reviewers saw"))),
         Subject::Key(spec) => {
+            let mut history = History::new(context.view);
             for change in request.changes() {
                 let (key, base) = (change.key, change.base_version);
                 check_key_is_not_namespace(context, &request.namespace, key)?;
                 let last = context.last_version(&request.namespace, key)?;
-                if last != base && !composes_with_later_versions(context, request, &change, last)? {
+                if last != base && is_outdated(context, &mut history, request, &change, last)? {
                     let of_key = if request.is_change_set() {
                         format!(" of {key}")
                     } else {

@@ -13,6 +13,7 @@ use crate::apply::context::{
 use crate::apply::inheritance::effect_of_edit;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
+use crate::apply::unsettled::{check_request_reveals_settled_values, search};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict, rules_for_key};
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
@@ -30,6 +31,7 @@ use crate::publish_request::{
 };
 use crate::reviewers::{is_by_person, required_approval_count};
 use crate::state::{Change, StateView};
+use crate::unsettled::{Changed, History};
 use crate::value::ConfigValue;
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
@@ -122,6 +124,7 @@ pub(crate) fn open_request<V: StateView>(
         request.temporary.get_or_insert_default().bases = bases;
     }
     if let Some(effect) = &effect {
+        check_request_reveals_settled_values(context, &request, lineage)?;
         request.record_effect(effect, context.cluster()?);
         check_rule_count(&request)?;
     }
@@ -135,11 +138,75 @@ fn reconsider_unchanged_keys<V: StateView>(
     keys: &mut [ProposedChange],
 ) -> ApplyResult<(), V> {
     let (namespace, terms) = (submission.namespace, submission.spec.terms);
+    if context.has(Feature::UnsettledChanges) {
+        compare_with_unsettled_values(context, submission, keys)?;
+    } else {
+        legacy_compare_with_temporary_values(context, submission, keys)?;
+    }
+    let is_scheduled = terms.publish_at.is_some_and(|time| time > context.time);
+    let is_all_changed = terms.standby.is_some() || (is_scheduled && changed_keys(keys).next().is_none());
+    let contested = is_scheduled.then(|| keys_of_open_requests(context, namespace));
+    let contested = contested.transpose()?.unwrap_or_default();
+    for key in keys {
+        key.state.is_unchanged &= !is_all_changed && !contested.contains(&key.change.key);
+    }
+    Ok(())
+}
+
+/// Decides whether the request writes the keys that it lists with an unsettled value, or with the value beneath one.
+fn compare_with_unsettled_values<V: StateView>(
+    context: &Context<'_, V>,
+    submission: &Submission<'_>,
+    keys: &mut [ProposedChange],
+) -> ApplyResult<(), V> {
+    let namespace = submission.namespace;
+    // An edit of a `ConfigSet` lists all of its keys, also those that its author leaves alone.
+    let lists_all_keys = submission.object.is_some() && submission.spec.is_change_set();
+    let (mut beneath_temporary, mut withheld_values) = (BTreeSet::new(), BTreeSet::new());
+    search(context, namespace, |history, withheld| {
+        for (position, key) in keys.iter_mut().enumerate() {
+            let Some(stack) = history.stack(namespace, &key.change.key, withheld)? else {
+                continue;
+            };
+            let Some((top, newest)) = stack.unsettled.first() else {
+                continue;
+            };
+            if top.temporary.is_some() {
+                let permanent = stack.layers().find(|layer| layer.temporary.is_none());
+                let is_permanent = permanent.and_then(|layer| layer.digest) == key.value().map(ConfigValue::digest);
+                key.state.is_unchanged = is_permanent && submission.spec.is_change_set();
+                beneath_temporary.insert(position);
+            } else if newest.change.has_failed() || (submission.spec.terms.urgent && !lists_all_keys) {
+                withheld_values.insert(position);
+            }
+        }
+        Ok(())
+    })?;
+    let written = if changed_keys(keys).next().is_some() {
+        // A request is served whole, so it writes the listed values that readers would not get with it.
+        withheld_values
+    } else if lists_all_keys {
+        BTreeSet::new()
+    } else {
+        // A request for nothing but the permanent values is meant to end the temporary ones.
+        beneath_temporary
+    };
+    for (position, key) in keys.iter_mut().enumerate() {
+        key.state.is_unchanged &= !written.contains(&position);
+    }
+    Ok(())
+}
+
+fn legacy_compare_with_temporary_values<V: StateView>(
+    context: &Context<'_, V>,
+    submission: &Submission<'_>,
+    keys: &mut [ProposedChange],
+) -> ApplyResult<(), V> {
+    let namespace = submission.namespace;
     let views = submission.verdict.and_then(|verdict| verdict.views.as_ref());
     let relates_keys = views.is_some_and(|views| !views.read.cross_key_schemas.is_empty());
-    // An edit of a `ConfigSet` lists all of its keys, and must not end a temporary change of one that it leaves alone.
     let keeps_temporary = submission.object.is_some() && submission.spec.is_change_set() && !relates_keys;
-    for key in keys.iter_mut() {
+    for key in keys {
         let last = context
             .view
             .temporary_version(namespace, &key.change.key, key.state.base_version);
@@ -148,13 +215,6 @@ fn reconsider_unchanged_keys<V: StateView>(
             key.state.is_unchanged =
                 keeps_temporary && permanent_digest(context, namespace, &key.change.key)? == digest;
         }
-    }
-    let is_scheduled = terms.publish_at.is_some_and(|time| time > context.time);
-    let is_all_changed = terms.standby.is_some() || (is_scheduled && changed_keys(keys).next().is_none());
-    let contested = is_scheduled.then(|| keys_of_open_requests(context, namespace));
-    let contested = contested.transpose()?.unwrap_or_default();
-    for key in keys {
-        key.state.is_unchanged &= !is_all_changed && !contested.contains(&key.change.key);
     }
     Ok(())
 }
@@ -247,10 +307,10 @@ fn determine_initial_state<V: StateView>(
     submission: &Submission<'_>,
     keys: &[ProposedChange],
 ) -> ApplyResult<InitialState, V> {
-    let cluster_version = context.cluster()?.version;
-    let check_expected_version = |key| check_expected_version(key, cluster_version);
+    let mut history = History::new(context.view);
+    let mut check_expected_version = |key| check_expected_version(context, &mut history, submission.namespace, key);
     if submission.object.is_none() {
-        keys.iter().try_for_each(check_expected_version)?;
+        keys.iter().try_for_each(&mut check_expected_version)?;
     }
     if changed_keys(keys).next().is_none() {
         return Ok(InitialState::AlreadyPublished);
@@ -260,9 +320,17 @@ fn determine_initial_state<V: StateView>(
     }
     let terms = submission.spec.terms;
     let is_for_later = terms.standby.is_some() || terms.publish_at.is_some();
-    let may_lack_key = is_for_later && Feature::TemporaryChanges.is_in(cluster_version);
+    let may_lack_key = is_for_later && context.has(Feature::TemporaryChanges);
     for key in changed_keys(keys) {
-        if key.change.operation == Operation::Delete && key.live.is_none() && !may_lack_key {
+        // Deleting a key again makes a temporary deletion permanent, or repeats a failed one.
+        let find_deletion = |history: &mut History<'_, V>, withheld: &_| {
+            history.unsettled_deletion(submission.namespace, &key.change.key, withheld)
+        };
+        if key.change.operation == Operation::Delete
+            && key.live.is_none()
+            && !may_lack_key
+            && search(context, submission.namespace, find_deletion)?.is_none()
+        {
             Err(Rejection::KeyNotFound {
                 namespace: submission.namespace.clone(),
                 key: key.change.key.clone(),
@@ -298,17 +366,40 @@ fn find_earlier_application<V: StateView>(
 ///
 /// From cluster version 3 on, a deleted key also matches the version number of its deletion. Unlike 0, that number no
 /// longer matches once the key is written and deleted again.
-fn check_expected_version(key: &ProposedChange, cluster_version: u16) -> Result<(), Rejection> {
-    let live = key.live_version();
-    let is_last = |expected| Feature::EffectiveViews.is_in(cluster_version) && expected == key.state.base_version;
-    match key.change.expected_version {
-        Some(expected) if expected != live && !is_last(expected) => Err(Rejection::VersionMismatch {
-            key: key.change.key.clone(),
-            live,
-            expected,
-        }),
-        Some(_) | None => Ok(()),
+///
+/// From cluster version 5 on, changes that have ended do not count.
+fn check_expected_version<V: StateView>(
+    context: &Context<'_, V>,
+    history: &mut History<'_, V>,
+    namespace: &NamespacePath,
+    proposed: &ProposedChange,
+) -> ApplyResult<(), V> {
+    let (key, live) = (&proposed.change.key, proposed.live_version());
+    let Some(expected) = proposed.change.expected_version.filter(|expected| *expected != live) else {
+        return Ok(());
+    };
+    if context.has(Feature::EffectiveViews) && expected == proposed.state.base_version {
+        return Ok(());
     }
+    let temporary = context.view.temporary_version(namespace, key, expected);
+    if context.has(Feature::UnsettledChanges) && temporary.map_err(ApplyError::Storage)?.is_none() {
+        match history
+            .changed_since(namespace, key, expected)
+            .map_err(ApplyError::Storage)?
+        {
+            Changed::No => return Ok(()),
+            Changed::Temporarily(_) if proposed.state.is_unchanged => return Ok(()),
+            Changed::Temporarily(later) => {
+                Err(later.refuse(format!("{key} is at version {live}, the request expects {expected}")))?
+            }
+            Changed::Permanently(_) => {}
+        }
+    }
+    Err(Rejection::VersionMismatch {
+        key: key.clone(),
+        live,
+        expected,
+    })?
 }
 
 fn validate_changes<V: StateView>(

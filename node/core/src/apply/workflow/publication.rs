@@ -9,6 +9,7 @@ use crate::apply::governance::change::GovernanceAudit;
 use crate::apply::governance::enact;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
+use crate::apply::unsettled::check_request_reveals_settled_values;
 use crate::apply::validation::{
     ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
 };
@@ -26,8 +27,9 @@ use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
+use super::composition::{bases_for_audit, check_replaces_nothing_unseen};
 use super::opening::applied_spec_row;
-use super::publish::{NewVersion, check_not_final, publish_version};
+use super::publish::{Lifetime, NewVersion, check_not_final, publish_version};
 use super::spec::check_key_count;
 
 /// The principal in whose name a request is published.
@@ -83,6 +85,7 @@ pub(crate) fn publish_request<V: StateView>(
     journal: &mut Journal,
     publication: Publication<'_>,
 ) -> ApplyResult<(), V> {
+    check_request_reveals_settled_values(context, publication.request, publication.lineage)?;
     match &publication.request.subject {
         Subject::Key(_) => publish_keys(context, journal, publication),
         Subject::Governance(change) => {
@@ -106,6 +109,8 @@ fn publish_keys<V: StateView>(
         verdict,
         effect,
     } = publication;
+    check_replaces_nothing_unseen(context, request)?;
+    let reviewed_bases = bases_for_audit(context, request)?;
     rebase(context, request)?;
     let namespace = &request.namespace;
     check_key_count(lineage, request.effective_changes().count())?;
@@ -133,11 +138,17 @@ fn publish_keys<V: StateView>(
             request_id: Some(&request.id),
             approvers: approvers.clone(),
             is_sensitive,
-            expires_after: request.terms.expires_after,
+            lifetime: request
+                .terms
+                .expires_after
+                .map_or(Lifetime::Permanent, Lifetime::ExpiresAfter),
         };
         let version = publish_version(context, journal, lineage, new)?;
         versions.push((version.number, is_sensitive));
-        changes.push(AuditChange::from_versions(live.as_ref(), &version));
+        changes.push(AuditChange {
+            rests_on: reviewed_bases.get(key).copied(),
+            ..AuditChange::from_versions(live.as_ref(), &version)
+        });
     }
     for (index, (version, is_sensitive)) in versions.into_iter().enumerate() {
         request.set_published_version(index, version, is_sensitive);

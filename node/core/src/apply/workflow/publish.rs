@@ -2,6 +2,7 @@
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
 use crate::apply::journal::Journal;
+use crate::apply::unsettled::check_not_final_beneath;
 use crate::apply::validation::schema_revision;
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, EntryMeta, Expiry, Version, VersionHead};
@@ -24,7 +25,18 @@ pub(crate) struct NewVersion<'a> {
     pub(crate) request_id: Option<&'a RequestId>,
     pub(crate) approvers: Vec<Principal>,
     pub(crate) is_sensitive: bool,
-    pub(crate) expires_after: Option<Period>,
+    pub(crate) lifetime: Lifetime,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum Lifetime {
+    Permanent,
+    ExpiresAfter(Period),
+    /// An ending restores the version `original`, for as long as that was to last.
+    Restored {
+        original: u64,
+        expiry: Option<Expiry>,
+    },
 }
 
 /// Writes the version and makes it live. Version numbers increase by one and are never reused.
@@ -47,11 +59,19 @@ pub(crate) fn publish_version<V: StateView>(
         Err(invalid_field("value", format!("the value of {} was erased", new.key)))?;
     }
     let retention = effective_retention(iter_lineage(lineage));
-    let needs_previous = new.expires_after.is_some() || retention.is_some();
+    let needs_previous = matches!(new.lifetime, Lifetime::ExpiresAfter(_)) || retention.is_some();
     let previous = needs_previous.then(|| context.view.version(new.namespace, new.key, last));
     let previous = previous.transpose().map_err(ApplyError::Storage)?.flatten();
     let returns_to = previous.map(|it| context.view.returns_to(&it)).transpose();
     let returns_to = returns_to.map_err(ApplyError::Storage)?.flatten().unwrap_or(last);
+    let (expiry, restores) = match new.lifetime {
+        Lifetime::Permanent => (None, None),
+        Lifetime::ExpiresAfter(period) => {
+            let at = period.end_from(context.time);
+            (Some(Expiry { at, returns_to }), None)
+        }
+        Lifetime::Restored { original, expiry } => (expiry, Some(original)),
+    };
     let version = Version {
         namespace: new.namespace.clone(),
         key: new.key.clone(),
@@ -65,10 +85,8 @@ pub(crate) fn publish_version<V: StateView>(
         position: context.position,
         is_sensitive: new.is_sensitive,
         schema_revision: schema_revision(lineage),
-        expiry: new.expires_after.map(|period| Expiry {
-            at: period.end_from(context.time),
-            returns_to,
-        }),
+        expiry,
+        restores,
     };
     let mut entry = ConfigEntry {
         namespace: version.namespace.clone(),
@@ -82,7 +100,8 @@ pub(crate) fn publish_version<V: StateView>(
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
     if let Some(retention) = retention {
-        let pruned = prune_versions(context.view, &mut entry, retention, returns_to, context.time);
+        let first_needed = expiry.map_or(returns_to, |expiry| expiry.returns_to);
+        let pruned = prune_versions(context.view, &mut entry, retention, first_needed, context.time);
         journal.put_all(pruned.map_err(ApplyError::Storage)?);
     }
     journal.put(Change::PutEntry(entry));
@@ -120,13 +139,14 @@ pub(crate) fn check_not_final<V: StateView>(
 ) -> ApplyResult<(), V> {
     for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
         let entry = context.non_plain_entry(&ancestor.path, key)?;
-        let is_final = entry.is_some_and(|entry| entry.meta.is_final && entry.live.is_some());
-        if is_final {
+        let marked = entry.filter(|entry| entry.meta.is_final);
+        if marked.as_ref().is_some_and(|entry| entry.live.is_some()) {
             Err(Rejection::FinalKey {
                 key: key.clone(),
                 ancestor: ancestor.path.clone(),
             })?;
         }
+        check_not_final_beneath(context, lineage, &ancestor.path, key, marked.is_some())?;
     }
     Ok(())
 }

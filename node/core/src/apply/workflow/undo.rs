@@ -9,10 +9,12 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, check_not_erased, load_retained_version,
 };
 use crate::apply::inheritance::{effect_of_edit, final_override_reason, path_or_placeholder};
-use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
+use crate::apply::unsettled::search;
 use crate::apply::validation::{
     ValidationTarget, check_protected, check_schemas, check_verdict_is_current, rules_for_key,
 };
+use crate::audit::wording::ENDED_EARLY;
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, Effect};
@@ -24,10 +26,11 @@ use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestedChange, UndoRecord};
 use crate::reviewers::meets_rule;
 use crate::state::{Change, StateView};
+use crate::unsettled::{Changed, History};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::publish::{NewVersion, check_not_final, publish_version};
+use super::publish::{Lifetime, NewVersion, check_not_final, publish_version};
 
 const REVERT_HINT: &str = "submit a revert for review instead";
 
@@ -77,7 +80,7 @@ pub(crate) fn check_undo_available<V: StateView>(
             .undoable_changes(context.view)
             .map_err(ApplyError::Storage)?
             .is_empty();
-        return if is_replaced {
+        return if is_replaced && !can_still_be_served(context, request)? {
             Err(undo_unavailable("all of its keys have been published since"))?
         } else {
             Ok(end)
@@ -91,21 +94,68 @@ pub(crate) fn check_undo_available<V: StateView>(
             "its undo window ended at {end}; {REVERT_HINT}"
         )))?;
     }
+    let mut history = History::new(context.view);
     for change in request.effective_changes() {
-        let last = context.last_version(&request.namespace, change.key)?;
-        if Some(last) != change.published_version {
-            let key = change.key;
-            Err(undo_unavailable(format!(
-                "{key} has changed since, to version {last}; submit the values that you want for review"
-            )))?;
-        }
-        let restored = context
-            .view
-            .permanent_version(&request.namespace, change.key, change.base_version);
-        let restored = restored.map_err(ApplyError::Storage)?;
-        restored.iter().try_for_each(check_not_erased)?;
+        let (namespace, key) = (&request.namespace, change.key);
+        check_unchanged_since(
+            context,
+            &mut history,
+            namespace,
+            key,
+            change.published_version.unwrap_or(0),
+        )?;
+        let restored = history
+            .restored(namespace, key, change.base_version)
+            .map_err(ApplyError::Storage)?;
+        let restored = context.view.version(namespace, key, restored.number);
+        restored
+            .map_err(ApplyError::Storage)?
+            .iter()
+            .try_for_each(check_not_erased)?;
     }
     Ok(end)
+}
+
+/// Returns whether a reader has a value of the temporary `request`, or can get it when a later change ends.
+pub(crate) fn can_still_be_served<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+) -> ApplyResult<bool, V> {
+    search(context, &request.namespace, |history, withheld| {
+        request.can_be_served(history, withheld)
+    })
+}
+
+/// Rejects undoing version `number` of a key while a later change of that key stands.
+pub(crate) fn check_unchanged_since<V: StateView>(
+    context: &Context<'_, V>,
+    history: &mut History<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    number: u64,
+) -> ApplyResult<(), V> {
+    let last = context.last_version(namespace, key)?;
+    if last == number {
+        return Ok(());
+    }
+    let mut way_out = "submit the values that you want for review".to_owned();
+    if context.has(Feature::UnsettledChanges) {
+        match history
+            .changed_since(namespace, key, number)
+            .map_err(ApplyError::Storage)?
+        {
+            Changed::No => return Ok(()),
+            Changed::Temporarily(later) => way_out = later.to_string(),
+            Changed::Permanently(layer) => {
+                if let Some(id) = layer.request_id {
+                    way_out = format!("{way_out}, or undo request {id} first with `kubectl confman undo {id}`");
+                }
+            }
+        }
+    }
+    Err(undo_unavailable(format!(
+        "{key} has changed since, to version {last}; {way_out}"
+    )))?
 }
 
 /// Returns the effect of undoing `request`. Rejects an effect that its reviewers did not approve, because other
@@ -123,11 +173,17 @@ pub(crate) fn check_undo_effect<V: StateView>(
         return Ok(None);
     };
     let reject = |cause: String| Err(undo_unavailable(format!("{cause}; {REVERT_HINT}")));
-    for (key, _) in bases
-        .iter()
-        .filter(|(key, value)| value.is_none() && request.inherits_other_value(key, &effect))
-    {
-        if !(request.awaits_expiry() && is_inherited_value_approved(context, lineage, &effect, key)?) {
+    let has_layers = request
+        .published_index()
+        .is_some_and(|index| context.cluster().is_ok_and(|cluster| cluster.has_layers_at(index)));
+    for (key, _) in bases.iter().filter(|(_, value)| value.is_none()) {
+        let is_approved = if has_layers {
+            is_inherited_value_approved(context, request, lineage, &effect, key)?
+        } else {
+            !request.inherits_other_value(key, &effect)
+                || (request.awaits_expiry() && legacy_is_inherited_value_approved(context, lineage, &effect, key)?)
+        };
+        if !is_approved {
             reject(format!(
                 "{key} would inherit another value than the one that the request replaced"
             ))?;
@@ -181,10 +237,49 @@ pub(crate) fn check_undo_effect<V: StateView>(
     Ok(Some(effect))
 }
 
+/// Returns whether the namespace of `request` has accepted every value that it can inherit once its override of `key` is
+/// undone. Rejects the undo while an unsettled change that it has not accepted is among them.
+fn is_inherited_value_approved<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+    effect: &Effect,
+    key: &ConfigKey,
+) -> ApplyResult<bool, V> {
+    let Some((_, ancestors)) = lineage.split_first().filter(|(own, _)| own.settings.governance.inherit) else {
+        return Ok(request.awaits_expiry() || !request.inherits_other_value(key, effect));
+    };
+    let published = request.published_index().unwrap_or(0);
+    let (is_approved, later) = search(context, &request.namespace, |history, withheld| {
+        // An unsettled override has shielded nothing, so the ancestors' changes have met this namespace's rules.
+        if !history.is_sure_to_have_value(&request.namespace, key, withheld)? {
+            return Ok((true, None));
+        }
+        let inheritable = history.inheritable(ancestors, key, withheld)?;
+        let later = inheritable
+            .unsettled
+            .into_iter()
+            .find(|unsettled| unsettled.change.index > published);
+        let mut permanent = inheritable.layers.iter().filter(|(_, layer)| layer.temporary.is_none());
+        let current = permanent.find_map(|(_, layer)| layer.digest);
+        let replaced = request
+            .inherited_origin(key)
+            .map(|origin| history.permanent_digest_of(origin, key));
+        let is_same = replaced.transpose()?.flatten() == current;
+        Ok((is_same || !request.inherits_other_value(key, effect), later))
+    })?;
+    match later {
+        Some(later) => Err(undo_unavailable(format!(
+            "{key} would inherit a value that is not settled: {later}"
+        )))?,
+        None => Ok(is_approved),
+    }
+}
+
 /// Returns whether the value that the first namespace of `lineage` inherits for `key`, or its deletion, got as many
 /// approvals as the views of `effect` require, and no approver rule covers it. It may have been written while a temporary
 /// value hid it.
-fn is_inherited_value_approved<V: StateView>(
+fn legacy_is_inherited_value_approved<V: StateView>(
     context: &Context<'_, V>,
     lineage: &Lineage,
     effect: &Effect,
@@ -245,12 +340,28 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     let mut journal = Journal::new(context);
     // Before cluster version 3, an exact restore may store a secret in plain text, so keep allowing that there.
     let allows_plain = is_exact && effect.is_none();
-    for (position, requested) in (1..).zip(changes) {
-        let change = restore_key(context, &mut journal, &undo, &requested, &principal, allows_plain)?;
-        journal.record_event(event.clone().for_change(&requested, position).change(change));
+    let restorations = plan_restorations(
+        context,
+        &request.namespace,
+        changes.iter().map(|change| (change.key, change.base_version)),
+    )?;
+    for ((position, requested), restoration) in (1..).zip(&changes).zip(restorations) {
+        let change = restore_key(
+            context,
+            &mut journal,
+            &undo,
+            (requested, restoration),
+            &principal,
+            allows_plain,
+        )?;
+        journal.record_event(event.clone().for_change(requested, position).change(change));
     }
     journal.index_for_descendants(effect);
-    journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
+    if changes.is_empty() {
+        journal.record_event(covered_ending_event(context, &undo, &principal));
+    } else {
+        journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
+    }
     let request = Box::new(PublishRequest {
         undone: Some(Box::new(UndoRecord {
             by: principal,
@@ -298,23 +409,69 @@ fn is_exact_restore<V: StateView>(
     Ok(last_schema < Some(published))
 }
 
-/// Loads what an undo restores of a key that was at version `base`: that version, or the one that a temporary version
-/// returns to. Retention always keeps it. `None` if the key did not exist.
-pub(crate) fn load_restored_version<V: StateView>(
+/// Records the end of a temporary change whose keys later changes have all covered, so that it writes no version.
+fn covered_ending_event<V: StateView>(
+    context: &Context<'_, V>,
+    undo: &UndoInput<'_>,
+    by: &Principal,
+) -> AuditEventBuilder {
+    let note = match undo.comment {
+        Some(expired) if undo.is_expiry => format!("{expired}; all of its keys have been published since"),
+        Some(text) => format!("{ENDED_EARLY}{}: {text}", name_in_event(context, by)),
+        None => format!("{ENDED_EARLY}{}", name_in_event(context, by)),
+    };
+    let event = AuditEventBuilder::new(
+        AuditAction::RequestCommented,
+        &Principal::nodes(),
+        &undo.request.namespace,
+    );
+    event.for_request(&undo.request).comment(Some(&note))
+}
+
+/// What an undo writes for one key.
+pub(crate) struct Restoration {
+    /// `None` if the key did not exist.
+    pub(crate) version: Option<Version>,
+    pub(crate) lifetime: Lifetime,
+    /// For the audit event's `change.restsOn`.
+    pub(crate) rests_on: Option<u64>,
+}
+
+/// Loads what an undo restores, given each key's version before the undone change.
+pub(crate) fn plan_restorations<'k, V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,
-    key: &ConfigKey,
-    base: u64,
-) -> ApplyResult<Option<Version>, V> {
-    let load = |number| (number > 0).then(|| load_retained_version(context, namespace, key, number));
-    let found = load(base).transpose()?;
-    let returns_to = found.as_ref().map(|it| context.view.returns_to(it)).transpose();
-    let restored = match returns_to.map_err(ApplyError::Storage)?.flatten() {
-        Some(number) => load(number).transpose()?,
-        None => found,
-    };
-    restored.iter().try_for_each(check_not_erased)?;
-    Ok(restored)
+    bases: impl Iterator<Item = (&'k ConfigKey, u64)>,
+) -> ApplyResult<Vec<Restoration>, V> {
+    let mut history = History::new(context.view);
+    let mut restorations = Vec::new();
+    let mut is_new_rule = false;
+    for (key, base) in bases {
+        let layer = history.restored(namespace, key, base).map_err(ApplyError::Storage)?;
+        let version = (layer.number > 0).then(|| load_retained_version(context, namespace, key, layer.number));
+        let version = version.transpose()?;
+        version.iter().try_for_each(check_not_erased)?;
+        is_new_rule |= layer.temporary.is_some() || context.last_version(namespace, key)? != base + 1;
+        let lifetime = if context.has(Feature::UnsettledChanges) {
+            let expiry = layer.temporary.and(version.as_ref().and_then(|version| version.expiry));
+            Lifetime::Restored {
+                original: layer.original,
+                expiry,
+            }
+        } else {
+            Lifetime::Permanent
+        };
+        restorations.push(Restoration {
+            version,
+            lifetime,
+            rests_on: Some(layer.original),
+        });
+    }
+    // Released verifiers can check an undo that cluster version 4 would have written too.
+    for restoration in restorations.iter_mut().filter(|_| !is_new_rule) {
+        restoration.rests_on = None;
+    }
+    Ok(restorations)
 }
 
 /// Republishes the version of one key that the request replaced.
@@ -322,13 +479,14 @@ fn restore_key<V: StateView>(
     context: &Context<'_, V>,
     journal: &mut Journal,
     undo: &UndoInput<'_>,
-    requested: &RequestedChange<'_>,
+    (requested, restoration): (&RequestedChange<'_>, Restoration),
     principal: &Principal,
     allows_plain: bool,
 ) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
-    let restored = load_restored_version(context, namespace, key, requested.base_version)?;
-    let (value, was_sensitive) = restored.map_or((None, false), |it| (it.value, it.is_sensitive));
+    let (value, was_sensitive) = restoration
+        .version
+        .map_or((None, false), |it| (it.value, it.is_sensitive));
     let rules = rules_for_key(undo.verdict, key);
     if let Some(value) = &value {
         check_key_is_not_namespace(context, namespace, key)?;
@@ -348,8 +506,11 @@ fn restore_key<V: StateView>(
         request_id: Some(&undo.request.id),
         approvers: published.approvers,
         is_sensitive: was_sensitive || rules.is_masked(),
-        expires_after: None,
+        lifetime: restoration.lifetime,
     };
     let version = publish_version(context, journal, undo.lineage, new)?;
-    Ok(AuditChange::from_versions(live.as_ref(), &version))
+    Ok(AuditChange {
+        rests_on: restoration.rests_on,
+        ..AuditChange::from_versions(live.as_ref(), &version)
+    })
 }

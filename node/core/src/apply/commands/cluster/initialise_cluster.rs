@@ -65,6 +65,7 @@ pub(crate) fn apply<V: StateView>(
         governance_request: None,
         identity_set_at: None,
         initial_version: command.initial_version,
+        layers_since: None,
         sweeps: Sweeps::default(),
     }));
     let root = root_namespace(context, command);

@@ -6,7 +6,7 @@ use crate::apply::caller::check_channel;
 use crate::apply::context::{ApplyResult, Context, authorize, live_digest};
 use crate::apply::inheritance::{check_effect_needs_no_approval, effect_of_write};
 use crate::apply::validation::{ValidationTarget, check_verdict};
-use crate::apply::workflow::publish::NewVersion;
+use crate::apply::workflow::publish::{Lifetime, NewVersion};
 use crate::effect::Edit;
 use crate::outcome::Rejection;
 use crate::proposal::DeleteEntry;
@@ -45,7 +45,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeleteEntr
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: rules.is_masked(),
-        expires_after: None,
+        lifetime: Lifetime::Permanent,
     };
     publish_unreviewed(
         context,

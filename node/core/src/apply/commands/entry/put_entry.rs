@@ -8,8 +8,9 @@ use crate::apply::context::{
 };
 use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::unsettled::{check_replaces_no_activation, check_reveals_settled_values};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
-use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
+use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final, publish_version};
 use crate::apply::workflow::terms::reject_hold;
 use crate::audit::{AuditAction, AuditChange};
 use crate::digest::Digest;
@@ -58,7 +59,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutEntry) 
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: rules.is_masked(),
-        expires_after: None,
+        lifetime: Lifetime::Permanent,
     };
     publish_unreviewed(
         context,
@@ -142,7 +143,9 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     check_not_frozen(context, None, effect, caller)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);
+    check_reveals_settled_values(context, lineage, &Edit::single_value(key, new.value.as_ref()))?;
     let version = publish_version(context, &mut journal, lineage, new)?;
+    check_replaces_no_activation(context, namespace, key, version.number - 1)?;
     let change = AuditChange::from_versions(live, &version);
     let groups = granting_groups(&caller.actor, Action::Publish, lineage);
     let event = AuditEventBuilder::new(kind.action, caller.principal(), namespace).caller(caller, groups);

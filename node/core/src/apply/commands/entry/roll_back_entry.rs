@@ -12,7 +12,7 @@ use crate::apply::context::{
 use crate::apply::inheritance::{effect_of_edit, rollback_needs_review};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
 use crate::apply::workflow::opening::{Submission, load_rollback_target, open_request};
-use crate::apply::workflow::publish::{NewVersion, check_not_final};
+use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final};
 use crate::audit::AuditAction;
 use crate::effect::Edit;
 use crate::namespace::{approver_rules, effective_workflow, iter_lineage};
@@ -85,7 +85,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RollBackEn
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: rules.is_masked() || restored.is_sensitive,
-        expires_after: None,
+        lifetime: Lifetime::Permanent,
     };
     let note = match &command.comment {
         Some(comment) => format!("to version {}: {comment}", command.to_version),

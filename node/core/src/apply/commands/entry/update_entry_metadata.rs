@@ -8,6 +8,7 @@ use crate::apply::context::{
 use crate::apply::governance::{enact, request};
 use crate::apply::inheritance::effect_of_edit;
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::unsettled::check_reveals_settled_values;
 use crate::apply::validation::check_governance_verdict;
 use crate::audit::AuditAction;
 use crate::digest::Digest;
@@ -67,6 +68,7 @@ fn effect_of_final_change<V: StateView>(
         return Ok(None);
     }
     let edit = Edit::Final(&command.key, command.meta.is_final);
+    check_reveals_settled_values(context, lineage, &edit)?;
     let verdict = command.verdict.as_ref();
     match effect_of_edit(context, lineage, &edit, verdict)? {
         Some(effect) => {

@@ -9,6 +9,7 @@ use crate::apply::workflow::activation::publish_activation;
 use crate::apply::workflow::publication::Publisher;
 use crate::apply::workflow::terms::reject_hold;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
+use crate::cluster_version::Feature;
 use crate::ids::{Period, StandbyName, Timestamp};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::ActivateStandby;
@@ -27,10 +28,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
     authorize(&caller.actor, Action::Publish, &lineage, &standby.namespace)?;
     let (comment, verdict) = (command.comment.as_deref(), command.verdict.as_ref());
     check_length("comment", comment, ReviewStatement::MAX_COMMENT_BYTES)?;
-    let name = standby.terms.standby.filter(|_| standby.is_standby());
+    // An activation can be ended by its own ID, since its standby change may have been replaced or deleted.
+    let is_activation = command.is_end && standby.activates().is_some() && context.has(Feature::UnsettledChanges);
+    let name = standby.terms.standby.filter(|_| standby.is_standby() || is_activation);
     let name = name.ok_or_else(|| invalid_field("standby", format!("request {} is no standby change", standby.id)))?;
     if command.is_end {
-        let id = standby.last_activation();
+        let id = standby.last_activation().or(is_activation.then_some(&standby.id));
         let input = UndoInput {
             request: context.load_request(id.ok_or_else(|| undo_unavailable(format!("{name} is not active")))?)?,
             lineage: &lineage,
@@ -52,7 +55,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
     check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
 
     let approvers = count_approvals(&standby, &lineage, identity).approvers;
-    let approvers: Vec<_> = approvers.iter().map(|person| name_in_event(context, person)).collect();
+    let approvers: Vec<_> = approvers
+        .iter()
+        .map(|approver| name_in_event(context, approver))
+        .collect();
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     let note = format!(
         "activates {name} for {period}, approved by {}{reason}",

@@ -5,6 +5,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::unsettled::check_request_reveals_settled_values;
 use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
 use crate::apply::workflow::decide::{stale_reason, supersede_request};
 use crate::apply::workflow::review::Review;
@@ -27,6 +28,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let effect = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())?;
     let effect = effect.as_ref();
     if let Some(note) = stale_reason(context, &review.request, effect)? {
+        // The request stays open if it may be current again once an inherited value has settled.
+        check_request_reveals_settled_values(context, &review.request, &review.lineage)?;
         return Ok(supersede_request(context, review, &note));
     }
     if let Some(effect) = effect {

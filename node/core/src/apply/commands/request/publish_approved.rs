@@ -5,6 +5,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, authorize};
 use crate::apply::inheritance::{check_not_frozen, effect_of_request};
 use crate::apply::journal::Journal;
+use crate::apply::unsettled::check_request_reveals_settled_values;
 use crate::apply::workflow::decide::{require_approvals, stale_reason, supersede_request};
 use crate::apply::workflow::publication::{Publication, Publisher, publish_request};
 use crate::apply::workflow::review::Review;
@@ -31,6 +32,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     let effect = effect.as_ref();
     check_not_frozen(context, Some(&review.request), effect, &review.reviewer)?;
     if let Some(note) = stale_reason(context, &review.request, effect)? {
+        // The request stays open if it may be current again once an inherited value has settled.
+        check_request_reveals_settled_values(context, &review.request, &review.lineage)?;
         return Ok(supersede_request(context, review, &note));
     }
     let Review {

@@ -144,7 +144,9 @@ fn describe_rejection(rejection: &Rejection) -> String {
         Rejection::NotSealed { key, .. } => format!("{key} has become a secret, and its value is not encrypted"),
         Rejection::NameTaken { path } => format!("{path} has become a namespace"),
         Rejection::InvalidField { field, detail } => format!("{field}: {detail}"),
-        Rejection::UndoUnavailable { detail } | Rejection::NotCoveredByPullRequests { detail } => detail.clone(),
+        Rejection::UndoUnavailable { detail }
+        | Rejection::RolloutRefused { detail }
+        | Rejection::NotCoveredByPullRequests { detail } => detail.clone(),
         _ => "it is no longer allowed".to_owned(),
     }
 }

@@ -1,17 +1,17 @@
 //! Undoes a request whose rollout or health watch failed, if it was approved with `autoUndo`.
 
-use crate::access::Role;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_digest_matches, check_length};
 use crate::apply::governance::rules::effective_safeguards;
 use crate::apply::validation::rules_for_key;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
+use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::outcome::Rejection;
-use crate::principal::Principal;
 use crate::proposal::{FailedRollout, UndoRollout};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::unsettled::History;
 use crate::verdict::Verdict;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollout) -> ApplyResult<StateUpdate, V> {
@@ -23,6 +23,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
     check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
     let request = context.load_request(&command.request_id)?;
     check_digest_matches(request.digest, *digest)?;
+    if request.activates().is_some() && context.has(Feature::UnsettledChanges) {
+        Err(undo_unavailable(
+            "an activation is never undone automatically; a publisher can end it",
+        ))?;
+    }
     if !request.terms.auto_undo {
         Err(undo_unavailable("it was approved without autoUndo"))?;
     }
@@ -57,8 +62,7 @@ pub(crate) fn check_is_monitored<V: StateView>(
     namespace: &NamespacePath,
 ) -> Result<(), Rejection> {
     let is_monitored = lineage.first().is_some_and(|own| {
-        let viewers = own.settings.governance.roles.get(&Role::Viewer);
-        viewers.is_some_and(|viewers| viewers.contains(&Principal::operator()))
+        own.is_projected()
             || effective_safeguards(context, &own.settings).watch.is_some()
             || own.active_rollout().is_some()
     });
@@ -74,7 +78,10 @@ pub(crate) fn check_restores_no_secret<V: StateView>(
     version: u64,
     verdict: Option<&Verdict>,
 ) -> ApplyResult<(), V> {
-    let restored = context.view.permanent_version(namespace, key, version);
+    let layer = History::new(context.view).restored(namespace, key, version);
+    let restored = context
+        .view
+        .version(namespace, key, layer.map_err(ApplyError::Storage)?.number);
     let was_secret = restored.map_err(ApplyError::Storage)?.is_some_and(|it| it.is_secret());
     if was_secret || rules_for_key(verdict, key).is_masked() {
         Err(undo_unavailable(format!(

@@ -1,19 +1,25 @@
 //! Promotes or aborts a rollout for a publisher. Neither needs the operator.
 
-use super::moving::{MovingRollout, refuse};
+use std::collections::BTreeSet;
+
+use super::legacy;
+use super::moving::{MovingRollout, WAY_OUT, refuse};
+use super::retry::check_not_frozen;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyResult, Context, authorize, check_length, granting_groups};
 use crate::apply::journal::{AuditEventBuilder, name_in_event};
 use crate::audit::AuditAction;
-use crate::ids::Timestamp;
+use crate::cluster_version::Feature;
+use crate::namespace::{is_authorized, iter_lineage};
 use crate::outcome::Rejection;
+use crate::principal::{Actor, Principal};
 use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
-use crate::rollout::{HeldState, Promotion};
-use crate::safeguards::DEFAULT_BAKE;
+use crate::rollout::{Choice, HeldChange, Promotion};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::unsettled::Unsettled;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRollout) -> ApplyResult<StateUpdate, V> {
     let (path, comment) = (&command.namespace, command.comment.as_deref());
@@ -23,8 +29,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
     let mut moving = MovingRollout::load(context, path)?;
     command.revision.map_or(Ok(()), |it| moving.check_revision(it))?;
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
+    let is_legacy = !context.has(Feature::UnsettledChanges);
     let description = match command.decision {
-        RolloutDecision::Abort => abort(context, &mut moving, &caller, &reason)?,
+        RolloutDecision::Abort if is_legacy => legacy::abort(context, &mut moving, &caller, &reason)?,
+        RolloutDecision::Abort => abort(&mut moving, command, &caller, &reason)?,
         RolloutDecision::Promote { is_full, is_retry } => {
             let is_person = context
                 .cluster()?
@@ -34,7 +42,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
                 principal: caller.login.clone(),
                 detail: reason.to_string(),
             })?;
-            promote(context, &mut moving, command, &caller, (is_full, is_retry))? + &reason
+            if is_legacy {
+                legacy::promote(context, &mut moving, command, &caller, (is_full, is_retry))? + &reason
+            } else {
+                promote(&mut moving, command, &caller, (is_full, is_retry))? + &reason
+            }
         }
     };
     let groups = granting_groups(&caller.actor, Action::Publish, &moving.lineage);
@@ -42,86 +54,205 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
     moving.finish(Some((event, description)))
 }
 
-/// Returns when the bake's own period is over; `None` before the bake.
-fn end_of_bake<V: StateView>(moving: &MovingRollout<'_, '_, V>) -> Option<Timestamp> {
-    let attempt = moving.rollout.attempt.as_ref().filter(|it| it.stage.is_none())?;
-    Some(moving.rules.bake.unwrap_or(DEFAULT_BAKE).end_from(attempt.since))
+/// Returns the change that `command` names, if it names one.
+fn find_named<'m, V: StateView>(
+    moving: &'m MovingRollout<'_, '_, V>,
+    command: &DecideRollout,
+) -> Result<Option<&'m HeldChange>, Rejection> {
+    let Some(id) = &command.request_id else { return Ok(None) };
+    if let Some(named) = moving.rollout.find(id) {
+        return Ok(Some(named));
+    }
+    let path = &command.namespace;
+    Err(refuse(
+        if moving.rollout.covered.iter().any(|change| change.has_id(id)) {
+            format!("later changes have replaced all keys of {id}; end or undo those first")
+        } else {
+            format!("{id} is not in the rollout of {path}; `kubectl confman rollout status {path}` lists its changes")
+        },
+    ))
 }
 
 fn abort<V: StateView>(
-    context: &Context<'_, V>,
     moving: &mut MovingRollout<'_, '_, V>,
+    command: &DecideRollout,
     caller: &Caller,
     reason: &str,
 ) -> ApplyResult<String, V> {
-    const WAY_OUT: &str = "undo the request, or submit a revert for review";
-    // The operator begins the bake anew when pods turn unhealthy.
-    let reported = moving.rollout.attempt.as_ref().and_then(|it| it.ends_at);
-    let end = end_of_bake(moving).map(|end| end.max(reported.unwrap_or(end)));
-    if let Some(end) = end.filter(|end| context.time >= *end) {
-        Err(refuse(format!("the bake ended at {end}; {WAY_OUT}")))?;
+    let named = find_named(moving, command)?;
+    let changes = moving.rollout.changes_to_abort(command.request_id.as_ref());
+    if changes.is_empty() {
+        let activation = moving.rollout.changes.iter().find(|change| change.is_activation());
+        Err(refuse(match named.or(activation) {
+            Some(change) if change.is_activation() => format!(
+                "{} activates a standby change, which an abort never removes; end it with `kubectl confman undo {}`",
+                change.name(),
+                change.id()
+            ),
+            Some(change) => format!("{} has failed already; {WAY_OUT}", change.name()),
+            None => format!("no change is being rolled out; {WAY_OUT}"),
+        }))?;
     }
-    if moving.rollout.attempt.is_none() {
-        let queued = moving.rollout.changes.iter().filter(|it| it.state == HeldState::Queued);
-        let queued: std::collections::BTreeSet<_> = queued.map(|it| it.index).collect();
-        if queued.is_empty() {
-            Err(refuse(format!("no change is being rolled out; {WAY_OUT}")))?;
-        }
-        moving.rollout.begin(&queued, context.position.index);
+    if !changes.is_disjoint(&moving.rollout.running()) {
+        moving.check_bake_is_not_over()?;
     }
-    let by = format!("by {}", name_in_event(context, caller.principal()));
-    moving.end_running(RolloutResult::Aborted, &by);
-    moving.fail(&format!("aborted {by}{reason}"))
+    // The other changes keep running only if the leader has found them valid without the aborted ones.
+    let validated = command
+        .batch
+        .as_ref()
+        .filter(|batch| batch.revision == moving.rollout.revision);
+    let validated = validated.ok_or(Rejection::VerdictOutdated)?;
+    let by = format!("by {}", name_in_event(moving.context, caller.principal()));
+    moving.end_all(&changes, RolloutResult::Aborted, &by);
+    let description = moving.fail(&changes, &format!("aborted {by}{reason}"))?;
+    if !moving.rollout.served().is_subset(&validated.changes) {
+        moving.rollout.step_back(moving.context.position.index);
+    }
+    Ok(description)
 }
 
-/// Whether the running stage has had its soak. The nodes can tell that themselves if there is no health to observe.
-fn has_soaked<V: StateView>(context: &Context<'_, V>, moving: &MovingRollout<'_, '_, V>) -> bool {
-    let Some(attempt) = &moving.rollout.attempt else {
-        return false;
+/// What a promotion moves.
+enum Move {
+    /// The running changes leave the stage at this position.
+    Advance(usize),
+    /// An activation leaves the stage at `position` alone, because it has failed or shares its attempt.
+    Resume {
+        activation: u64,
+        position: usize,
+        has_soaked: bool,
+    },
+    /// These changes enter the first stage.
+    Start(BTreeSet<u64>),
+}
+
+fn choose_move<V: StateView>(
+    moving: &MovingRollout<'_, '_, V>,
+    command: &DecideRollout,
+    is_retry: bool,
+) -> ApplyResult<Move, V> {
+    let (rollout, path) = (&moving.rollout, &command.namespace);
+    let named = find_named(moving, command)?;
+    if let Some(change) = named.filter(|change| change.has_failed()) {
+        if let Some(reached) = &change.kept_by {
+            let position = moving.rules.position(reached.stage.as_deref()).unwrap_or(0);
+            return Ok(Move::Resume {
+                activation: change.index,
+                position,
+                has_soaked: true,
+            });
+        }
+        if !is_retry {
+            Err(Unsettled::in_rollout(path, change).refuse("only a retry starts a failed change"))?;
+        }
+    }
+    if let Some(position) = moving
+        .position()
+        .filter(|_| !is_retry && named.is_none_or(HeldChange::is_running))
+    {
+        return Ok(
+            match named.filter(|change| change.is_activation() && rollout.running().len() > 1) {
+                Some(change) => Move::Resume {
+                    activation: change.index,
+                    position,
+                    has_soaked: moving.has_soaked(),
+                },
+                None => Move::Advance(position),
+            },
+        );
+    }
+    let overtakes = named.is_some_and(|change| change.is_urgent && (change.is_queued() || change.has_failed()));
+    if let Some(running) = rollout
+        .changes
+        .iter()
+        .find(|change| change.is_running())
+        .filter(|_| !overtakes)
+    {
+        Err(Unsettled::in_rollout(path, running).refuse("another change is being rolled out"))?;
+    }
+    let choice = Choice {
+        is_retry,
+        is_manual: true,
+        named: command.request_id.as_ref(),
     };
-    let is_urgent_stage = attempt.is_urgent && attempt.stage.is_some();
-    let end = attempt.timed_end(&moving.rules);
-    (attempt.has_soaked && !is_urgent_stage) || end.is_some_and(|end| context.time >= end)
+    let changes = moving.check_batch(command.batch.as_ref(), choice)?;
+    check_not_frozen(moving, &changes)?;
+    Ok(Move::Start(changes))
 }
 
 fn promote<V: StateView>(
-    context: &Context<'_, V>,
     moving: &mut MovingRollout<'_, '_, V>,
     command: &DecideRollout,
     caller: &Caller,
     (is_full, is_retry): (bool, bool),
-) -> Result<String, Rejection> {
-    let (position, bake) = (moving.position(), moving.rules.stages.len());
-    let (changes, skips_soak) = match position {
-        Some(_) if is_retry => return Err(refuse("another change is being rolled out; promote or abort it first")),
-        Some(at) => (
+) -> ApplyResult<String, V> {
+    let (context, bake) = (moving.context, moving.rules.stages.len());
+    let chosen = choose_move(moving, command, is_retry)?;
+    let next = |position: usize| if is_full { bake.max(position + 1) } else { position + 1 };
+    let (changes, skips_soak) = match &chosen {
+        Move::Advance(position) => (
             moving.rollout.running(),
-            !has_soaked(context, moving) || (is_full && at + 1 < bake),
+            !moving.has_soaked() || next(*position) > position + 1,
         ),
-        None => (moving.check_batch(command.batch.as_ref(), is_retry)?, is_full),
+        Move::Resume {
+            activation,
+            position,
+            has_soaked,
+        } => (
+            BTreeSet::from([*activation]),
+            !has_soaked || next(*position) > position + 1,
+        ),
+        Move::Start(changes) => (changes.clone(), is_full),
     };
     let mut promoters = name_in_event(context, caller.principal());
     if skips_soak {
-        let identity = &context.cluster()?.identity;
-        let is_second = |first: &&Promotion| {
-            first.is_full == is_full
-                && first.changes == changes
-                && identity.resolve_person(&first.by) != *caller.principal()
-        };
-        let Some(first) = moving.rollout.promotion.as_ref().filter(is_second) else {
+        let Some(first) = first_promoter(moving, &changes, is_full)?.filter(|first| first != caller.principal()) else {
             let description = format!("asked to skip ahead with {}", moving.describe(&changes));
-            let by = caller.principal().clone();
-            moving.rollout.promotion = Some(Promotion { by, is_full, changes });
+            let login = Some(Actor {
+                ip: None,
+                ..command.actor.clone()
+            });
+            moving.rollout.promotion = Some(Promotion {
+                by: caller.principal().clone(),
+                login,
+                is_full,
+                changes,
+            });
             return Ok(description);
         };
-        promoters = format!("{} and {promoters}", name_in_event(context, &first.by));
+        promoters = format!("{} and {promoters}", name_in_event(context, &first));
     }
-    let moved = match position {
-        Some(at) if is_full && at < bake => moving.enter_stage(bake),
-        Some(at) => moving.enter_stage(at + 1),
-        // A bake would only fail again, so two people's override of a hold has none.
-        None if is_full && is_retry => moving.accept(&changes),
-        None => moving.start(&changes, if is_full { bake } else { 0 }),
+    let moved = match chosen {
+        Move::Advance(position) => moving.enter_stage(next(position)),
+        Move::Resume { position, .. } if position == bake => moving.accept(&changes),
+        Move::Resume {
+            activation, position, ..
+        } => {
+            moving.rollout.resume_activation(activation, context.position.index);
+            moving.enter_stage(next(position))
+        }
+        // A bake would only fail again, so two people's override of a failure has none.
+        Move::Start(_) if is_full && is_retry && moving.rollout.attempt.is_none() => moving.accept(&changes),
+        Move::Start(_) => moving.start(&changes, if is_full { bake } else { 0 }),
     };
     Ok(format!("{moved}; promoted by {promoters}"))
+}
+
+/// Returns the person who has asked for the same promotion. Like an approver, they count only if they are still a person
+/// and a publisher.
+fn first_promoter<V: StateView>(
+    moving: &MovingRollout<'_, '_, V>,
+    changes: &BTreeSet<u64>,
+    is_full: bool,
+) -> Result<Option<Principal>, Rejection> {
+    let asked = moving.rollout.promotion.as_ref();
+    let Some(first) = asked.filter(|first| first.is_full == is_full && first.changes == *changes) else {
+        return Ok(None);
+    };
+    let identity = &moving.context.cluster()?.identity;
+    let login = first.login.clone().unwrap_or_else(|| Actor::new(first.by.clone()));
+    let person = identity.resolve_actor(&login);
+    let counts = identity.check_person(&login.principal, &person.groups).is_ok()
+        && is_authorized(iter_lineage(&moving.lineage), &person, Action::Publish)
+        && person.principal == identity.resolve_person(&first.by);
+    Ok(counts.then_some(person.principal))
 }

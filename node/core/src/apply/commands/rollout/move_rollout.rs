@@ -3,14 +3,16 @@
 
 use super::moving::{MovingRollout, refuse};
 use super::outcome;
+use super::retry::check_not_frozen;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, check_kubernetes_name, check_length, invalid_field};
 use crate::apply::journal::AuditEventBuilder;
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{MoveRollout, RolloutResult, RolloutStep};
-use crate::rollout::{HeldState, Rollout, SelectedPod};
+use crate::rollout::{Choice, HeldState, Rollout, SelectedPod};
 use crate::safeguards::{PodCount, ReaderStageRules};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
@@ -33,7 +35,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             Err(refuse("an earlier change is still being rolled out"))?
         }
         RolloutStep::Start => {
-            let batch = moving.check_batch(command.batch.as_ref(), false)?;
+            let batch = moving.check_batch(command.batch.as_ref(), Choice::default())?;
             if !moving.rollout.can_start(&batch) {
                 Err(refuse("an earlier change is still being rolled out"))?;
             }
@@ -67,13 +69,23 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         RolloutStep::Fail { cause } => {
             check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
             position?;
-            moving.end_running(RolloutResult::Failed, cause);
-            moving.fail(cause)?
+            fail(&mut moving, cause)?
         }
         RolloutStep::Retry => {
-            let changes = moving.rollout.changes.iter_mut();
-            let failed = changes.filter(|it| matches!(it.state, HeldState::Failed(_)));
-            failed.for_each(|change| change.state = HeldState::Queued);
+            let failed = moving
+                .rollout
+                .indexes(|change| change.has_failed() && !change.is_activation());
+            if context.has(Feature::UnsettledChanges) {
+                check_not_frozen(&moving, &failed)?;
+            }
+            for change in moving
+                .rollout
+                .changes
+                .iter_mut()
+                .filter(|change| failed.contains(&change.index))
+            {
+                change.state = HeldState::Queued;
+            }
             "the failed changes are queued again".to_owned()
         }
         RolloutStep::Report {
@@ -96,6 +108,24 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         &command.namespace,
     );
     moving.finish(Some((event, description)))
+}
+
+/// Fails the running changes. Activations are blamed only if nothing else is running, and otherwise go on.
+fn fail<V: StateView>(moving: &mut MovingRollout<'_, '_, V>, cause: &str) -> ApplyResult<String, V> {
+    let others = moving
+        .rollout
+        .indexes(|change| change.is_running() && !change.is_activation());
+    let blamed = if others.is_empty() {
+        moving.rollout.running()
+    } else {
+        others
+    };
+    moving.end_all(&blamed, RolloutResult::Failed, cause);
+    if moving.context.has(Feature::UnsettledChanges) {
+        moving.fail(&blamed, cause)
+    } else {
+        moving.legacy_fail(cause)
+    }
 }
 
 fn select(rollout: &mut Rollout, pods: &[SelectedPod], limit: usize, index: u64) -> Result<String, Rejection> {

@@ -7,18 +7,24 @@ use super::outcome;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
+use crate::apply::staging::put_rollout;
+use crate::cluster_version::Feature;
 use crate::effect::inheriting_descendants;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
-use crate::rollout::{Batch, HeldChange, HeldState, Rollout};
-use crate::safeguards::ReaderRules;
+use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, waits_for_ancestor};
+use crate::safeguards::{DEFAULT_BAKE, ReaderRules};
 use crate::state::{Change, StateView};
+use crate::unsettled::{History, Unsettled};
 
 /// The most changes that an audit event names.
 const MAX_NAMED_CHANGES: usize = 10;
+
+/// What to do about a change that can no longer be aborted.
+pub(super) const WAY_OUT: &str = "undo the request, or submit a revert for review";
 
 pub(super) fn refuse(detail: impl Into<String>) -> Rejection {
     Rejection::RolloutRefused { detail: detail.into() }
@@ -26,13 +32,13 @@ pub(super) fn refuse(detail: impl Into<String>) -> Rejection {
 
 /// A rollout while one command changes it. Each move returns its description for the audit log.
 pub(super) struct MovingRollout<'a, 'v, V: StateView> {
-    context: &'a Context<'v, V>,
+    pub(super) context: &'a Context<'v, V>,
     pub(super) lineage: Vec<Arc<ConfigNamespace>>,
-    namespace: Arc<ConfigNamespace>,
+    pub(super) namespace: Arc<ConfigNamespace>,
     pub(super) rules: ReaderRules,
     pub(super) rollout: Rollout,
     /// The descendants whose own rollouts the command stops.
-    stopped: Vec<Change>,
+    pub(super) stopped: Vec<Change>,
     /// The changes whose rollout the command ends.
     ended: Vec<RolloutOutcome>,
 }
@@ -68,30 +74,68 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         self.rules.position(self.rollout.attempt.as_ref()?.stage.as_deref())
     }
 
+    /// Whether the running stage has had its soak. The nodes can tell that themselves if there is no health to observe.
+    pub(super) fn has_soaked(&self) -> bool {
+        let Some(attempt) = &self.rollout.attempt else {
+            return false;
+        };
+        let is_urgent_stage = attempt.is_urgent && attempt.stage.is_some();
+        let end = attempt.timed_end(&self.rules);
+        (attempt.has_soaked && !is_urgent_stage) || end.is_some_and(|end| self.context.time >= end)
+    }
+
+    /// Rejects aborting the running changes once their bake's period is over.
+    pub(super) fn check_bake_is_not_over(&self) -> Result<(), Rejection> {
+        let Some(bake) = self.rollout.attempt.as_ref().filter(|attempt| attempt.stage.is_none()) else {
+            return Ok(());
+        };
+        let end = self.rules.bake.unwrap_or(DEFAULT_BAKE).end_from(bake.since);
+        // The operator begins the bake anew when pods turn unhealthy.
+        let end = end.max(bake.ends_at.unwrap_or(end));
+        if self.context.time >= end {
+            return Err(refuse(format!("the bake ended at {end}; {WAY_OUT}")));
+        }
+        Ok(())
+    }
+
     /// Returns the changes of `batch`, if they may still start.
-    pub(super) fn check_batch(&self, batch: Option<&Batch>, is_retry: bool) -> Result<BTreeSet<u64>, Rejection> {
-        let candidates = self.rollout.batches(iter_lineage(&self.lineage), is_retry);
+    pub(super) fn check_batch(&self, batch: Option<&Batch>, choice: Choice<'_>) -> Result<BTreeSet<u64>, Rejection> {
+        let candidates = self.rollout.batches_for(iter_lineage(&self.lineage), choice);
         let Some(startable) = candidates.into_iter().max_by_key(BTreeSet::len) else {
-            return Err(refuse(self.explain_nothing_to_start(is_retry)));
+            return Err(self
+                .explain_obstacle(choice)
+                .unwrap_or_else(|| refuse(self.explain_nothing_to_start(choice.is_retry))));
         };
         let is_current = |it: &&Batch| it.revision == self.rollout.revision && it.changes.is_subset(&startable);
         let batch = batch.filter(|it| !it.changes.is_empty()).filter(is_current);
         Ok(batch.ok_or(Rejection::VerdictOutdated)?.changes.clone())
     }
 
+    /// Names the change that keeps those of `choice` from starting.
+    fn explain_obstacle(&self, choice: Choice<'_>) -> Option<Rejection> {
+        let is_chosen = |change: &&HeldChange| {
+            change.has_failed() == choice.is_retry && choice.named.is_none_or(|id| change.has_id(id))
+        };
+        self.rollout.changes.iter().filter(is_chosen).find_map(|change| {
+            let range = (change.first_index, change.index);
+            if let Some((path, entry)) = waits_for_ancestor(iter_lineage(&self.lineage), &change.namespace, range) {
+                return Some(
+                    Unsettled::in_rollout(path, entry).refuse("the changes wait for the rollout of an ancestor"),
+                );
+            }
+            let needed = self.rollout.unmet_need(change, &BTreeSet::new())?;
+            let problem = format!("{} includes values of an earlier change", change.name());
+            Some(Unsettled::in_rollout(&self.namespace.path, needed).refuse(problem))
+        })
+    }
+
     fn explain_nothing_to_start(&self, is_retry: bool) -> &'static str {
-        let is_failed = |it: &HeldChange| matches!(it.state, HeldState::Failed(_));
-        let mut changes = self
-            .rollout
-            .changes
-            .iter()
-            .filter(|it| !it.is_running() && !it.is_paused());
-        if changes.clone().any(|it| is_failed(it) == is_retry) {
-            "the changes wait for the rollout of an ancestor; promote that one"
-        } else if is_retry {
+        if is_retry {
             "no change has failed"
-        } else if changes.any(is_failed) {
-            "only failed changes are held back; undo them, or promote with retry"
+        } else if self.rollout.changes.iter().any(HeldChange::is_queued) {
+            "a temporary value hides the queued changes; end it, or promote them"
+        } else if self.rollout.changes.iter().any(HeldChange::has_failed) {
+            "only failed changes are withheld; undo them, or retry them"
         } else {
             "every application has the published values"
         }
@@ -99,10 +143,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     pub(super) fn describe(&self, indexes: &BTreeSet<u64>) -> String {
         let changes = self.rollout.changes.iter().filter(|it| indexes.contains(&it.index));
-        let names = changes.take(MAX_NAMED_CHANGES).map(|it| match &it.request_id {
-            Some(id) => format!("request {id}"),
-            None => format!("revision {}", it.index),
-        });
+        let names = changes.take(MAX_NAMED_CHANGES).map(HeldChange::name);
         let more = indexes.len().checked_sub(MAX_NAMED_CHANGES + 1);
         let more = more.map(|more| format!("{} more", more + 1));
         names.chain(more).collect::<Vec<_>>().join(", ")
@@ -126,10 +167,11 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let Context { position: at, time, .. } = self.context;
         self.rollout.enter_stage(&self.rules, position, at.index, *time);
         match self.rules.stages.get(position) {
-            Some(stage) => {
-                let name = name_in_event(self.context, &stage.name);
-                format!("stage {name} gets {}", self.describe(&running))
-            }
+            Some(stage) => format!(
+                "stage {} gets {}",
+                name_in_event(self.context, &stage.name),
+                self.describe(&running)
+            ),
             None => format!("every reader gets {}; the bake begins", self.describe(&running)),
         }
     }
@@ -137,21 +179,38 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     pub(super) fn accept(&mut self, batch: &BTreeSet<u64>) -> String {
         let description = format!("delivered {}", self.describe(batch));
         let before = self.rollout.changes.clone();
-        self.rollout.accept(batch, self.context.position.index);
+        if self.context.has(Feature::UnsettledChanges) {
+            self.rollout.accept(batch, self.context.position.index);
+        } else {
+            self.rollout.legacy_accept(batch, self.context.position.index);
+        }
+        // A change beneath a temporary one gets its turn later.
+        let returning = self
+            .rollout
+            .covered
+            .iter()
+            .filter(|change| !change.hidden_by.is_empty());
+        let unfinished: BTreeSet<_> = self
+            .rollout
+            .changes
+            .iter()
+            .chain(returning)
+            .map(|change| change.index)
+            .collect();
         for change in &before {
             if batch.contains(&change.index) {
                 self.end(change, RolloutResult::Succeeded, "every reader has it");
-            } else if self.rollout.changes.iter().all(|it| it.index != change.index) {
+            } else if !unfinished.contains(&change.index) {
                 self.end(change, RolloutResult::Replaced, "a later change has replaced its keys");
             }
         }
         description
     }
 
-    /// Notes the outcome of the running changes for the audit log.
-    pub(super) fn end_running(&mut self, result: RolloutResult, detail: &str) {
+    /// Notes the outcome of the changes at `indexes` for the audit log.
+    pub(super) fn end_all(&mut self, indexes: &BTreeSet<u64>, result: RolloutResult, detail: &str) {
         let changes = self.rollout.changes.clone();
-        for change in changes.iter().filter(|it| it.is_running()) {
+        for change in changes.iter().filter(|change| indexes.contains(&change.index)) {
             self.end(change, result, detail);
         }
     }
@@ -167,49 +226,37 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         });
     }
 
-    /// Holds the running changes back from every reader, including those of descendants that are rolling them out.
-    pub(super) fn fail(&mut self, cause: &str) -> ApplyResult<String, V> {
+    /// Withholds `changes` from every reader, including those of descendants that are rolling them out or have them.
+    /// An activation stays with the readers that it has reached.
+    pub(super) fn fail(&mut self, changes: &BTreeSet<u64>, cause: &str) -> ApplyResult<String, V> {
         let index = self.context.position.index;
+        let listed = self
+            .rollout
+            .changes
+            .iter()
+            .filter(|change| changes.contains(&change.index));
+        let failing: Vec<_> = listed.filter(|change| !change.is_activation()).collect();
+        let mut history = History::new(self.context.view);
         let descendants = inheriting_descendants(self.context.view, &self.namespace.path);
         for descendant in descendants.map_err(ApplyError::Storage)? {
             let Some(mut rollout) = descendant.active_rollout().cloned() else {
                 continue;
             };
-            let is_failing = |own: &HeldChange| {
-                let mut running = self.rollout.changes.iter().filter(|it| it.is_running());
-                running.any(|it| it.overlaps(&own.namespace, own.first_index, own.index))
+            let is_inherited = |change: &&&HeldChange| {
+                descendant.path == change.namespace || descendant.path.is_below(&change.namespace)
             };
-            if rollout.changes.iter().any(|own| own.is_running() && is_failing(own)) {
-                rollout.stop(&HeldState::Queued, index);
-            }
-            // This rollout holds them back now, so that one retry here releases them everywhere.
-            for own in rollout.changes.iter_mut().filter(|own| is_failing(own)) {
-                own.state = HeldState::Queued;
-            }
-            // A descendant that has finished its own bake gives them up too.
-            for change in self.rollout.changes.iter().filter(|it| it.is_running()) {
-                let is_listed = |own: &HeldChange| change.overlaps(&own.namespace, own.first_index, own.index);
-                if descendant.path.is_below(&change.namespace) && !rollout.changes.iter().any(is_listed) {
-                    let (position, state) = (
-                        rollout.changes.partition_point(|it| it.index < change.index),
-                        HeldState::Queued,
-                    );
-                    rollout.changes.insert(
-                        position,
-                        HeldChange {
-                            state,
-                            ..change.clone()
-                        },
-                    );
-                    rollout.mark_switched(index);
-                }
+            for change in failing.iter().filter(is_inherited) {
+                rollout
+                    .give_up(&mut history, change, index)
+                    .map_err(ApplyError::Storage)?;
             }
             if descendant.active_rollout() != Some(&rollout) {
                 self.stopped.push(put_rollout(&descendant, rollout));
             }
         }
-        let description = format!("holding back {}: {cause}", self.describe(&self.rollout.running()));
-        self.rollout.stop(&HeldState::Failed(cause.to_owned()), index);
+        let description = format!("holding back {}: {cause}", self.describe(changes));
+        self.rollout
+            .withdraw(changes, &HeldState::Failed(cause.to_owned()), index);
         Ok(description)
     }
 
@@ -236,11 +283,4 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         journal.put_all(self.stopped);
         Ok(journal.finish(outcome))
     }
-}
-
-fn put_rollout(namespace: &ConfigNamespace, rollout: Rollout) -> Change {
-    Change::PutNamespace(Box::new(ConfigNamespace {
-        rollout: Some(Arc::new(rollout)),
-        ..namespace.clone()
-    }))
 }

@@ -11,15 +11,15 @@ use crate::apply::inheritance::{check_effect_needs_no_approval, effect_of_write}
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_schemas};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::undo::{load_restored_version, undo_unavailable};
+use crate::apply::workflow::undo::{check_unchanged_since, plan_restorations, undo_unavailable};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Edit;
-use crate::entry::Version;
 use crate::namespace::{Channel, effective_workflow, iter_lineage};
 use crate::principal::{Actor, Principal};
 use crate::proposal::UndoWrite;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
+use crate::unsettled::History;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite) -> ApplyResult<StateUpdate, V> {
@@ -33,13 +33,28 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     }
     let window = effective_workflow(iter_lineage(&lineage)).auto_undo_window();
     let window = window.ok_or_else(|| undo_unavailable("workflow.autoUndo is off"))?;
-    check_is_undoable(&last, command.version)?;
-    let end = window.end_from(last.published_at);
+    check_unchanged_since(
+        context,
+        &mut History::new(context.view),
+        namespace,
+        key,
+        command.version,
+    )?;
+    let written = load_retained_version(context, namespace, key, command.version)?;
+    if !written.is_direct_write() {
+        Err(undo_unavailable(format!(
+            "version {} of {key} is not a direct write",
+            written.number
+        )))?;
+    }
+    let end = window.end_from(written.published_at);
     if context.time >= end {
         Err(undo_unavailable(format!("its undo window ended at {end}")))?;
     }
-    check_restores_no_secret(context, namespace, key, last.number - 1, verdict)?;
-    let value = load_restored_version(context, namespace, key, last.number - 1)?.and_then(|it| it.value);
+    check_restores_no_secret(context, namespace, key, written.number - 1, verdict)?;
+    let restoration = plan_restorations(context, namespace, [(key, written.number - 1)].into_iter())?.pop();
+    let restoration = restoration.ok_or_else(|| undo_unavailable("it has no key"))?;
+    let value = restoration.version.and_then(|version| version.value);
     if value.is_some() {
         check_key_is_not_namespace(context, namespace, key)?;
         check_not_final(context, &lineage, key)?;
@@ -69,27 +84,19 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         request_id: None,
         approvers: Vec::new(),
         is_sensitive: false,
-        expires_after: None,
+        lifetime: restoration.lifetime,
     };
     let mut journal = Journal::new(context);
     let version = publish_version(context, &mut journal, &lineage, new)?;
     let event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, operator.principal(), namespace)
         .caller(&operator, BTreeSet::new())
         .key(key)
-        .change(AuditChange::from_versions(live.as_ref(), &version));
+        .change(AuditChange {
+            rests_on: restoration.rests_on,
+            ..AuditChange::from_versions(live.as_ref(), &version)
+        });
     journal.record_event(event.comment(Some(&command.cause)));
     journal.index_for_descendants(effect.as_ref());
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::RolledBack)?;
     Ok(journal.finish(written_outcome(&version)))
-}
-
-fn check_is_undoable(last: &Version, number: u64) -> Result<(), crate::outcome::Rejection> {
-    let why = if last.number != number {
-        format!("{} has changed since, to version {}", last.key, last.number)
-    } else if !last.is_direct_write() {
-        format!("version {number} of {} is not a direct write", last.key)
-    } else {
-        return Ok(());
-    };
-    Err(undo_unavailable(why))
 }

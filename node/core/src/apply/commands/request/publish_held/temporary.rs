@@ -7,7 +7,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::activation::publish_activation;
 use crate::apply::workflow::decide::supersede_approved;
 use crate::apply::workflow::publication::Publisher;
-use crate::apply::workflow::undo::{UndoInput, apply_undo};
+use crate::apply::workflow::undo::{UndoInput, apply_undo, can_still_be_served};
 use crate::audit::AuditAction;
 use crate::ids::Period;
 use crate::outcome::{Outcome, Rejection};
@@ -31,12 +31,11 @@ pub(super) fn expire<V: StateView>(
     };
     let own = lineage.first().filter(|it| it.path == request.namespace);
     let is_deleted = own.is_none_or(|it| request.predates_namespace(it));
-    if is_deleted
-        || request
-            .undoable_changes(context.view)
-            .map_err(ApplyError::Storage)?
-            .is_empty()
-    {
+    let is_covered = request
+        .undoable_changes(context.view)
+        .map_err(ApplyError::Storage)?
+        .is_empty();
+    if is_deleted || (is_covered && !can_still_be_served(context, &request)?) {
         let note = format!("expired at {end}; all of its keys have been published since");
         request.undone = Some(Box::new(UndoRecord {
             by: Principal::nodes(),

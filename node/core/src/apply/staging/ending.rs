@@ -1,0 +1,123 @@
+//! Removes a change that has expired or was undone from the ledgers, as if it had never been published.
+
+use super::publish::Publish;
+use crate::apply::context::{ApplyError, ApplyResult, Context, load_retained_version};
+use crate::apply::workflow::undo::undo_unavailable;
+use crate::namespace::ConfigNamespace;
+use crate::proposal::Command;
+use crate::rollout::{HeldChange, HeldState, Rollout};
+use crate::state::{Change, StateView};
+use crate::unsettled::History;
+
+const WAY_OUT: &str = "submit the values that you want for review";
+
+/// Returns the change that `command` ends by writing `rows`.
+pub(super) fn find_ended_change<V: StateView>(
+    context: &Context<'_, V>,
+    command: &Command,
+    rows: &[Change],
+) -> ApplyResult<Option<HeldChange>, V> {
+    if let Command::UndoWrite(undo) = command
+        && !rows.is_empty()
+    {
+        let written = load_retained_version(context, &undo.namespace, &undo.key, undo.version)?;
+        return Ok(Some(HeldChange::for_direct_write(&written)));
+    }
+    Ok(rows.iter().find_map(|row| {
+        let Change::PutRequest(request) = row else { return None };
+        request
+            .undone
+            .as_ref()
+            .filter(|undone| undone.position == context.position)?;
+        HeldChange::for_request(request)
+    }))
+}
+
+pub(super) struct Ending<'a> {
+    pub(super) ended: &'a HeldChange,
+    /// The versions that the ending writes. There are none for the keys that a later change covers.
+    pub(super) restore: &'a Publish<'a>,
+}
+
+impl Ending<'_> {
+    /// `history` must already lack the ended change.
+    pub(super) fn enter<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        history: &mut History<'_, V>,
+        owner: &ConfigNamespace,
+        rollout: &mut Rollout,
+    ) -> ApplyResult<(), V> {
+        let index = context.position.index;
+        let has_versions = !self.restore.change.versions.is_empty();
+        if rollout.replaced_unproven.remove(&self.ended.index) && has_versions {
+            self.legacy_withhold_restore(rollout);
+            return Ok(());
+        }
+        let before = rollout.changes.clone();
+        let reveals_untested = self.forget(rollout, index);
+        let lost = rollout.uncover(history, self.ended).map_err(ApplyError::Storage)?;
+        if let Some(key) = lost.filter(|_| !self.ended.is_temporary()) {
+            Err(undo_unavailable(format!(
+                "the earlier value of {key} never finished a rollout, and the last good one is no longer stored; {WAY_OUT}"
+            )))?;
+        }
+        if rollout.enabled_at.is_none() {
+            if let Some(failed) = rollout.changes.first() {
+                let name = failed.name();
+                Err(undo_unavailable(format!(
+                    "it would bring back {name}, which failed in a rollout that has been removed; {WAY_OUT}"
+                )))?;
+            }
+            return Ok(());
+        }
+        if reveals_untested || self.restore.conflicts_in(&owner.path) {
+            rollout.step_back(index);
+        }
+        rollout.end_empty_attempt(index);
+        // Readers that keep their values still get them under the version numbers that the ending wrote.
+        if rollout.changes != before
+            || (has_versions && self.restore.reach(context, history, owner, rollout)?.is_reached)
+        {
+            rollout.mark_switched(index);
+        }
+        Ok(())
+    }
+
+    /// Deletes the ended change's entry, and what other entries say about it. Returns whether it has hidden the value of
+    /// another running change from the stages so far.
+    fn forget(&self, rollout: &mut Rollout, index: u64) -> bool {
+        let ended = self.ended;
+        let is_ended = |entry: &HeldChange| entry.index == ended.index && !entry.is_merged();
+        let state = rollout
+            .entries()
+            .find(|entry| is_ended(entry))
+            .map(|entry| entry.state.clone());
+        rollout.changes.retain(|entry| !is_ended(entry));
+        rollout.covered.retain(|entry| !is_ended(entry));
+        for entry in rollout.entries_mut() {
+            entry.hidden_by.remove(&ended.index);
+            let mut needs = entry.needs.iter();
+            let carries_it = needs.any(|(key, needed)| *needed == ended.index && entry.versions.contains_key(key));
+            if carries_it && entry.is_queued() && matches!(state, Some(HeldState::Failed(_))) {
+                entry.state = HeldState::Failed(format!("it carries values of {}, which failed", ended.name()));
+                entry.failed_at = Some(index);
+            }
+        }
+        // An urgent change joins others only once they have passed the stages, or at their own pace.
+        let is_hidden =
+            |entry: &HeldChange| entry.is_running() && entry.index < ended.index && entry.shares_key_with(ended);
+        state == Some(HeldState::Running) && !ended.is_urgent && rollout.changes.iter().any(is_hidden)
+    }
+
+    /// Before cluster version 5, a ledger forgot which change an accepted one had covered, and whether it had failed. So
+    /// the restored values go through the stages, and after an expiry only if someone asks for that.
+    fn legacy_withhold_restore(&self, rollout: &mut Rollout) {
+        let mut restore = self.restore.change.clone();
+        restore.request_id.clone_from(&self.ended.request_id);
+        if self.ended.is_temporary() {
+            restore.state = HeldState::Failed("its end restores a value that never finished a rollout".to_owned());
+        }
+        rollout.enqueue(restore);
+    }
+}

@@ -1,0 +1,249 @@
+//! Enters a published change into the ledger of each rollout whose readers it can reach.
+
+use std::collections::BTreeSet;
+
+use super::needs::find_needs;
+use crate::apply::context::{ApplyError, ApplyResult, Context};
+use crate::effect::spring_may_merge;
+use crate::entry::Version;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
+use crate::proposal::Command;
+use crate::rollout::{HeldChange, Rollout, governing_rollout};
+use crate::state::{Change, StateView};
+use crate::unsettled::{History, Stack, Withheld};
+use crate::verdict::ValidatedViews;
+
+/// What one log entry writes in one namespace.
+pub(super) struct Publish<'a> {
+    pub(super) change: HeldChange,
+    /// The namespace whose rollout applies where the change is published.
+    governor: Option<NamespacePath>,
+    /// The keys that reach a descendant despite its override, because they are final or Spring may merge them.
+    unshielded_keys: BTreeSet<ConfigKey>,
+    /// For each key, the log index of the temporary change that has the same value, if any.
+    repeats: BTreeSet<Option<u64>>,
+    validated: Option<&'a ValidatedViews>,
+}
+
+/// How a change concerns the readers of one rollout.
+#[derive(Default)]
+pub(super) struct Reach {
+    /// Whether they can get any of its values, now or once another change has ended.
+    pub(super) is_reached: bool,
+    /// Log indexes of the temporary overrides that hide its values for now.
+    hidden_by: BTreeSet<u64>,
+}
+
+impl<'a> Publish<'a> {
+    pub(super) fn from_rows<V: StateView>(
+        context: &Context<'_, V>,
+        history: &mut History<'_, V>,
+        withheld: &Withheld,
+        command: &'a Command,
+        source: &NamespacePath,
+        rows: &[Change],
+    ) -> ApplyResult<Self, V> {
+        let index = context.position.index;
+        let lineage = context.lineage(source)?;
+        let mut publish = Self {
+            change: HeldChange::new(source.clone(), index),
+            governor: governing_rollout(iter_lineage(&lineage)).map(|(owner, _)| owner.path.clone()),
+            unshielded_keys: BTreeSet::new(),
+            repeats: BTreeSet::new(),
+            validated: command.verdict().and_then(|verdict| verdict.views.as_deref()),
+        };
+        for row in rows {
+            if let Change::PutVersion(version) = row {
+                publish
+                    .add_version(context.view, history, version)
+                    .map_err(ApplyError::Storage)?;
+            } else if let Change::PutEntry(entry) = row {
+                let before = context.non_plain_entry(source, &entry.key)?;
+                if before.is_some_and(|before| before.meta.is_final) != entry.meta.is_final {
+                    publish.change.finals.insert(entry.key.clone(), !entry.meta.is_final);
+                }
+                publish
+                    .unshielded_keys
+                    .extend(entry.meta.is_final.then(|| entry.key.clone()));
+            } else if let Change::PutRequest(request) = row
+                && let Some(published) = HeldChange::for_request(request).filter(|published| published.index == index)
+            {
+                publish.change.request_id = published.request_id;
+                publish.change.is_urgent = published.is_urgent;
+                publish.change.temporary = published.temporary;
+                publish.change.needs = find_needs(history, withheld, request).map_err(ApplyError::Storage)?;
+            }
+        }
+        Ok(publish)
+    }
+
+    fn add_version<V: StateView>(
+        &mut self,
+        view: &V,
+        history: &mut History<'_, V>,
+        version: &Version,
+    ) -> Result<(), V::Error> {
+        let (namespace, key) = (&version.namespace, &version.key);
+        let base = version.number - 1;
+        let previous = view.version(namespace, key, base)?;
+        let is_repeated = previous
+            .as_ref()
+            .is_some_and(|previous| previous.expiry.is_some() && previous.digest == version.digest);
+        let repeated = is_repeated.then(|| history.top(namespace, key)).transpose()?;
+        self.repeats.insert(repeated.map(|layer| layer.index));
+        let previous = previous.and_then(|previous| previous.value);
+        if previous
+            .iter()
+            .chain(&version.value)
+            .any(|value| spring_may_merge(key, value))
+        {
+            self.unshielded_keys.insert(key.clone());
+        }
+        self.change.versions.insert(key.clone(), previous.map_or(0, |_| base));
+        self.change.bases.insert(key.clone(), base);
+        Ok(())
+    }
+
+    /// Whether the leader found a view of the rollout of `path` invalid with this change.
+    pub(super) fn conflicts_in(&self, path: &NamespacePath) -> bool {
+        self.validated.is_some_and(|views| views.conflicts.contains(path))
+    }
+
+    pub(super) fn enter<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        history: &mut History<'_, V>,
+        owner: &ConfigNamespace,
+        rollout: &mut Rollout,
+    ) -> ApplyResult<(), V> {
+        let index = self.change.index;
+        if rollout.enabled_at.is_none() || self.change.keys().next().is_none() {
+            return Ok(());
+        }
+        if self.change.is_activation() && self.conflicts_in(&owner.path) {
+            rollout.step_back(index);
+        }
+        let reach = self.reach(context, history, owner, rollout)?;
+        let mut change = HeldChange {
+            hidden_by: reach.hidden_by,
+            ..self.change.clone()
+        };
+        if !reach.is_reached {
+            if rollout.changes.iter().any(|earlier| earlier.shares_key_with(&change)) {
+                accept_at_once(rollout, change);
+            }
+            return Ok(());
+        }
+        // Making a temporary value permanent, or extending it, changes nothing for the readers that have it.
+        if let Some(repeated) = self.repeated_change() {
+            let Some(entry) = rollout.entries().find(|entry| entry.index == repeated) else {
+                accept_at_once(rollout, change);
+                return Ok(());
+            };
+            if (entry.is_running() || entry.is_paused()) && (entry.is_urgent || !change.is_urgent) {
+                change.state = entry.state.clone();
+                change.kept_by = entry.kept_by.clone().filter(|_| change.is_activation());
+                change.needs.clear();
+                rollout.enqueue(change);
+                rollout.mark_switched(index);
+                return Ok(());
+            }
+        }
+        rollout.enqueue(change);
+        self.start_if_urgent(context, owner, rollout);
+        Ok(())
+    }
+
+    /// The log index of the one temporary change that already has all the values of this change.
+    fn repeated_change(&self) -> Option<u64> {
+        self.repeats
+            .first()
+            .copied()
+            .flatten()
+            .filter(|_| self.repeats.len() == 1)
+    }
+
+    pub(super) fn reach<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        history: &mut History<'_, V>,
+        owner: &ConfigNamespace,
+        rollout: &Rollout,
+    ) -> ApplyResult<Reach, V> {
+        let source = &self.change.namespace;
+        let mut reach = Reach::default();
+        if !owner.path.is_below(source) {
+            reach.is_reached = owner.path == *source || self.joins_ancestor(owner, rollout);
+            return Ok(reach);
+        }
+        let lineage = context.lineage(&owner.path)?;
+        if inheritance_chain(iter_lineage(&lineage)).all(|provider| provider.path != *source) {
+            return Ok(reach);
+        }
+        // If the change can still fail above, this ledger must have it in case an override goes away.
+        reach.is_reached = self.governor.is_some() || !self.change.finals.is_empty();
+        for key in self.change.versions.keys() {
+            let mut is_shielded = false;
+            for nearer in lineage.iter().take_while(|nearer| nearer.path.is_below(source)) {
+                if context.live_head(&nearer.path, key)?.is_none() {
+                    continue;
+                }
+                let stack = history.stack(&nearer.path, key, &Withheld::by(lineage.iter().rev()));
+                match stack.map_err(ApplyError::Storage)?.filter(Stack::may_lack_value) {
+                    None => is_shielded = true,
+                    Some(stack) => {
+                        let hiding = stack
+                            .changes()
+                            .filter(|hiding| hiding.change.is_temporary() && !hiding.change.has_failed());
+                        reach.hidden_by.extend(hiding.map(|hiding| hiding.change.index));
+                    }
+                }
+            }
+            let is_listed = || {
+                rollout
+                    .changes
+                    .iter()
+                    .any(|entry| entry.versions.contains_key(key) || entry.finals.contains_key(key))
+            };
+            reach.is_reached = reach.is_reached || !is_shielded || self.unshielded_keys.contains(key) || is_listed();
+        }
+        Ok(reach)
+    }
+
+    /// An ancestor's rollout leaves the changes of its descendants alone, unless one may depend on a change that it
+    /// withholds. For urgent changes, the leader has checked whether they do.
+    fn joins_ancestor(&self, owner: &ConfigNamespace, rollout: &Rollout) -> bool {
+        if self.governor.as_ref() != Some(&owner.path) || self.change.is_activation() {
+            return false;
+        }
+        if self.change.is_urgent {
+            return self.conflicts_in(&owner.path);
+        }
+        let relates_keys = self
+            .validated
+            .is_some_and(|views| !views.read.cross_key_schemas.is_empty());
+        let mut withheld = rollout.changes.iter();
+        withheld.any(|entry| relates_keys || entry.namespace == self.change.namespace)
+    }
+
+    /// Starts an urgent change in its own namespace without waiting for the operator, unless it is invalid by itself.
+    fn start_if_urgent<V: StateView>(&self, context: &Context<'_, V>, owner: &ConfigNamespace, rollout: &mut Rollout) {
+        let HeldChange { index, namespace, .. } = &self.change;
+        let is_valid = self.change.is_activation() || !self.conflicts_in(namespace);
+        if self.change.is_urgent
+            && is_valid
+            && owner.path == *namespace
+            && let Some(rules) = owner.settings.safeguards().rollout
+        {
+            rollout.begin(&BTreeSet::from([*index]), *index);
+            rollout.enter_stage(&rules, 0, *index, context.time);
+        }
+    }
+}
+
+fn accept_at_once(rollout: &mut Rollout, change: HeldChange) {
+    let index = change.index;
+    rollout.changes.push(change);
+    rollout.accept(&BTreeSet::from([index]), index);
+}

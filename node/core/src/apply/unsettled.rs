@@ -1,0 +1,210 @@
+//! Refuses the commands that cannot be combined with an unsettled change. Each refusal names that change, and the command
+//! that settles it. Before cluster version 5, nothing here refuses.
+
+use std::sync::Arc;
+
+use super::context::{ApplyError, ApplyResult, Context, Lineage};
+use crate::cluster_version::Feature;
+use crate::effect::Edit;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
+use crate::outcome::Rejection;
+use crate::publish_request::PublishRequest;
+use crate::state::StateView;
+use crate::unsettled::{History, Stack, Unsettled, Withheld};
+
+/// Looks for something among the unsettled changes that concern the readers at and below `path`. Finds nothing before
+/// cluster version 5.
+pub(super) fn search<'v, V: StateView, T: Default>(
+    context: &Context<'v, V>,
+    path: &NamespacePath,
+    find: impl FnOnce(&mut History<'v, V>, &Withheld) -> Result<T, V::Error>,
+) -> ApplyResult<T, V> {
+    if !context.has(Feature::UnsettledChanges) {
+        return Ok(T::default());
+    }
+    let withheld = Withheld::around(context.view, path).map_err(ApplyError::Storage)?;
+    find(&mut History::new(context.view), &withheld).map_err(ApplyError::Storage)
+}
+
+/// Like [`check_reveals_settled_values`], for what `request` publishes.
+pub(super) fn check_request_reveals_settled_values<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    lineage: &Lineage,
+) -> ApplyResult<(), V> {
+    let edit = match request.spec() {
+        Some(_) => Some(Edit::Values(
+            request
+                .effective_changes()
+                .map(|change| (change.key, change.value))
+                .collect(),
+        )),
+        None => lineage.first().and_then(|own| request.to_edit(own)),
+    };
+    edit.map_or(Ok(()), |edit| check_reveals_settled_values(context, lineage, &edit))
+}
+
+/// Rejects an edit that would give readers a stored value which is unsettled. Its reviewers would see one value, and
+/// applications could get another.
+pub(super) fn check_reveals_settled_values<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    edit: &Edit<'_>,
+) -> ApplyResult<(), V> {
+    let Some((own, ancestors)) = lineage.split_first() else {
+        return Ok(());
+    };
+    let path = &own.path;
+    let refusal = match edit {
+        Edit::Values(values) if own.settings.governance.inherit && values.iter().any(|(_, value)| value.is_none()) => {
+            search(context, path, |history, withheld| {
+                for (key, _) in values.iter().filter(|(_, value)| value.is_none()) {
+                    // If nothing shields the namespace, every inherited value has been checked against its rules.
+                    if history.is_sure_to_have_value(path, key, withheld)?
+                        && let Some(change) = history.inheritable(ancestors, key, withheld)?.unsettled.first()
+                    {
+                        return Ok(Some(
+                            change.refuse(format!("{key} would inherit a value that is not settled")),
+                        ));
+                    }
+                }
+                Ok(None)
+            })?
+        }
+        Edit::Settings(settings) if settings.governance.inherit => search(context, path, |history, withheld| {
+            let found = find_unsettled_inheritance(context.view, history, withheld, path, ancestors)?;
+            Ok(found.map(|change| change.refuse(format!("{path} would inherit a value that is not settled"))))
+        })?,
+        Edit::Final(key, true)
+            if !context
+                .non_plain_entry(path, key)?
+                .is_some_and(|entry| entry.meta.is_final) =>
+        {
+            search(context, path, |history, withheld| {
+                let stack = history.stack(path, key, withheld)?;
+                let newest = stack.as_ref().and_then(|stack| stack.changes().next());
+                Ok(newest.map(|change| change.refuse(format!("{key} cannot become final until its value is settled"))))
+            })?
+        }
+        Edit::Values(_) | Edit::Settings(_) | Edit::Final(..) | Edit::Create => None,
+    };
+    refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
+}
+
+fn find_unsettled_inheritance<V: StateView>(
+    view: &V,
+    history: &mut History<'_, V>,
+    withheld: &Withheld,
+    path: &NamespacePath,
+    ancestors: &Lineage,
+) -> Result<Option<Arc<Unsettled>>, V::Error> {
+    for ancestor in inheritance_chain(iter_lineage(ancestors)) {
+        for key in history.keys_ever_written(&ancestor.path)? {
+            let is_final = view
+                .described_entry(&ancestor.path, &key)?
+                .is_some_and(|entry| entry.meta.is_final);
+            if let Some(change) = history.inheritable(ancestors, &key, withheld)?.unsettled.first()
+                && (is_final || !history.is_sure_to_have_value(path, &key, withheld)?)
+            {
+                return Ok(Some(Arc::clone(change)));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Rejects overriding a key that `ancestor` does not publish as final, if it is or will again be final for some readers.
+pub(super) fn check_not_final_beneath<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    ancestor: &NamespacePath,
+    key: &ConfigKey,
+    is_marked_final: bool,
+) -> ApplyResult<(), V> {
+    let may_be_final = is_marked_final || lineage.iter().any(|namespace| namespace.rollout.is_some());
+    if !may_be_final || !context.has(Feature::UnsettledChanges) {
+        return Ok(());
+    }
+    let withheld = Withheld::by(lineage.iter().rev());
+    let hiding = if is_marked_final {
+        let deletion = History::new(context.view).unsettled_deletion(ancestor, key, &withheld);
+        deletion.map_err(ApplyError::Storage)?
+    } else {
+        withheld.flipping_final(ancestor, key).cloned()
+    };
+    hiding.map_or(Ok(()), |change| {
+        Err(change.refuse(format!("{key} can still be final in {ancestor}")).into())
+    })
+}
+
+/// Rejects a write without review of a key that a kill switch has set. `last` is the key's last version.
+pub(super) fn check_replaces_no_activation<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    last: u64,
+) -> ApplyResult<(), V> {
+    if last == 0
+        || context
+            .view
+            .temporary_version(namespace, key, last)
+            .map_err(ApplyError::Storage)?
+            .is_none()
+    {
+        return Ok(());
+    }
+    let stack = search(context, namespace, |history, _| {
+        history.stack(namespace, key, &Withheld::default())
+    })?;
+    match stack
+        .iter()
+        .flat_map(Stack::changes)
+        .find(|unsettled| unsettled.change.is_activation())
+    {
+        Some(activation) => Err(activation.refuse(format!("only a reviewed change can replace {key}")))?,
+        None => Ok(()),
+    }
+}
+
+/// Rejects removing the rollout of `namespace` while that would release a failed change, now or at an expiry.
+pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace) -> Result<(), Rejection> {
+    let Some(rollout) = namespace.active_rollout() else {
+        return Ok(());
+    };
+    let returning = rollout.covered.iter().filter(|change| !change.hidden_by.is_empty());
+    match rollout
+        .changes
+        .iter()
+        .chain(returning)
+        .find(|change| change.has_failed())
+    {
+        Some(failed) => Err(Unsettled::in_rollout(&namespace.path, failed)
+            .refuse("removing the rollout would give a failed change to every application")),
+        None => Ok(()),
+    }
+}
+
+/// Returns whether `namespace` has a live key, or a deleted one that some reader has or will have again.
+pub(super) fn may_have_values<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+) -> ApplyResult<bool, V> {
+    let live = context.view.list_keys(namespace, 1).map_err(ApplyError::Storage)?;
+    Ok(!live.is_empty() || find_returning_key(context, namespace)?.is_some())
+}
+
+/// Finds a deleted key of `namespace` that some reader has or will have again, with the change that deleted it.
+pub(super) fn find_returning_key<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+) -> ApplyResult<Option<(ConfigKey, Arc<Unsettled>)>, V> {
+    search(context, namespace, |history, withheld| {
+        for key in context.view.described_keys(namespace)? {
+            if let Some(deletion) = history.unsettled_deletion(namespace, &key, withheld)? {
+                return Ok(Some((key, deletion)));
+            }
+        }
+        Ok(None)
+    })
+}

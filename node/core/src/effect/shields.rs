@@ -1,0 +1,118 @@
+//! Keeps unsettled changes from shielding a namespace against an edit, or from hiding what the edit changes.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use super::{Effect, EffectiveValue, KeyEffect};
+use crate::cluster_version::Feature;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::state::StateView;
+use crate::unsettled::{History, Unsettled, Withheld};
+
+pub(super) struct Shields<'v, V> {
+    history: History<'v, V>,
+    /// The edited namespace.
+    source: &'v NamespacePath,
+    withheld: Withheld,
+    /// The overrides that shield, but whose published value readers will not keep.
+    passing: BTreeSet<(NamespacePath, ConfigKey)>,
+}
+
+impl<'v, V: StateView> Shields<'v, V> {
+    /// Returns `None` before cluster version 5, where rules see only the published values.
+    pub(super) fn new(view: &'v V, source: &'v NamespacePath) -> Result<Option<Self>, V::Error> {
+        if !view.has(Feature::UnsettledChanges)? {
+            return Ok(None);
+        }
+        Ok(Some(Self {
+            history: History::new(view),
+            source,
+            withheld: Withheld::around(view, source)?,
+            passing: BTreeSet::new(),
+        }))
+    }
+
+    /// Compares each written value with the one beneath the key's temporary and failed changes. Repeating one of those
+    /// is a change, although the published value stays the same. Call it before adding descendants.
+    pub(super) fn look_beneath(&mut self, effect: &mut Effect) -> Result<(), V::Error> {
+        if effect.is_governance {
+            return Ok(());
+        }
+        for key in Arc::make_mut(&mut effect.own.base_keys) {
+            let stack = self.history.stack(self.source, &key.key, &self.withheld)?;
+            let Some(stack) = stack.filter(|stack| stack.layers().next() != Some(stack.lasting())) else {
+                continue;
+            };
+            let lasting = stack.lasting().origin(self.source);
+            let written = key.after().filter(|after| after.is_new());
+            key.differs_beneath = lasting.as_ref().map(|origin| origin.digest) != written.map(|origin| origin.digest);
+            let is_final = key.was_final();
+            effect.beneath.push(KeyEffect {
+                before: lasting.map(Arc::new).map(|origin| EffectiveValue { origin, is_final }),
+                ..key.clone()
+            });
+        }
+        Ok(())
+    }
+
+    /// Lists the changes without which the override in `namespace` would not shield it from `inherited`.
+    pub(super) fn find_gaps(
+        &mut self,
+        namespace: &NamespacePath,
+        inherited: &KeyEffect,
+    ) -> Result<Vec<Arc<Unsettled>>, V::Error> {
+        let key = &inherited.key;
+        let is_changed = inherited.changes_origin() || inherited.changes_value();
+        if !is_changed || inherited.was_final() || inherited.is_final() {
+            return Ok(Vec::new());
+        }
+        if let Some(flip) = self.withheld.flipping_final(self.source, key) {
+            return Ok(vec![Arc::clone(flip)]);
+        }
+        let Some(stack) = self.history.stack(namespace, key, &self.withheld)? else {
+            return Ok(Vec::new());
+        };
+        if stack.may_lack_value() {
+            // Only the changes above the first gap matter.
+            let above = stack.unsettled.iter().take_while(|(layer, _)| layer.digest.is_some());
+            return Ok(above.map(|(_, change)| Arc::clone(change)).collect());
+        }
+        if stack.changes().any(|change| change.is_passing()) {
+            self.passing.insert((namespace.clone(), key.clone()));
+        }
+        Ok(Vec::new())
+    }
+
+    /// Returns whether `namespace` has deleted one of `keys`, and may have it again.
+    pub(super) fn has_returning_override<'k>(
+        &mut self,
+        namespace: &NamespacePath,
+        keys: impl Iterator<Item = &'k ConfigKey>,
+    ) -> Result<bool, V::Error> {
+        for key in keys {
+            if self
+                .history
+                .unsettled_deletion(namespace, key, &self.withheld)?
+                .is_some()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// The leader finds out from the published override whether Spring merges an edit into it. Where readers will have
+    /// another override, assume that it does.
+    pub(super) fn add_merged_descendants(self, effect: &mut Effect) {
+        let is_merged =
+            |key| effect.merged_keys.contains(key) && effect.own.key(key).is_some_and(KeyEffect::changes_value);
+        for (namespace, key) in self.passing.iter().filter(|(_, key)| is_merged(key)) {
+            for view in &effect.descendants {
+                let origin = view.key(key).and_then(KeyEffect::after);
+                if origin.is_some_and(|origin| origin.namespace == *namespace) {
+                    effect.override_impact.merged.insert(view.path().clone());
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,120 @@
+//! One entry of a rollout's ledger.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{HeldChange, HeldState, TemporaryKind, direct_write_index};
+use crate::entry::Version;
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::publish_request::PublishRequest;
+
+impl HeldChange {
+    /// A queued, permanent change that was published at log `index`, and has no keys yet.
+    pub const fn new(namespace: NamespacePath, index: u64) -> Self {
+        Self {
+            index,
+            first_index: index,
+            namespace,
+            request_id: None,
+            versions: BTreeMap::new(),
+            finals: BTreeMap::new(),
+            is_undo: false,
+            is_urgent: false,
+            state: HeldState::Queued,
+            temporary: None,
+            bases: BTreeMap::new(),
+            needs: BTreeSet::new(),
+            hidden_by: BTreeSet::new(),
+            failed_at: None,
+            kept_by: None,
+        }
+    }
+
+    /// Describes a published request, to leave it out of a view. Its `versions` may name deletions.
+    pub fn for_request(request: &PublishRequest) -> Option<Self> {
+        let changes = request.effective_changes();
+        Some(Self {
+            request_id: Some(request.id.clone()),
+            versions: changes
+                .map(|change| (change.key.clone(), change.base_version))
+                .collect(),
+            is_urgent: request.is_urgent(),
+            temporary: match request.activates() {
+                Some(_) => Some(TemporaryKind::Activation),
+                None => request.terms.expires_after.map(|_| TemporaryKind::Expiring),
+            },
+            ..Self::new(request.namespace.clone(), request.published_index()?)
+        })
+    }
+
+    /// Like [`Self::for_request`], for the direct write of `version`.
+    pub fn for_direct_write(version: &Version) -> Self {
+        let mut change = Self::new(version.namespace.clone(), version.position.index);
+        change
+            .versions
+            .insert(version.key.clone(), version.number.saturating_sub(1));
+        change
+    }
+
+    /// What people pass to a command to name this change.
+    pub fn id(&self) -> String {
+        let request_id = self.request_id.as_ref();
+        request_id.map_or_else(|| format!("write-{}", self.index), ToString::to_string)
+    }
+
+    pub(crate) fn has_id(&self, id: &RequestId) -> bool {
+        let is_own = |index| (self.first_index..=self.index).contains(&index);
+        self.request_id.as_ref() == Some(id) || direct_write_index(id).is_some_and(is_own)
+    }
+
+    /// How messages and audit events name this change.
+    pub(crate) fn name(&self) -> String {
+        match &self.request_id {
+            Some(id) => format!("request {id}"),
+            None => format!("revision {}", self.index),
+        }
+    }
+
+    pub(crate) const fn is_merged(&self) -> bool {
+        self.first_index < self.index
+    }
+
+    pub const fn is_temporary(&self) -> bool {
+        self.temporary.is_some()
+    }
+
+    pub fn is_activation(&self) -> bool {
+        self.temporary == Some(TemporaryKind::Activation)
+    }
+
+    pub const fn has_failed(&self) -> bool {
+        matches!(self.state, HeldState::Failed(_))
+    }
+
+    pub(crate) fn is_queued(&self) -> bool {
+        self.state == HeldState::Queued
+    }
+
+    /// Whether this change and `other` both have a value or the `final` flag of some key.
+    pub(crate) fn shares_key_with(&self, other: &Self) -> bool {
+        let shares_value = || self.versions.keys().any(|key| other.versions.contains_key(key));
+        let shares_flag = || self.finals.keys().any(|key| other.finals.contains_key(key));
+        self.namespace == other.namespace && (shares_value() || shares_flag())
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.state == HeldState::Running
+    }
+
+    pub fn is_paused(&self) -> bool {
+        self.state == HeldState::Paused
+    }
+
+    /// Whether this entry has a publish in common with the log indexes `first..=last` of `namespace`.
+    pub fn overlaps(&self, namespace: &NamespacePath, first: u64, last: u64) -> bool {
+        self.namespace == *namespace && self.first_index <= last && first <= self.index
+    }
+
+    pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {
+        self.versions.keys().chain(self.finals.keys())
+    }
+}

@@ -1,0 +1,236 @@
+//! The ledger of a [`Rollout`]: the changes that it has not accepted, and so withholds from some or all readers.
+
+use std::collections::BTreeSet;
+
+use super::{HeldChange, HeldState, Rollout};
+use crate::ids::{ConfigKey, RequestId};
+use crate::state::StateView;
+use crate::unsettled::History;
+
+const MAX_COVERED_CHANGES: usize = 128;
+
+impl Rollout {
+    /// Lists every change that this rollout has not accepted, covered or not.
+    pub fn entries(&self) -> impl Iterator<Item = &HeldChange> {
+        self.changes.iter().chain(&self.covered)
+    }
+
+    pub(crate) fn entries_mut(&mut self) -> impl Iterator<Item = &mut HeldChange> {
+        self.changes.iter_mut().chain(&mut self.covered)
+    }
+
+    /// Finds a change by its request, or by the ID that stands for a direct write.
+    pub fn find(&self, id: &RequestId) -> Option<&HeldChange> {
+        self.changes.iter().find(|change| change.has_id(id))
+    }
+
+    pub(crate) fn indexes(&self, is_wanted: impl Fn(&HeldChange) -> bool) -> BTreeSet<u64> {
+        let wanted = self.changes.iter().filter(|change| is_wanted(change));
+        wanted.map(|change| change.index).collect()
+    }
+
+    /// Lists the views that this rollout serves, each as the changes that it leaves out. The first is the last good view,
+    /// to which every reader can return.
+    pub fn views(&self) -> Vec<Vec<&HeldChange>> {
+        let paused = self.indexes(HeldChange::is_paused);
+        let selected = &paused | &self.running();
+        let activations = self.indexes(HeldChange::is_activation);
+        let mut included = BTreeSet::new();
+        for changes in [BTreeSet::new(), paused, selected] {
+            included.extend([&changes | &activations, changes]);
+        }
+        let others = |included: BTreeSet<u64>| {
+            self.entries()
+                .filter(|change| !included.contains(&change.index))
+                .collect()
+        };
+        included.into_iter().map(others).collect()
+    }
+
+    /// The changes that an abort stops: the one that it names, or else those that have come furthest. It never stops an
+    /// activation.
+    pub fn changes_to_abort(&self, named: Option<&RequestId>) -> BTreeSet<u64> {
+        let is_wanted = |change: &HeldChange| !change.is_activation() && named.is_none_or(|id| change.has_id(id));
+        let states = [HeldState::Running, HeldState::Paused, HeldState::Queued];
+        let mut by_state = states
+            .iter()
+            .map(|state| self.indexes(|change| change.state == *state && is_wanted(change)));
+        by_state.find(|changes| !changes.is_empty()).unwrap_or_default()
+    }
+
+    /// This rollout once `batch` has started, for the leader to validate.
+    #[must_use]
+    pub fn after_starting(&self, batch: &BTreeSet<u64>) -> Self {
+        let mut next = self.clone();
+        next.begin(batch, self.revision);
+        next
+    }
+
+    /// This rollout once `changes` have been aborted, for the leader to validate.
+    #[must_use]
+    pub fn after_aborting(&self, changes: &BTreeSet<u64>) -> Self {
+        let mut next = self.clone();
+        next.withdraw(changes, &HeldState::Queued, self.revision);
+        next
+    }
+
+    /// The changes that some readers have, and that can be taken from them again.
+    pub fn served(&self) -> BTreeSet<u64> {
+        self.indexes(|change| (change.is_running() || change.is_paused()) && !change.is_activation())
+    }
+
+    /// Takes `changes` from their readers at log `index`, and gives them this `state`. The changes that need them return
+    /// to the queue, and the others go on.
+    pub(crate) fn withdraw(&mut self, changes: &BTreeSet<u64>, state: &HeldState, index: u64) {
+        self.keep_activations();
+        let served = self.served();
+        let was_served = !served.is_disjoint(changes);
+        for change in self.changes.iter_mut().filter(|change| changes.contains(&change.index)) {
+            change.state = state.clone();
+            change.failed_at = change.has_failed().then_some(index);
+        }
+        let rest = &served - changes;
+        let dependent = &rest - &self.with_needs_met(rest.clone());
+        for change in self
+            .changes
+            .iter_mut()
+            .filter(|change| dependent.contains(&change.index))
+        {
+            change.state = HeldState::Queued;
+        }
+        if let Some(attempt) = self.attempt.as_mut().filter(|_| was_served) {
+            // Under a new ID, the operator forgets what it has observed with the withdrawn changes.
+            attempt.id = index;
+            attempt.ends_at = None;
+            attempt.has_soaked = false;
+        }
+        self.end_empty_attempt(index);
+        self.mark_switched(index);
+    }
+
+    /// Queues an inherited `change` again, even if this rollout had accepted it, because it has failed in an ancestor's.
+    /// One retry there then releases it everywhere.
+    pub(crate) fn give_up<V: StateView>(
+        &mut self,
+        history: &mut History<'_, V>,
+        change: &HeldChange,
+        index: u64,
+    ) -> Result<(), V::Error> {
+        let is_same = |own: &HeldChange| change.overlaps(&own.namespace, own.first_index, own.index);
+        if !self.entries().any(is_same) {
+            self.changes.push(HeldChange {
+                state: HeldState::Queued,
+                ..change.clone()
+            });
+            self.uncover(history, change)?;
+            self.mark_switched(index);
+        } else if !self.served().is_disjoint(&self.indexes(is_same)) {
+            self.step_back(index);
+        }
+        for own in self.entries_mut().filter(|own| is_same(own)) {
+            own.state = HeldState::Queued;
+        }
+        Ok(())
+    }
+
+    /// Returns every served change to the queue, except activations.
+    pub(crate) fn step_back(&mut self, index: u64) {
+        self.withdraw(&self.served(), &HeldState::Queued, index);
+    }
+
+    pub(crate) fn end_empty_attempt(&mut self, index: u64) {
+        if self.attempt.is_some() && self.running().is_empty() {
+            self.stop(&HeldState::Queued, index);
+        }
+    }
+
+    /// Adds `batch` to the last good view. It covers the keys that earlier changes have in common with it.
+    pub(crate) fn accept(&mut self, batch: &BTreeSet<u64>, index: u64) {
+        self.keep_activations();
+        // Readers that have the batch already see no difference.
+        let is_whole_attempt = *batch == self.running() && !self.changes.iter().any(HeldChange::is_paused);
+        let finished = self
+            .attempt
+            .take_if(|attempt| is_whole_attempt && attempt.is_for_everyone);
+        for change in std::mem::take(&mut self.changes) {
+            if !batch.contains(&change.index) {
+                self.changes.push(change);
+                continue;
+            }
+            for earlier in self
+                .changes
+                .iter_mut()
+                .filter(|earlier| earlier.shares_key_with(&change))
+            {
+                earlier.versions.retain(|key, _| !change.versions.contains_key(key));
+                earlier.finals.retain(|key, _| !change.finals.contains_key(key));
+                earlier.hidden_by.extend(change.is_temporary().then_some(change.index));
+            }
+        }
+        self.sort_entries();
+        self.end_empty_attempt(index);
+        if let Some(finished) = finished {
+            self.switched_at = self.switched_at.max(finished.selected_at);
+            self.mark_moved(index);
+        } else {
+            self.mark_switched(index);
+        }
+    }
+
+    /// Computes again what readers get for the keys of `change`, after it has ended or has lost its acceptance. Returns a
+    /// key for which they would need a value that is no longer stored.
+    pub(crate) fn uncover<V: StateView>(
+        &mut self,
+        history: &mut History<'_, V>,
+        change: &HeldChange,
+    ) -> Result<Option<ConfigKey>, V::Error> {
+        let namespace = &change.namespace;
+        let mut lost = None;
+        if self.entries().all(|entry| entry.namespace != *namespace) {
+            return Ok(None);
+        }
+        for key in change.versions.keys() {
+            let entries: Vec<_> = self.entries().collect();
+            let uncovered = history.leave_out(namespace, key, &entries)?;
+            let last_good = match uncovered.last() {
+                Some((_, layer)) => layer.clone(),
+                None => history.top(namespace, key)?,
+            };
+            lost = lost.or_else(|| uncovered.iter().find(|(_, layer)| layer.is_lost).map(|_| key.clone()));
+            for entry in self.entries_mut().filter(|entry| entry.namespace == *namespace) {
+                entry.versions.remove(key);
+                if let Some((_, beneath)) = uncovered.iter().find(|(index, _)| *index == entry.index) {
+                    entry
+                        .versions
+                        .insert(key.clone(), beneath.digest.map_or(0, |_| beneath.number));
+                } else if last_good.temporary.is_some() && entry.bases.contains_key(key) {
+                    entry.hidden_by.insert(last_good.index);
+                }
+            }
+        }
+        self.sort_entries();
+        Ok(lost)
+    }
+
+    /// Moves each entry to `changes` or to `covered`, depending on whether it has a key left.
+    pub(crate) fn sort_entries(&mut self) {
+        let mut entries = std::mem::take(&mut self.changes);
+        entries.append(&mut self.covered);
+        entries.sort_by_key(|entry| entry.index);
+        for mut entry in entries {
+            if entry.keys().next().is_some() {
+                self.changes.push(entry);
+                continue;
+            }
+            if !entry.has_failed() {
+                entry.state = HeldState::Queued;
+            }
+            self.covered.push(entry);
+        }
+        while self.covered.len() > MAX_COVERED_CHANGES {
+            let importance = |entry: &&HeldChange| (!entry.hidden_by.is_empty(), entry.has_failed());
+            let least = self.covered.iter().min_by_key(importance).map(|entry| entry.index);
+            self.covered.retain(|entry| Some(entry.index) != least);
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! The model of what can be served (`docs/adr/0043-unsettled-changes.md`).
+//!
+//! A change is unsettled while it is temporary, or a rollout has not finished with it. Every view that a reader can get
+//! is the published history without some of those changes. Rules, schemas, diffs and erasure all ask this module for
+//! these views, and rollouts cache its answers for reads.
+
+mod carried;
+mod ending;
+mod history;
+mod views;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+pub use self::history::{Changed, History, Layer, Stack};
+pub use self::views::{View, combinations};
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::namespace::ConfigNamespace;
+use crate::outcome::Rejection;
+use crate::publish_request::PublishRequest;
+use crate::rollout::HeldChange;
+use crate::state::StateView;
+
+/// An unsettled change. It displays as its name, its state and the command that settles it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Unsettled {
+    pub change: HeldChange,
+    pub cause: Cause,
+}
+
+/// Why a change is unsettled.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// It expires at this time.
+    Temporary(Timestamp),
+    /// The rollout of this namespace has not finished with it.
+    Rollout(NamespacePath),
+}
+
+impl Unsettled {
+    /// Describes `request`, if it is a temporary change that has not ended.
+    pub fn temporary(request: &PublishRequest) -> Option<Self> {
+        let end = request.expires_at().filter(|_| request.awaits_expiry())?;
+        Some(Self {
+            change: HeldChange::for_request(request)?,
+            cause: Cause::Temporary(end),
+        })
+    }
+
+    pub fn in_rollout(path: &NamespacePath, change: &HeldChange) -> Self {
+        Self {
+            change: change.clone(),
+            cause: Cause::Rollout(path.clone()),
+        }
+    }
+
+    /// Refuses a command because this change is in its way. Released clients know this kind of rejection.
+    pub fn refuse(&self, problem: impl fmt::Display) -> Rejection {
+        Rejection::RolloutRefused {
+            detail: format!("{problem}: {self}"),
+        }
+    }
+
+    /// Returns whether readers are not expected to keep or to get this change: it is temporary, or has failed.
+    pub(crate) fn is_passing(&self) -> bool {
+        self.change.is_temporary() || self.change.has_failed()
+    }
+}
+
+impl fmt::Display for Unsettled {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (change, id) = (&self.change, self.change.id());
+        write!(formatter, "{} in {} ", change.name(), change.namespace)?;
+        match &self.cause {
+            Cause::Temporary(end) if change.is_activation() => write!(
+                formatter,
+                "is an active standby change until {end}; end it with `kubectl confman undo {id}`"
+            ),
+            Cause::Temporary(end) => write!(
+                formatter,
+                "is temporary until {end}; wait for that, or end it with `kubectl confman undo {id}`"
+            ),
+            Cause::Rollout(path) if change.has_failed() => write!(
+                formatter,
+                "has failed in the rollout of {path}; undo or replace it, or run `kubectl confman rollout retry {path} \
+                 --request {id}`"
+            ),
+            Cause::Rollout(path) => write!(
+                formatter,
+                "has not finished the rollout of {path}; wait for that, or run `kubectl confman rollout promote {path} \
+                 --request {id}`"
+            ),
+        }
+    }
+}
+
+/// The changes that any of several rollouts has not accepted, each listed once.
+#[derive(Default)]
+pub struct Withheld(Vec<Arc<Unsettled>>);
+
+impl Withheld {
+    /// Collects the ledgers of `namespaces`, which list ancestors first. A change is attributed to the first rollout in
+    /// which it has failed, or else to the first that lists it.
+    pub fn by<'n>(namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>) -> Self {
+        let mut found = BTreeMap::<_, (&NamespacePath, &HeldChange)>::new();
+        let rank = |change: &HeldChange| (change.has_failed(), change.keys().next().is_some());
+        for namespace in namespaces {
+            let Some(rollout) = namespace.active_rollout() else {
+                continue;
+            };
+            for change in rollout.entries() {
+                let listed = (&namespace.path, change);
+                let known = found.entry((change.index, change.first_index)).or_insert(listed);
+                if rank(change) > rank(known.1) {
+                    *known = listed;
+                }
+            }
+        }
+        let changes = found.into_values();
+        Self(
+            changes
+                .map(|(path, change)| Arc::new(Unsettled::in_rollout(path, change)))
+                .collect(),
+        )
+    }
+
+    /// Collects the ledgers that concern the readers at and below `path`.
+    pub fn around<V: StateView>(view: &V, path: &NamespacePath) -> Result<Self, V::Error> {
+        Ok(Self::by(&rollouts_around(view, path)?))
+    }
+
+    pub fn changes(&self) -> &[Arc<Unsettled>] {
+        &self.0
+    }
+
+    /// Finds a change that has flipped the `final` flag of a key.
+    pub(crate) fn flipping_final(&self, namespace: &NamespacePath, key: &ConfigKey) -> Option<&Arc<Unsettled>> {
+        let flips = |change: &HeldChange| change.namespace == *namespace && change.finals.contains_key(key);
+        self.0.iter().find(|unsettled| flips(&unsettled.change))
+    }
+}
+
+/// Lists the namespaces above, at and below `path` that have or once had a rollout, ancestors first.
+pub(crate) fn rollouts_around<V: StateView>(
+    view: &V,
+    path: &NamespacePath,
+) -> Result<Vec<Arc<ConfigNamespace>>, V::Error> {
+    let mut found = view.namespaces_below(path)?;
+    found.retain(|namespace| namespace.rollout.is_some());
+    for ancestor in path.self_and_ancestors() {
+        if let Some(namespace) = view.namespace(&ancestor)?.filter(|found| found.rollout.is_some()) {
+            found.insert(0, namespace);
+        }
+    }
+    Ok(found)
+}

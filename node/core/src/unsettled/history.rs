@@ -1,0 +1,352 @@
+//! Finds the layers of a key: its versions, newest first, without those whose change has ended.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::ending::legacy_restored;
+use super::{Unsettled, Withheld};
+use crate::digest::Digest;
+use crate::entry::{Origin, Version};
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::rollout::HeldChange;
+use crate::state::StateView;
+
+/// What one change has made of a key. The default is the state before the key's first version.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Layer {
+    /// A version that has the value: the original, or a copy that an ending has restored.
+    pub number: u64,
+    /// The version that the change wrote, which identifies the layer.
+    pub original: u64,
+    /// Log index of the change.
+    pub index: u64,
+    /// `None` if the key has no value.
+    pub digest: Option<Digest>,
+    pub request_id: Option<RequestId>,
+    /// The change, if it is temporary.
+    pub temporary: Option<Arc<Unsettled>>,
+    /// True if retention or an erasure has removed the value.
+    pub is_lost: bool,
+}
+
+impl Layer {
+    pub(crate) fn origin(&self, namespace: &NamespacePath) -> Option<Origin> {
+        Some(Origin {
+            namespace: namespace.clone(),
+            version: self.number,
+            digest: self.digest?,
+        })
+    }
+}
+
+/// Every state that a key can have for some reader, now or once a change has ended.
+pub struct Stack {
+    /// The layers that a view can leave out, newest first. There is at least one.
+    pub unsettled: Vec<(Layer, Arc<Unsettled>)>,
+    /// The layer beneath them.
+    pub settled: Layer,
+}
+
+impl Stack {
+    /// Lists the layers, newest first.
+    pub fn layers(&self) -> impl Iterator<Item = &Layer> {
+        let unsettled = self.unsettled.iter().map(|(layer, _)| layer);
+        unsettled.chain([&self.settled])
+    }
+
+    /// Lists the unsettled changes, newest first.
+    pub fn changes(&self) -> impl Iterator<Item = &Arc<Unsettled>> {
+        self.unsettled.iter().map(|(_, change)| change)
+    }
+
+    pub(crate) fn may_lack_value(&self) -> bool {
+        self.layers().any(|layer| layer.digest.is_none())
+    }
+
+    pub(crate) fn may_have_value(&self) -> bool {
+        self.layers().any(|layer| layer.digest.is_some())
+    }
+
+    /// The newest layer that is neither temporary nor failed, which readers are expected to end up with.
+    pub fn lasting(&self) -> &Layer {
+        let found = self.unsettled.iter().find(|(_, change)| !change.is_passing());
+        found.map_or(&self.settled, |(layer, _)| layer)
+    }
+
+    /// The oldest version that is needed to find and to serve these layers.
+    pub(crate) fn oldest_version(&self) -> u64 {
+        let beneath = self.unsettled.iter().map(|(layer, _)| layer.original.saturating_sub(1));
+        beneath.fold(self.settled.number, u64::min)
+    }
+}
+
+/// Whether a key has changed since one of its versions. Changes that have ended do not count.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Changed {
+    No,
+    /// Only this later temporary change stands.
+    Temporarily(Arc<Unsettled>),
+    /// The permanent value is now that of this layer.
+    Permanently(Layer),
+}
+
+/// A stored version, without its value.
+#[derive(Clone, Default)]
+struct Row {
+    layer: Layer,
+    restores: Option<u64>,
+    has_ended: bool,
+}
+
+/// Reads the layers in one state. It loads each version and request only once.
+pub struct History<'v, V> {
+    pub(super) view: &'v V,
+    /// Log index of a change that counts as ended, although the state does not say so yet.
+    ending: Option<u64>,
+    rows: BTreeMap<(NamespacePath, ConfigKey, u64), Row>,
+    /// The temporary requests that were loaded; `None` for one that has ended.
+    temporary: BTreeMap<RequestId, Option<Arc<Unsettled>>>,
+}
+
+impl<'v, V: StateView> History<'v, V> {
+    pub const fn new(view: &'v V) -> Self {
+        Self {
+            view,
+            ending: None,
+            rows: BTreeMap::new(),
+            temporary: BTreeMap::new(),
+        }
+    }
+
+    /// Shows the history as it will be once the change that was published at log `index` has ended.
+    pub(crate) fn after_ending(view: &'v V, index: u64) -> Self {
+        Self {
+            ending: Some(index),
+            ..Self::new(view)
+        }
+    }
+
+    /// Returns the published layer of a key.
+    pub fn top(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Layer, V::Error> {
+        self.layer_at(namespace, key, self.last_version(namespace, key)?, &[])
+    }
+
+    /// Returns the newest layer among the versions up to `number`.
+    pub fn at(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Layer, V::Error> {
+        self.layer_at(namespace, key, number, &[])
+    }
+
+    /// Returns the newest layer that is not temporary, among the versions up to `number`.
+    pub fn permanent_at(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Layer, V::Error> {
+        let mut layer = self.layer_at(namespace, key, number, &[])?;
+        while layer.temporary.is_some() {
+            layer = self.layer_at(namespace, key, layer.original - 1, &[])?;
+        }
+        Ok(layer)
+    }
+
+    /// Tells whether a key has changed since it was at version `number`.
+    pub fn changed_since(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Changed, V::Error> {
+        let last = self.last_version(namespace, key)?;
+        if last == number {
+            return Ok(Changed::No);
+        }
+        let permanent = self.permanent_at(namespace, key, last)?;
+        if permanent.original != self.permanent_at(namespace, key, number)?.original {
+            return Ok(Changed::Permanently(permanent));
+        }
+        let top = self.top(namespace, key)?;
+        let later = top.temporary.filter(|_| top.original > number);
+        Ok(later.map_or(Changed::No, Changed::Temporarily))
+    }
+
+    /// Returns the states that a key can have, or `None` if it is settled and has only the published one.
+    pub fn stack(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        withheld: &Withheld,
+    ) -> Result<Option<Stack>, V::Error> {
+        let last = self.last_version(namespace, key)?;
+        let is_own = |unsettled: &&Arc<Unsettled>| unsettled.change.namespace == *namespace;
+        let own: Vec<_> = withheld.changes().iter().filter(is_own).collect();
+        let is_plain = own.is_empty() && self.ending.is_none();
+        if last == 0 || (is_plain && self.view.temporary_version(namespace, key, last)?.is_none()) {
+            return Ok(None);
+        }
+        let entries: Vec<_> = own.iter().map(|unsettled| &unsettled.change).collect();
+        let mut unsettled = Vec::new();
+        let mut layer = self.layer_at(namespace, key, last, &entries)?;
+        loop {
+            let listed = own.iter().find_map(|listed| {
+                let beneath = version_beneath(&listed.change, namespace, key, &layer)?;
+                Some((Arc::clone(listed), beneath))
+            });
+            let (change, beneath) = match (listed, layer.temporary.clone()) {
+                // A failure is the more important thing to know about a temporary change.
+                (Some(listed), Some(_)) if listed.0.change.has_failed() => listed,
+                (_, Some(temporary)) => (temporary, layer.original - 1),
+                (Some(listed), None) => listed,
+                (None, None) => break,
+            };
+            unsettled.push((layer, change));
+            layer = self.layer_at(namespace, key, beneath, &entries)?;
+        }
+        let settled = layer;
+        Ok((!unsettled.is_empty()).then_some(Stack { unsettled, settled }))
+    }
+
+    /// Lists the layers that a reader can get for a key, newest first.
+    pub fn layers(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        withheld: &Withheld,
+    ) -> Result<Vec<Layer>, V::Error> {
+        Ok(match self.stack(namespace, key, withheld)? {
+            Some(stack) => stack.layers().cloned().collect(),
+            None => vec![self.top(namespace, key)?],
+        })
+    }
+
+    /// Returns the digest of the value at `origin` or, if that was temporary, of the permanent value beneath it.
+    pub(crate) fn permanent_digest_of(&mut self, origin: &Origin, key: &ConfigKey) -> Result<Option<Digest>, V::Error> {
+        let permanent = self.permanent_at(&origin.namespace, key, origin.version)?;
+        Ok(permanent.digest.or(permanent.is_lost.then_some(origin.digest)))
+    }
+
+    /// Leaves the `omitted` changes out of a key, from the top down, until a layer remains. Returns the log index of each
+    /// change that was left out, with the layer beneath it.
+    pub(crate) fn leave_out(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        omitted: &[&HeldChange],
+    ) -> Result<Vec<(u64, Layer)>, V::Error> {
+        let mut uncovered = Vec::new();
+        let mut layer = self.layer_at(namespace, key, self.last_version(namespace, key)?, omitted)?;
+        while let Some((index, beneath)) = omitted
+            .iter()
+            .find_map(|change| Some((change.index, version_beneath(change, namespace, key, &layer)?)))
+        {
+            layer = self.layer_at(namespace, key, beneath, omitted)?;
+            uncovered.push((index, layer.clone()));
+        }
+        Ok(uncovered)
+    }
+
+    pub(super) fn last_version(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<u64, V::Error> {
+        Ok(self.view.entry(namespace, key)?.map_or(0, |entry| entry.last_version))
+    }
+
+    /// Returns the newest layer among the versions up to `number`. A restored version stands for its original, unless it
+    /// is one of the `entries`: before cluster version 5, a rollout could stage an undo like any other change.
+    fn layer_at(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        mut number: u64,
+        entries: &[&HeldChange],
+    ) -> Result<Layer, V::Error> {
+        let mut copy = None::<Layer>;
+        while number > 0 {
+            let row = self.row(namespace, key, number)?;
+            let is_staged = entries.iter().any(|entry| entry.index == row.layer.index);
+            if let Some(original) = row.restores.filter(|original| *original < number && !is_staged) {
+                copy.get_or_insert(row.layer);
+                number = original;
+            } else if row.has_ended {
+                copy = None;
+                number -= 1;
+            } else {
+                // The copy has the same value, and retention keeps it for longer.
+                let source = copy.as_ref().unwrap_or(&row.layer);
+                return Ok(Layer {
+                    number: source.number,
+                    digest: source.digest,
+                    is_lost: source.is_lost,
+                    ..row.layer
+                });
+            }
+        }
+        Ok(Layer::default())
+    }
+
+    fn row(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Row, V::Error> {
+        let id = (namespace.clone(), key.clone(), number);
+        if let Some(known) = self.rows.get(&id) {
+            return Ok(known.clone());
+        }
+        let mut row = Row::default();
+        row.layer.number = number;
+        row.layer.original = number;
+        match self.view.version(namespace, key, number)? {
+            Some(version) => self.describe(&version, &mut row)?,
+            None => row.layer.is_lost = true,
+        }
+        self.rows.insert(id, row.clone());
+        Ok(row)
+    }
+
+    fn describe(&mut self, version: &Version, row: &mut Row) -> Result<(), V::Error> {
+        row.layer.index = version.position.index;
+        row.layer.digest = version.digest;
+        row.layer.request_id.clone_from(&version.request_id);
+        row.layer.is_lost = version.is_erased();
+        row.restores = version.restores.or(legacy_restores(self.view, version)?);
+        row.has_ended = self.ending == Some(version.position.index);
+        if let Some(id) = &version.request_id
+            && row.restores.is_none()
+            && self.view.returns_to(version)?.is_some()
+        {
+            row.layer.temporary = self.temporary_change(id)?;
+            row.has_ended |= row.layer.temporary.is_none();
+        }
+        Ok(())
+    }
+
+    fn temporary_change(&mut self, id: &RequestId) -> Result<Option<Arc<Unsettled>>, V::Error> {
+        if let Some(known) = self.temporary.get(id) {
+            return Ok(known.clone());
+        }
+        let change = self
+            .view
+            .request(id)?
+            .as_ref()
+            .and_then(Unsettled::temporary)
+            .map(Arc::new);
+        self.temporary.insert(id.clone(), change.clone());
+        Ok(change)
+    }
+}
+
+/// If `change` wrote `layer`, returns the version that the key had before it.
+fn version_beneath(change: &HeldChange, namespace: &NamespacePath, key: &ConfigKey, layer: &Layer) -> Option<u64> {
+    if !change.overlaps(namespace, layer.index, layer.index) {
+        return None;
+    }
+    if change.is_merged() {
+        return change.bases.get(key).copied().filter(|base| *base < layer.original);
+    }
+    layer.original.checked_sub(1)
+}
+
+/// Before cluster version 5, an undo did not record what it restored. It always came directly after what it undid.
+fn legacy_restores<V: StateView>(view: &V, version: &Version) -> Result<Option<u64>, V::Error> {
+    let cluster = view.cluster()?;
+    if version.number < 2 || cluster.is_some_and(|cluster| cluster.has_layers_at(version.position.index)) {
+        return Ok(None);
+    }
+    let (namespace, key) = (&version.namespace, &version.key);
+    let previous = view.version(namespace, key, version.number - 1)?;
+    let is_same_request = previous.and_then(|previous| previous.request_id).as_ref() == version.request_id.as_ref();
+    if !(version.is_undo_of_direct_write() || (version.request_id.is_some() && is_same_request)) {
+        return Ok(None);
+    }
+    Ok(Some(legacy_restored(view, namespace, key, version.number - 2)?.number))
+}
