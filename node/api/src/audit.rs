@@ -59,7 +59,7 @@ pub struct AuditBegin {
     pub cluster_id: ClusterId,
     /// The export shows the events of this namespace and its descendants that the caller may read.
     pub namespace: NamespacePath,
-    /// True if query filters hide some of the events in `namespace` that the caller may read.
+    /// True if query filters, or the lack of `full=true`, may hide events in `namespace` that the caller may read.
     pub filtered: bool,
 }
 
@@ -271,6 +271,9 @@ pub struct AuditChangeSchema {
     previous_digest: Option<String>,
     /// Digest after the event: of the value, or of a namespace's governance fields.
     new_digest: Option<String>,
+    /// If the event looks past ended or unsettled changes: the version that an undo restores, or the one against which a
+    /// published request was submitted. An export shows such an event only with `full=true`.
+    rests_on: Option<u64>,
     /// With `values=true`: the value before, any JSON including `null`; binary as a base64 string. Not hashed.
     #[schema(value_type = Option<Value>)]
     previous_value: Option<()>,

@@ -8,6 +8,7 @@ use axum::body::{Body, to_bytes};
 use bytes::Bytes;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::routes::RouteId;
+use confman_core::audit::AuditEvent;
 use confman_core::cluster_version::Feature;
 use confman_core::ids::NamespacePath;
 use confman_core::outcome::Rejection;
@@ -211,6 +212,17 @@ impl Release {
 /// so that its pages stay full.
 pub(super) fn hides_comments(headers: &HeaderMap) -> bool {
     Release::of(headers) < Release::V3
+}
+
+/// Removes `change.restsOn` from a page of audit events if the client would fail on it. [`PLACES`] cannot list the audit
+/// routes, because they also stream exports.
+pub(super) fn hide_audit_members(headers: &HeaderMap, events: &mut [AuditEvent]) {
+    if Release::of(headers) == Release::Current {
+        return;
+    }
+    for change in events.iter_mut().filter_map(|event| event.change.as_mut()) {
+        change.rests_on = None;
+    }
 }
 
 /// Returns the very same bytes if they are not JSON or `edit` changes nothing, so that values keep their spelling.

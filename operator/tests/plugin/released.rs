@@ -139,3 +139,38 @@ async fn update_by_released_client_keeps_rollout_rules() {
     let pending = shop.ada.get("/publish-requests?state=PendingReview").await;
     assert_eq!(pending["items"], json!([]), "no removal waits for approval");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_full_exports_and_current_clients_get_rests_on() {
+    let shop = Shop::start(None).await;
+    let earlier = shop
+        .submit_and_approve(json!({"value": "red", "undoWindow": "1h"}))
+        .await;
+    let later = shop
+        .submit_and_approve(json!({"value": "green", "undoWindow": "1h"}))
+        .await;
+    shop.ada.decide(&later, "undo").await;
+    assert!(shop.export_audit().await.contains(r#""filtered":false"#));
+    shop.ada.decide(&earlier, "undo").await;
+
+    let default = shop.export_audit().await;
+    assert!(
+        default.contains(r#""filtered":true"#) && !default.contains("restsOn"),
+        "{default}"
+    );
+    let full = shop.export("/audit?full=true").await;
+    assert!(
+        full.contains(r#""filtered":false"#) && full.contains(r#""restsOn":1"#),
+        "{full}"
+    );
+    for (version, is_shown) in [("0.1.0", false), ("0.4.0", false), ("0.5.0", true)] {
+        for path in ["/audit/shop", "/audit/shop?values=true"] {
+            let page = shop.ada.with_client_of(version).get(path).await;
+            let change = &page["items"][0]["change"];
+            assert_eq!(change["newVersion"], 5, "{version} {path}");
+            assert_eq!(change.get("restsOn").is_some(), is_shown, "{version} {path}");
+        }
+    }
+    let verify = format!("kubectl confman audit / --verify --api-key {OPS_API_KEY}");
+    assert_shows(&shop.cluster.terminal().capture(&verify), 0, &[", 0 of them not shown"]);
+}

@@ -133,10 +133,9 @@ fn connection_error(error: &dyn std::error::Error) -> ClientError {
     ClientError::Unreachable(format!("the export is broken: {error}"))
 }
 
-/// Whether the node has refused a parameter that came with release 0.5.0.
-fn lacks_details(error: &ClientError) -> bool {
-    let field = error.problem().and_then(|problem| problem.field.as_deref());
-    matches!(field, Some("detail" | "kind"))
+/// The parameter that the node has refused, as it does with those of later releases.
+fn refused_parameter(error: &ClientError) -> Option<&str> {
+    error.problem()?.field.as_deref()
 }
 
 impl Client {
@@ -177,7 +176,7 @@ impl Client {
         let path = resource_path("audit", namespace);
         let detailed = self.audit_page_query(query, order, paging).with_flag("detail", true);
         match self.get(detailed.into_path(&path)).await {
-            Err(error) if lacks_details(&error) => {}
+            Err(error) if matches!(refused_parameter(&error), Some("detail" | "kind")) => {}
             answer => return answer,
         }
         let any_kind = AuditQuery {
@@ -225,13 +224,23 @@ impl Client {
     }
 
     /// Starts an export of the whole chain, oldest first, in which the events of `namespace` and its descendants are
-    /// shown.
+    /// shown. It asks for a full export, or for the default one if the node is older than 0.5.0.
     pub async fn export_audit(
         &self,
         namespace: &NamespacePath,
         query: &AuditQuery,
     ) -> Result<AuditExport, ClientError> {
-        let query = query.add_to_query(self.read_query());
+        let mut is_full = true;
+        loop {
+            let parameters = query.add_to_query(self.read_query()).with_flag("full", is_full);
+            match self.start_export(namespace, parameters).await {
+                Err(error) if is_full && refused_parameter(&error) == Some("full") => is_full = false,
+                answer => return answer,
+            }
+        }
+    }
+
+    async fn start_export(&self, namespace: &NamespacePath, query: Query) -> Result<AuditExport, ClientError> {
         let mut request = self.read_request(query.into_path(&resource_path("audit", namespace)));
         request.headers.push(("accept", "application/x-ndjson".to_owned()));
         // A full export can take arbitrarily long, so the body has no overall timeout.

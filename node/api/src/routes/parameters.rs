@@ -76,6 +76,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "erased",
         "for an export: true to include the events whose comment was erased, instead of their stubs",
     ),
+    parameter(
+        "full",
+        "for an export: true to include the events that verifiers before 0.5.0 cannot check; implies erased",
+    ),
     LIMIT,
     CURSOR,
 ];

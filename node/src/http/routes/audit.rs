@@ -26,6 +26,7 @@ use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
+use crate::http::released_clients::hide_audit_members;
 use crate::http::response::{listing, reply};
 
 const CLUSTER_ID_HEADER: HeaderName = HeaderName::from_static("confman-cluster-id");
@@ -70,6 +71,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         let scope = export::ExportScope {
             namespace,
             shows_erased: ctx.bool_parameter("erased")?,
+            is_full: ctx.bool_parameter("full")?,
             is_readable: Box::new(is_readable),
             filter,
         };
@@ -96,7 +98,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             });
             failed.map_or(page, Err)
         });
-        let page = page.await?;
+        let mut page = page.await?;
+        hide_audit_members(ctx.headers(), &mut page.items);
         let detail_of = |event: &AuditEvent| with_detail.then(|| event.detail());
         let json = if with_values {
             let page = values::add_to_page(app, ctx.authenticated()?.clone(), page).await?;

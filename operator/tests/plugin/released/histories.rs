@@ -1,4 +1,6 @@
 //! The histories that released tools must still read. Add a test here for each new kind of event or setting.
+//!
+//! The baseline skips the steps that its node refuses, so those may add no complaint at all.
 
 use confman_operator_testing::wait::{ensure, eventually};
 use serde_json::{Value, json};
@@ -163,6 +165,112 @@ async fn no_new_complaint_about_erasure() {
         let requested = shop.ada.post("/erasures", body).await;
         shop.approve_if_pending(&requested).await;
         wait_for_event(shop, "the erasure has finished").await;
+    })
+    .await;
+}
+
+/// Adds ordinary events of the same key, which a verifier must accept although it has missed a version.
+async fn continue_after_stub(shop: &Shop) {
+    shop.submit_and_approve(json!({"value": "white"})).await;
+    let request = shop
+        .submit_and_approve(json!({"value": "black", "undoWindow": "1h"}))
+        .await;
+    shop.ada.decide(&request, "undo").await;
+    let export = shop.export_audit().await;
+    assert_eq!(export.contains(r#"{"hidden":"#), !shop.is_baseline, "{export}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_undo_after_ended_change() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        let earlier = shop
+            .submit_and_approve(json!({"value": "red", "undoWindow": "1h"}))
+            .await;
+        let later = shop
+            .submit_and_approve(json!({"value": "green", "undoWindow": "1h"}))
+            .await;
+        shop.ada.decide(&later, "undo").await;
+        if !shop.is_baseline {
+            shop.ada.decide(&earlier, "undo").await;
+        }
+        continue_after_stub(shop).await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_temporary_value_that_returns() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        let earlier = shop
+            .submit_and_approve(json!({"value": "red", "expiresAfter": "1h"}))
+            .await;
+        let later = shop
+            .submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
+            .await;
+        shop.ada.decide(&later, "undo").await;
+        if !shop.is_baseline {
+            shop.ada.decide(&earlier, "undo").await;
+        }
+        continue_after_stub(shop).await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_request_after_undone_one() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        let waiting = shop.submit(json!({"value": "red"})).await;
+        let undone = shop
+            .submit_and_approve(json!({"value": "green", "undoWindow": "1h"}))
+            .await;
+        shop.ada.decide(&undone, "undo").await;
+        if !shop.is_baseline {
+            shop.bob.decide(&waiting, "approve").await;
+        }
+        continue_after_stub(shop).await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_activation_over_unfinished_change() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        shop.enable_rollout().await;
+        let standby = shop
+            .submit_and_approve(json!({"value": "red", "standby": "alarm"}))
+            .await;
+        shop.submit_and_approve(json!({"value": "green"})).await;
+        if !shop.is_baseline {
+            shop.bob.act(&standby, "activate", json!({})).await;
+        }
+        continue_after_stub(shop).await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_ending_a_covered_change() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        let period = if shop.is_baseline { "5s" } else { "1h" };
+        let earlier = shop
+            .submit_and_approve(json!({"value": "red", "expiresAfter": period}))
+            .await;
+        let later = shop
+            .submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
+            .await;
+        // The baseline can close a covered change only at its expiry.
+        if shop.is_baseline {
+            wait_until_expired(shop, &earlier).await;
+        } else {
+            shop.ada.decide(&earlier, "undo").await;
+            wait_for_event(shop, "ended early by").await;
+        }
+        shop.ada.decide(&later, "undo").await;
     })
     .await;
 }

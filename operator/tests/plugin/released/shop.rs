@@ -18,7 +18,7 @@ pub(super) struct Shop {
     /// She submits requests, and is an alias of `user:platform`.
     pub(super) ada: Person,
     pub(super) bob: Person,
-    is_baseline: bool,
+    pub(super) is_baseline: bool,
 }
 
 impl Shop {
@@ -84,7 +84,11 @@ impl Shop {
     }
 
     pub(super) async fn export_audit(&self) -> String {
-        let request = self.ada.request(Method::GET, "/audit");
+        self.export("/audit").await
+    }
+
+    pub(super) async fn export(&self, path: &str) -> String {
+        let request = self.ada.request(Method::GET, path);
         successful_text(request.header("accept", "application/x-ndjson")).await
     }
 }

@@ -10,9 +10,11 @@ use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::causes::with_causes;
+use confman_core::cluster::ClusterRecord;
+use confman_core::cluster_version::Feature;
 use confman_core::ids::NamespacePath;
 use confman_core::state::StateView as _;
-use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder, SnapshotView, StateReader};
+use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use http::header::{ACCEPT, CONTENT_TYPE};
 use http::{HeaderValue, Response};
 use tokio::sync::Semaphore;
@@ -25,6 +27,8 @@ use crate::http::response::reply;
 /// Media types that request an export. The response uses the first.
 const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
 const BATCH_SIZE: usize = 64;
+/// How many events an export searches for `change.restsOn` before it sends its first line.
+const MAX_EVENTS_SEARCHED: usize = 100_000;
 
 /// Selects the events that an export shows in full.
 pub(super) struct ExportScope {
@@ -33,8 +37,45 @@ pub(super) struct ExportScope {
     pub(super) filter: AuditFilter,
     /// Whether events with an erased comment are shown. Verifiers before 0.4.0 take them for altered ones.
     pub(super) shows_erased: bool,
+    /// Whether events with `change.restsOn` are shown, as well as erased ones. Verifiers before 0.5.0 reject them.
+    pub(super) is_full: bool,
     /// Returns whether an event inside `namespace` may be read by the caller.
     pub(super) is_readable: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
+}
+
+impl ExportScope {
+    /// Whether a key's versions may have gaps. The first line must say so, or released verifiers would object to the events
+    /// that follow a stub. It also makes them check less, so it is worth a search to rule gaps out.
+    fn may_hide_versions(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<bool, ReadError> {
+        if !self.filter.is_empty() {
+            return Ok(true);
+        }
+        if self.is_full || !cluster.has(Feature::UnsettledChanges) {
+            return Ok(false);
+        }
+        let range = AuditRange {
+            from: Bound::Included(AuditPosition {
+                index: cluster.layers_since.unwrap_or(0),
+                seq: 0,
+            }),
+            to: Bound::Unbounded,
+            order: ScanOrder::OldestFirst,
+            limit: 1,
+            walk: MAX_EVENTS_SEARCHED,
+        };
+        let found = view.audit_in_subtree(&self.namespace, range, |event| {
+            if needs_full_export(event) && (self.is_readable)(event) {
+                FilterAction::Keep
+            } else {
+                FilterAction::PassOver
+            }
+        })?;
+        Ok(!found.items.is_empty() || found.next.is_some())
+    }
+}
+
+fn needs_full_export(event: &AuditEvent) -> bool {
+    event.change.as_ref().is_some_and(|change| change.rests_on.is_some())
 }
 
 /// Returns `true` if `Accept` asks for an export. Rejects pagination parameters in that case.
@@ -49,7 +90,11 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
         EXPORT_MEDIA_TYPES.iter().any(|known| known.eq_ignore_ascii_case(name)) && !parts.any(is_zero_quality)
     });
     if !requested {
-        reject_parameters(ctx, &["erased"], "is for an export; a page always has such events")?;
+        reject_parameters(
+            ctx,
+            &["erased", "full"],
+            "is for an export; a page always has such events",
+        )?;
         return Ok(false);
     }
     let reason = "is for pages; an export is always the whole chain";
@@ -78,11 +123,20 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         .read_blocking(|view| Ok((view.audit_head()?, view.cluster()?, view.applied_position())))
         .await?;
     let cluster = cluster.ok_or_else(|| Problem::new(ProblemType::NotInitialised, "the cluster is not initialised"))?;
+    let cluster_id = cluster.cluster_id.clone();
+    let permit = Arc::clone(app.audit_permits()).acquire_owned().await;
+    // This view is at least as new as the head, so the search misses no event of the export.
+    let search = app.read_blocking(move |view| {
+        let filtered = scope.may_hide_versions(view, &cluster)?;
+        drop(permit);
+        Ok((scope, filtered))
+    });
+    let (scope, filtered) = search.await?;
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
-        cluster_id: cluster.cluster_id.clone(),
+        cluster_id,
         namespace: scope.namespace.clone(),
-        filtered: !scope.filter.is_empty(),
+        filtered,
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
@@ -189,12 +243,13 @@ impl AuditExporter {
         let namespace = &event.resource.namespace;
         let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
         let is_visible = is_inside
+            && (self.scope.is_full || !needs_full_export(event))
             && (self.scope.is_readable)(event)
             && self.scope.filter.matches(view, event).map_err(io::Error::other)?;
         let Some((index, seq)) = event.erased_in().filter(|_| is_visible) else {
             return Ok(is_visible);
         };
-        if !self.scope.shows_erased || index > self.last_index {
+        if !(self.scope.shows_erased || self.scope.is_full) || index > self.last_index {
             return Ok(false);
         }
         let attestation = view.audit_event(index, seq).map_err(io::Error::other)?;
