@@ -32,6 +32,15 @@ pub fn play(history: &History) -> World {
     play_with(history, |_, _| {})
 }
 
+/// Like `play`, but raises the cluster to `version` ahead of the first action.
+pub fn play_at(history: &History, version: u16) -> World {
+    play_with(history, |world, step| {
+        if step == 0 {
+            world.raise_version(version);
+        }
+    })
+}
+
 /// Like `play`, but calls `before` ahead of each action, with its number.
 pub fn play_with(history: &History, mut before: impl FnMut(&mut World, usize)) -> World {
     let mut runner = HistoryRunner {

@@ -15,7 +15,8 @@ use confman_core::memory::MemoryState;
 use confman_core::namespace::{ConfigNamespace, Governance, NamespaceSettings, Workflow, governance_digest};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{
-    Command, DeclareNamespace, Proposal, ReleaseNamespace, SubmitRequest, WithdrawCause, WithdrawRequest,
+    Command, DeclareNamespace, Proposal, RaiseClusterVersion, ReleaseNamespace, SubmitRequest, WithdrawCause,
+    WithdrawRequest,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, spec_digest};
 use confman_core::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement};
@@ -140,6 +141,11 @@ impl World {
 
     pub fn apply(&mut self, command: Command) -> Result<Outcome, Rejection> {
         self.propose(command).result
+    }
+
+    pub fn raise_version(&mut self, to: u16) {
+        let command = Command::RaiseClusterVersion(RaiseClusterVersion { to });
+        self.apply(command).expect("a supported version");
     }
 
     pub fn last_events(&self) -> Vec<AuditAction> {

@@ -12,7 +12,7 @@ use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
 use confman_testing::acts::any_history;
 use confman_testing::builders::reason;
-use confman_testing::history::play;
+use confman_testing::history::{play, play_at};
 use confman_testing::world::{LoggedProposal, World, changes_governed_state};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
@@ -36,6 +36,10 @@ fn config() -> ProptestConfig {
     }
 }
 
+fn any_version() -> impl Strategy<Value = u16> {
+    prop::sample::select(vec![1, 4, 5])
+}
+
 proptest! {
     #![proptest_config(config())]
 
@@ -45,8 +49,8 @@ proptest! {
     }
 
     #[test]
-    fn rejected_commands_change_nothing(history in any_history()) {
-        let world = play(&history);
+    fn rejected_commands_change_nothing(history in any_history(), version in any_version()) {
+        let world = play_at(&history, version);
         let mut state = MemoryState::default();
         for entry in &world.log {
             if entry.applied.result.is_err() {
@@ -61,8 +65,8 @@ proptest! {
     }
 
     #[test]
-    fn replaying_log_gives_same_state(history in any_history()) {
-        let world = play(&history);
+    fn replaying_log_gives_same_state(history in any_history(), version in any_version()) {
+        let world = play_at(&history, version);
         let mut state = MemoryState::default();
         for entry in &world.log {
             let text = serde_json::to_string(&entry.proposal).expect("a proposal serialises");
@@ -76,8 +80,8 @@ proptest! {
     }
 
     #[test]
-    fn repeating_each_proposal_changes_nothing(history in any_history()) {
-        let world = play(&history);
+    fn repeating_each_proposal_changes_nothing(history in any_history(), version in any_version()) {
+        let world = play_at(&history, version);
         let mut state = MemoryState::default();
         for entry in &world.log {
             let applied = apply(&state, entry.at, &entry.proposal).expect("memory is always readable");
@@ -120,8 +124,8 @@ proptest! {
     }
 
     #[test]
-    fn versions_are_gapless_and_immutable(history in any_history()) {
-        let world = play(&history);
+    fn versions_are_gapless_and_immutable(history in any_history(), version in any_version()) {
+        let world = play_at(&history, version);
         let mut last = BTreeMap::new();
         let mut written = Vec::new();
         for change in world.log.iter().flat_map(|entry| &entry.applied.changes) {
@@ -133,6 +137,16 @@ proptest! {
         }
         written.sort_by_key(|version| (&version.namespace, &version.key, version.number));
         prop_assert_eq!(written, world.state.versions().collect::<Vec<_>>());
+    }
+
+    #[test]
+    fn version_5_decides_like_version_4_while_nothing_is_unsettled(history in any_history()) {
+        let (old, new) = (play_at(&history, 4), play_at(&history, 5));
+        for (before, after) in old.log.iter().zip(&new.log) {
+            let refusal = |entry: &LoggedProposal| entry.applied.result.as_ref().err().map(reason);
+            prop_assert_eq!(refusal(before), refusal(after), "{:?}", before.proposal.command);
+        }
+        prop_assert_eq!(old.state.audit(), new.state.audit());
     }
 
     #[test]

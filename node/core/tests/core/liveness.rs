@@ -254,6 +254,13 @@ impl Generator {
 
 #[test]
 fn people_who_are_left_can_always_publish_or_remove_obstacle() {
+    for version in [4, 5] {
+        check_histories(version);
+    }
+}
+
+fn check_histories(version: u16) {
+    let raise = format!("operator raises {version}");
     let mut counts = BTreeMap::new();
     for seed in 0..SEEDS {
         let mut history = History {
@@ -263,7 +270,7 @@ fn people_who_are_left_can_always_publish_or_remove_obstacle() {
         };
         for line in [
             "operator initialises c1 admins=root,ruth,rex channels=http,kubernetes",
-            "operator raises 4",
+            raise.as_str(),
             "root makes /a publisher=bob admin=ann",
             "root makes /a/b publisher=kim",
             "root makes /a/b/c",

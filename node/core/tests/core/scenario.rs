@@ -23,9 +23,13 @@
 //! Each `case` starts from the state before the first one. An action without a time comes 10 seconds after the last,
 //! and one without a result must be accepted. In a result, `*` matches any text, and a refusal may be followed by
 //! `: MESSAGE`. `define WORD TEXT` replaces the word throughout the file.
+//!
+//! A line that starts with `before 5:` or `from 5:` runs only at those cluster versions. `ledger PATH` lists the states of a
+//! rollout's changes, and `good PATH KEY` gives the value in its last good view.
 
 mod git;
 mod http;
+mod rollout;
 mod step;
 mod sweep;
 
@@ -52,7 +56,8 @@ use confman_testing::forge::Branch;
 use confman_testing::world::{World, lineage};
 use step::Step;
 
-const QUERIES: [&str; 10] = [
+const QUERIES: [&str; 11] = [
+    "good",
     "expiry",
     "live",
     "version",
@@ -123,9 +128,12 @@ impl ScenarioRunner {
         while let Some((number, line)) = lines.next() {
             let below = lines.next_if(|(_, next)| next.starts_with("=>"));
             let line = format!("{line} {}", below.map_or("", |(_, next)| next));
+            let Some(line) = self.for_cluster_version(&line) else {
+                continue;
+            };
             let (steps, expected) = line
                 .split_once("=>")
-                .map_or((&*line, None), |(it, end)| (it, Some(end.trim())));
+                .map_or((line, None), |(it, end)| (it, Some(end.trim())));
             let mut steps = steps.split("; ").peekable();
             while let Some(step) = steps.next() {
                 let result = self.execute_line(step);
@@ -146,6 +154,15 @@ impl ScenarioRunner {
         }
         audit::verify(self.world.state.audit(), &self.world.audit_head())
             .map_err(|error| format!("{name}: the audit log is invalid: {error:?}"))
+    }
+
+    /// Returns `line` without its condition on the cluster version, or `None` if that is not met.
+    fn for_cluster_version<'l>(&self, line: &'l str) -> Option<&'l str> {
+        match line.split_once(": ") {
+            Some(("before 5", rest)) => (self.world.cluster().version < 5).then_some(rest),
+            Some(("from 5", rest)) => (self.world.cluster().version >= 5).then_some(rest),
+            Some(_) | None => Some(line),
+        }
     }
 
     pub(crate) fn execute_line(&mut self, line: &str) -> String {
@@ -170,6 +187,8 @@ impl ScenarioRunner {
                     waiting.map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(" ")
                 )
             }
+            ["ledger", at] => rollout::describe_ledger(&self.world, at),
+            ["good", at, name] => describe_value(rollout::last_good_value(&self.world, at, name).as_ref()),
             query => execute_query(&self.world, query, |name| self.id(name)),
         }
     }
@@ -235,6 +254,7 @@ impl ScenarioRunner {
             _ => {
                 let command = step.git_command(&self.world, &self.branch, verb);
                 let command = command.or_else(|| step.sweep_command(&self.world, verb));
+                let command = command.or_else(|| step.rollout_command(&self.world, verb));
                 return Some(command.unwrap_or_else(|| step.command(&self.world, verb)));
             }
         }

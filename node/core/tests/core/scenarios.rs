@@ -22,9 +22,8 @@ pub(crate) fn all() -> Vec<(String, String)> {
     files.iter().map(|file| read(file)).collect()
 }
 
-#[test]
-fn every_scenario_gives_expected_results() {
-    let failed: Vec<String> = all()
+fn assert_all_pass(scenarios: Vec<(String, String)>) {
+    let failed: Vec<String> = scenarios
         .into_iter()
         // A step that cannot be built panics, which must not hide its file or the results of the others.
         .filter_map(|(name, text)| match std::panic::catch_unwind(|| run(&name, &text)) {
@@ -33,4 +32,46 @@ fn every_scenario_gives_expected_results() {
         })
         .collect();
     assert!(failed.is_empty(), "{}", failed.join("\n"));
+}
+
+#[test]
+fn every_scenario_gives_expected_results() {
+    assert_all_pass(all());
+}
+
+#[test]
+fn scenarios_of_version_4_give_expected_results_at_version_5() {
+    let mut scenarios = all();
+    scenarios.retain(|(_, text)| text.contains("raises 4") && !text.contains("raises 5"));
+    for (_, text) in &mut scenarios {
+        *text = text.replace("raises 4", "raises 5");
+    }
+    assert_all_pass(scenarios);
+}
+
+#[test]
+fn merged_writes_stay_withheld_after_a_temporary_change() {
+    let writes = |key: &str, last: u32| {
+        let steps = (2..=last).map(|number| format!("bob writes /p/{key} value={number}"));
+        steps.collect::<Vec<_>>().join("; ")
+    };
+    // The last write of `rate` has an entry of its own in the first case, and is merged in the second.
+    for (rates, sizes) in [(70, 2), (5, 70)] {
+        for version in [4, 5] {
+            let (rate_writes, size_writes) = (writes("rate", rates), writes("size", sizes));
+            let text = format!(
+                "operator initialises c1 admins=root,ruth unreviewed; operator raises {version}
+                root makes /p editor=ada publisher=bob keep=2 rollout; bob writes /p/rate value=1
+                operator starts /p; operator advances /p; operator advances /p
+                {rate_writes}; {size_writes}; operator raises 5; ledger /p => [queued (merged) queued *
+                ada asks /p/rate value=0 urgent expires=1h called=t; bob approves t http
+                operator advances /p; operator advances /p; good /p rate => 0
+                at 9000 leader triggers t; good /p rate => 1
+                live /p rate => {rates} version *
+                operator starts /p; operator advances /p; operator advances /p; ledger /p => []
+                good /p rate => {rates}"
+            );
+            assert_eq!(run("merged", &text), Ok(()), "{rates} writes at version {version}");
+        }
+    }
 }

@@ -4,6 +4,7 @@
 //! a broken format: give the record a new kind, tag or cluster version instead.
 
 mod keys;
+mod unsettled;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -154,6 +155,7 @@ fn records_and_keys_match_golden_bytes() {
     check_files(&mut golden);
     check_wire(&mut golden);
     keys::check(&mut golden);
+    unsettled::check(&mut golden);
     let files = fs::read_dir(golden_dir()).expect("the folder of golden files");
     let files: BTreeSet<String> = files
         .map(|file| file.expect("a file").file_name().to_string_lossy().into_owned())

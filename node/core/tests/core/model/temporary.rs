@@ -68,8 +68,16 @@ struct Request {
     kind: Kind,
     submitted_at: u32,
     approvers: BTreeSet<&'static str>,
-    /// The permanent value when it was last published.
-    replaced: Option<usize>,
+}
+
+/// A publication that has not ended.
+#[derive(Clone, Copy, Debug)]
+struct Layer {
+    /// Its position in `State::ids`.
+    at: usize,
+    request: usize,
+    /// `None` if it is permanent.
+    ends_at: Option<u32>,
 }
 
 /// The expected state. Request `n` proposes the value `n`.
@@ -78,11 +86,10 @@ struct Oracle {
     now: u32,
     is_frozen: bool,
     requests: Vec<Request>,
-    permanent: Option<usize>,
-    /// The request whose publication is live.
-    live: Option<usize>,
-    /// When the live value ends, if it is temporary.
-    ends_at: Option<u32>,
+    /// The last one is live.
+    layers: Vec<Layer>,
+    /// From cluster version 5, a later change only covers a temporary one. Before, it replaces it.
+    temporary_values_return: bool,
 }
 
 fn value_of(n: usize) -> ConfigValue {
@@ -90,18 +97,31 @@ fn value_of(n: usize) -> ConfigValue {
 }
 
 impl Oracle {
-    fn on_published(&mut self, action: Action, version: &Version) -> Result<(), &'static str> {
+    /// When the live value ends, if it is temporary.
+    fn ends_at(&self) -> Option<u32> {
+        self.layers.last()?.ends_at
+    }
+
+    /// The value that returns when the live one ends.
+    fn value_beneath(&self) -> Option<ConfigValue> {
+        self.layers.iter().nth_back(1).map(|layer| value_of(layer.request))
+    }
+
+    fn on_published(&mut self, action: Action, at: usize, version: &Version) -> Result<(), &'static str> {
         let n = (0..self.requests.len()).find(|n| version.value == Some(value_of(*n)));
         let n = n.ok_or("nobody requested the value")?;
-        let request = &mut self.requests[n];
+        let request = &self.requests[n];
         let (terms, is_activation) = (request.kind.terms(), matches!(action, Action::Activate(..)));
         let passes_freeze = terms.urgent && request.approvers.contains("ruth");
-        request.replaced = self.permanent;
-        self.live = Some(n);
-        self.ends_at = terms.expires_after.map(|_| self.now + 1);
-        if self.ends_at.is_none() {
-            self.permanent = Some(n);
+        if !self.temporary_values_return {
+            self.layers.retain(|layer| layer.ends_at.is_none());
         }
+        let ends_at = terms.expires_after.map(|_| self.now + 1);
+        self.layers.push(Layer {
+            at,
+            request: n,
+            ends_at,
+        });
         let is_available = self.now < request.submitted_at + LAST_SECOND;
         first_broken(&[
             (
@@ -118,17 +138,16 @@ impl Oracle {
         ])
     }
 
-    fn on_restored(&mut self, action: Action, version: &Version) -> Result<(), &'static str> {
-        let request = &self.requests[self.live.take().ok_or("nothing was left to take back")?];
-        let is_due = self.ends_at.take().is_some_and(|end| end <= self.now);
-        self.permanent = request.replaced;
+    fn on_restored(&mut self, action: Action, at: usize, version: &Version) -> Result<(), &'static str> {
+        let expected = self.value_beneath();
+        let ended = self.layers.pop().ok_or("nothing was left to take back")?;
+        let request = &self.requests[ended.request];
+        let is_due = ended.ends_at.is_some_and(|end| end <= self.now);
         first_broken(&[
+            (ended.at == at, "a later change stands"),
             (request.kind != Kind::Urgent, "nobody approved an undo"),
             (is_due || !matches!(action, Action::Trigger(_)), "it expired early"),
-            (
-                version.value == self.permanent.map(value_of),
-                "it is not the permanent value",
-            ),
+            (version.value == expected, "it is not the value beneath"),
         ])
     }
 }
@@ -251,7 +270,6 @@ impl State {
                     kind,
                     submitted_at: oracle.now,
                     approvers: BTreeSet::new(),
-                    replaced: None,
                 });
             }
             Action::Review(at, who, Decision::Approve) => {
@@ -264,34 +282,48 @@ impl State {
         let is_undo =
             |it: &Change| matches!(it, Change::AppendAudit(event) if event.action == AuditAction::ConfigRolledBack);
         for version in changes.iter().filter_map(version_of) {
+            let id = version.request_id.as_ref().expect("a request").as_str();
+            let at = next
+                .ids
+                .iter()
+                .position(|(known, _)| known == id)
+                .expect("a known request");
             let judged = if changes.iter().any(is_undo) {
-                oracle.on_restored(action, version)
+                oracle.on_restored(action, at, version)
             } else {
-                oracle.on_published(action, version)
+                oracle.on_published(action, at, version)
             };
             assert_eq!(judged, Ok(()), "{:?}", next.path);
-            let end = oracle.ends_at.map(|end| seconds(end.into()));
+            let end = oracle.ends_at().map(|end| seconds(end.into()));
             assert_eq!(version.expires_at(), end, "{:?}", next.path);
         }
         next.world.state.commit(changes);
+        next.forget_covered_endings();
         Some(next)
+    }
+
+    /// A covered temporary change ends without writing a version.
+    fn forget_covered_endings(&mut self) {
+        let top = self.oracle.layers.pop();
+        self.oracle.layers.retain(|layer| {
+            let request = self.world.request(&self.ids[layer.at].0).expect("a request");
+            layer.ends_at.is_none() || request.undone.is_none()
+        });
+        self.oracle.layers.extend(top);
     }
 
     /// Asserts that the leader takes a live temporary value back at its end, or else records why it cannot.
     fn assert_temporary_value_ends(&self) {
-        let Some(end) = self.oracle.ends_at else { return };
-        let live = self
-            .world
-            .live_version("/payments", "rate")
-            .and_then(|it| it.request_id);
-        let (id, second) = (live.expect("a published request"), end.max(self.oracle.now));
+        let Some(end) = self.oracle.ends_at() else { return };
+        let live = self.oracle.layers.last().expect("a live value");
+        let (id, second) = (&self.ids[live.at].0, end.max(self.oracle.now));
         let expiry = self.changes(trigger(id.as_str(), None), second);
         let restored: Vec<_> = expiry
             .iter()
             .filter_map(version_of)
             .map(|it| it.value.clone())
             .collect();
-        assert_eq!(restored, [self.oracle.permanent.map(value_of)], "{:?}", self.path);
+        assert_eq!(restored, [self.oracle.value_beneath()], "{:?}", self.path);
         let refused = self.changes(trigger(id.as_str(), Some("invalid")), second);
         let is_failure = |it: &Change| matches!(it, Change::PutRequest(request) if request.failure().is_some());
         assert!(refused.iter().any(is_failure), "{:?}", self.path);
@@ -307,14 +339,23 @@ impl State {
 
 #[test]
 fn every_served_value_was_approved_and_every_temporary_one_ends() {
+    for version in [4, 5] {
+        explore(version);
+    }
+}
+
+fn explore(version: u16) {
     let mut world = World::new();
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
+    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: version });
     world.apply(raise).expect("a supported version");
     world.apply(put_payments(None)).expect("a namespace");
     world.log.clear();
     let mut frontier = vec![State {
         world,
-        oracle: Oracle::default(),
+        oracle: Oracle {
+            temporary_values_return: version >= 5,
+            ..Oracle::default()
+        },
         ids: Vec::new(),
         path: Vec::new(),
     }];
@@ -324,8 +365,9 @@ fn every_served_value_was_approved_and_every_temporary_one_ends() {
             for next in state.actions().into_iter().filter_map(|action| state.after(action)) {
                 if seen.insert(next.fingerprint()) {
                     next.assert_temporary_value_ends();
-                    temporary += usize::from(next.oracle.ends_at.is_some() && next.oracle.permanent.is_some());
-                    during_freeze += usize::from(state.oracle.is_frozen && next.oracle.ends_at > state.oracle.ends_at);
+                    temporary += usize::from(next.oracle.ends_at().is_some() && next.oracle.value_beneath().is_some());
+                    during_freeze +=
+                        usize::from(state.oracle.is_frozen && next.oracle.ends_at() > state.oracle.ends_at());
                     frontier.push(next);
                 }
             }

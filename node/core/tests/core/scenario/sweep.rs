@@ -1,11 +1,8 @@
-//! Builds a scenario's commands for erasures and for the rollouts that hold values, and finds what a sweep has left.
+//! Builds a scenario's commands for erasures, and finds what a sweep has left.
 
-use confman_core::proposal::{
-    AuthenticatedReview, Command, DecideErasure, MoveRollout, Review, ReviewRequest, RolloutStep,
-};
-use confman_core::rollout::Batch;
+use confman_core::proposal::{AuthenticatedReview, Command, DecideErasure, Review, ReviewRequest};
 use confman_core::sweep::{ErasureTarget, Row};
-use confman_testing::builders::{action_name, caller, key, path, request_id};
+use confman_testing::builders::{action_name, caller, key, request_id};
 use confman_testing::sweeps::erasure_command;
 use confman_testing::world::World;
 use serde_json::json;
@@ -29,20 +26,6 @@ impl Step<'_> {
                     verdict: None,
                 },
             }),
-            "starts" | "advances" => {
-                let namespace = world.namespace(self.target).expect("a namespace");
-                let rollout = namespace.active_rollout().expect("a rollout");
-                let batch = (verb == "starts").then(|| Batch {
-                    revision: rollout.revision,
-                    changes: rollout.changes.iter().map(|it| it.index).collect(),
-                });
-                Command::MoveRollout(MoveRollout {
-                    namespace: path(self.target),
-                    revision: rollout.revision,
-                    step: batch.as_ref().map_or(RolloutStep::Advance, |_| RolloutStep::Start),
-                    batch,
-                })
-            }
             _ => return None,
         })
     }

@@ -167,13 +167,19 @@ fn checked(world: &mut World, sweep: impl FnOnce(&mut World) -> &'static str) ->
 
 #[test]
 fn sweeps_change_no_served_value_or_digest_and_leave_no_copy() {
+    for version in [4, 5] {
+        sweep_histories(version);
+    }
+}
+
+fn sweep_histories(version: u16) {
     let (mut runner, mut seen) = (TestRunner::deterministic(), BTreeSet::new());
     for round in 0..32_usize {
         let history = any_history().new_tree(&mut runner).expect("a history").current();
         let has_retention = round.is_multiple_of(2);
         let world = play_with(&history, |world, step| {
             if step == 0 {
-                let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
+                let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: version });
                 world.apply(raise).expect("a supported version");
                 if has_retention {
                     opt_in_to_retention(world);

@@ -1,0 +1,84 @@
+//! Samples of the fields that cluster version 5 stores for unsettled changes.
+
+use std::sync::Arc;
+
+use confman_core::digest::Digest;
+use confman_core::namespace::ConfigNamespace;
+use confman_core::principal::{Actor, Principal};
+use confman_core::proposal::{Command, DecideRollout, RolloutDecision, UndoWrite};
+use confman_core::rollout::{HeldChange, HeldState, TemporaryKind};
+use confman_core::verdict::Verdict;
+use confman_store_samples::{
+    audit_event, cluster_record, key, namespace_with_rollout, path, proposal, request_id, version,
+};
+use serde_json::json;
+
+use super::Golden;
+
+const PAYMENTS: &str = "/teams/payments";
+
+pub(super) fn check(golden: &mut Golden) {
+    let mut cluster = cluster_record();
+    cluster.layers_since = Some(70);
+    golden.check("layers", &cluster);
+    // Version 0 stands for a key that did not exist, and must not be read as an absent field.
+    for number in [0, 3] {
+        let mut restored = version(PAYMENTS, "MAX_RETRIES", 5, "five");
+        restored.restores = Some(number);
+        golden.check(&format!("restores-{number}"), &restored);
+        let mut event = audit_event(PAYMENTS, 21, 1);
+        event.change.as_mut().expect("a change").rests_on = Some(number);
+        golden.check(&format!("rests-on-{number}"), &event);
+    }
+    golden.check("ledger", &namespace_with_ledger());
+    golden.check("abort-request", &proposal(named_abort()));
+    golden.check("undo-with-conflicts", &proposal(undo_with_conflicts()));
+}
+
+fn namespace_with_ledger() -> ConfigNamespace {
+    let mut namespace = namespace_with_rollout();
+    let rollout = Arc::make_mut(namespace.rollout.as_mut().expect("a rollout"));
+    rollout.covered.push(HeldChange {
+        state: HeldState::Failed("the canary crashes".to_owned()),
+        temporary: Some(TemporaryKind::Expiring),
+        bases: [(key("limit"), 1)].into(),
+        needs: [(key("limit"), 3)].into(),
+        hidden_by: [6].into(),
+        failed_at: Some(5),
+        ..HeldChange::new(path(PAYMENTS), 4)
+    });
+    let activation = HeldChange {
+        temporary: Some(TemporaryKind::Activation),
+        kept_by: rollout.attempt.clone().map(Box::new),
+        ..HeldChange::new(path(PAYMENTS), 11)
+    };
+    rollout.changes.push(activation);
+    rollout.promotion.as_mut().expect("a promotion").login = Some(Actor::new(Principal::user("bob")));
+    namespace
+}
+
+fn named_abort() -> Command {
+    Command::DecideRollout(DecideRollout {
+        actor: Actor::new(Principal::user("bob")),
+        namespace: path(PAYMENTS),
+        decision: RolloutDecision::Abort,
+        revision: None,
+        comment: None,
+        request_id: Some(request_id("pr-9")),
+        batch: None,
+    })
+}
+
+fn undo_with_conflicts() -> Command {
+    let views = json!({"fingerprint": Digest::of(b"views"), "read": {"rollouts": [PAYMENTS]}, "conflicts": [PAYMENTS]});
+    Command::UndoWrite(UndoWrite {
+        namespace: path(PAYMENTS),
+        key: key("limit"),
+        version: 3,
+        cause: "the canary crashes".to_owned(),
+        verdict: Some(Verdict {
+            views: Some(serde_json::from_value(views).expect("validated views")),
+            ..Verdict::default()
+        }),
+    })
+}
