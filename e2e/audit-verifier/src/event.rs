@@ -11,6 +11,7 @@ use super::terms::Terms;
 use super::vocabulary;
 
 pub(super) const NODES: &str = "user:system:confman-node";
+pub(super) const OPERATOR: &str = "user:system:confman-courier";
 
 pub(super) enum Line {
     Begin { cluster_id: String, filtered: bool },
@@ -54,6 +55,8 @@ pub(super) struct Change {
     pub(super) new_version: Option<u64>,
     pub(super) previous_digest: Option<String>,
     pub(super) new_digest: Option<String>,
+    /// Set if the event looks past changes that have ended or are unsettled.
+    pub(super) rests_on: Option<u64>,
 }
 
 pub(super) struct Workflow {
@@ -126,8 +129,23 @@ impl Event {
     /// Whether the nodes close an expired request that has nothing left to restore. An export has no `detail`, and only
     /// the first words tell this from their other comments.
     pub(super) fn closes_expired_request(&self) -> bool {
+        self.is_remark("expired at ")
+    }
+
+    /// Whether the nodes close a temporary change that has nothing to restore, at its time or because someone ended it.
+    pub(super) fn closes_temporary_change(&self) -> bool {
+        self.closes_expired_request() || self.is_remark("ended early by ")
+    }
+
+    /// Whether this is a comment by the nodes with these first words.
+    pub(super) fn is_remark(&self, start: &str) -> bool {
         let comment = self.comment.as_deref().unwrap_or_default();
-        self.action == "request.commented" && self.principal == NODES && comment.starts_with("expired at ")
+        self.action == "request.commented" && self.principal == NODES && comment.starts_with(start)
+    }
+
+    /// Whether it takes back a request or a direct write. An instant rollback has the same action, and is a new change.
+    pub(super) fn ends_change(&self) -> bool {
+        self.action == "config.rolled-back" && (self.workflow.is_some() || self.principal == OPERATOR)
     }
 
     fn from_json(mut line: Value) -> Result<Self, String> {
@@ -168,6 +186,7 @@ impl Change {
             new_version: change.optional_number("newVersion")?,
             previous_digest: change.optional_text("previousDigest")?,
             new_digest: change.optional_text("newDigest")?,
+            rests_on: change.optional_number("restsOn")?,
         })
     }
 }

@@ -183,7 +183,7 @@ impl Verifier {
     fn check_rules(&mut self, event: &Event) {
         if self.uncertainty.affects(event) {
             self.uncertainty.add(event, self.rules.unfinished_request());
-            self.rules.on_skipped_event();
+            self.rules.on_unknown_event(event);
             self.report.only_hashed += 1;
             return;
         }

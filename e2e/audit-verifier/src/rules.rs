@@ -107,6 +107,7 @@ impl Rules {
     pub(super) fn on_begin(&mut self, cluster_id: String, filtered: bool) {
         self.cluster_id = Some(cluster_id);
         self.filtered = filtered || self.expects_erased_stubs;
+        self.versions.filtered = self.filtered;
     }
 
     pub(super) fn on_hidden_event(&mut self, index: u64) {
@@ -115,8 +116,13 @@ impl Rules {
         self.on_skipped_event();
     }
 
+    pub(super) fn on_unknown_event(&mut self, event: &Event) {
+        self.versions.record_unreadable(event);
+        self.on_skipped_event();
+    }
+
     /// Forgets the change set or undo in progress, because it may continue in events that the rules skip.
-    pub(super) fn on_skipped_event(&mut self) {
+    fn on_skipped_event(&mut self) {
         self.undos.on_hidden_event();
         self.set = None;
     }
@@ -165,6 +171,9 @@ impl Rules {
             ("config.unreviewed", _) | (_, None) => {
                 let is_value = event.key.is_some() && event.change.new_version.is_some();
                 self.unreviewed += u64::from(is_value);
+                if self.versions.undoes_direct_write(event) == Some(false) {
+                    violations.push("does not restore what a direct write replaced".to_owned());
+                }
             }
             // A draft changes no live value.
             (action, Some(_)) if action.starts_with("draft.") => {}

@@ -2,17 +2,18 @@
 //! most once, within the window, and with no newer version of its keys.
 //!
 //! An expiring request needs no window: the nodes undo it at or after its end, and a person may do so earlier. That undo
-//! leaves out the keys that have a newer version. No undo restores a temporary value.
+//! leaves out the keys that have a newer version.
+//!
+//! With `restsOn`, versions whose change has ended do not count, and a temporary value that has not ended returns. Without
+//! it, no undo restores a temporary value.
 
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::event::{Event, NODES, Workflow};
+use super::event::{Event, NODES, OPERATOR, Workflow};
 use super::terms::Terms;
 use super::versions::Versions;
-
-const OPERATOR: &str = "user:system:confman-courier";
 
 /// A published request with an undo window or an expiry.
 struct UndoableRequest {
@@ -29,6 +30,25 @@ struct PublishedKey {
     is_deletion: bool,
 }
 
+impl PublishedKey {
+    fn is_on_top(&self, undo: &Event, key: &str, versions: &Versions) -> bool {
+        let last = undo.change.new_version.unwrap_or(0).saturating_sub(1);
+        if undo.change.rests_on.is_none() {
+            return last == self.version;
+        }
+        let top = versions.layer(&undo.namespace, key, last);
+        top.is_none_or(|top| top == self.version)
+    }
+
+    fn is_restored_by(&self, undo: &Event, key: &str, versions: &Versions) -> bool {
+        if undo.change.rests_on.is_some() {
+            return versions.restores_next_layer(undo, key, self.version) != Some(false);
+        }
+        let before = versions.permanent(&undo.namespace, key, self.version.saturating_sub(1));
+        before.is_none_or(|before| before.digest == undo.change.new_digest)
+    }
+}
+
 impl UndoableRequest {
     /// The end of its temporary values, or else of its undo window.
     fn end(&self) -> Option<Timestamp> {
@@ -38,7 +58,10 @@ impl UndoableRequest {
 
     fn forget_replaced_keys(&mut self, versions: &Versions) {
         let namespace = &self.namespace;
-        self.keys.retain(|key, it| versions.last(namespace, key) == it.version);
+        self.keys.retain(|key, written| {
+            let last = versions.last(namespace, key);
+            versions.layer(namespace, key, last) == Some(written.version)
+        });
     }
 }
 
@@ -79,7 +102,7 @@ impl UndoTracker {
         published.keys.insert(key.clone(), written);
     }
 
-    /// Checks the comment with which the nodes close an expired request that has nothing left to restore.
+    /// Checks the comment with which the nodes close a temporary change that has nothing left to restore.
     pub(super) fn on_commented(
         &mut self,
         event: &Event,
@@ -88,7 +111,7 @@ impl UndoTracker {
         violations: &mut Vec<String>,
     ) {
         let id = &workflow.request_id;
-        let Some(published) = self.published.get_mut(id).filter(|_| event.closes_expired_request()) else {
+        let Some(published) = self.published.get_mut(id).filter(|_| event.closes_temporary_change()) else {
             return;
         };
         published.forget_replaced_keys(versions);
@@ -96,7 +119,7 @@ impl UndoTracker {
         if published.keys.values().any(|it| !it.is_deletion) {
             violations.push(format!("closes request {id} while its temporary values are live"));
         }
-        if event.time() < published.end() {
+        if event.closes_expired_request() && event.time() < published.end() {
             violations.push(format!("closes request {id} before it expires"));
         }
         published.keys.clear();
@@ -145,7 +168,6 @@ impl UndoTracker {
             published.forget_replaced_keys(versions);
         }
         let is_before_end = event.time().zip(published.end()).is_some_and(|(time, end)| time < end);
-        let before = versions.permanent(&published.namespace, &key, written.version.saturating_sub(1));
         let rules = [
             (
                 published.digest == workflow.digest && published.namespace == event.namespace,
@@ -157,11 +179,11 @@ impl UndoTracker {
                 "by the nodes, before it expires",
             ),
             (
-                event.change.new_version == written.version.checked_add(1),
+                written.is_on_top(event, &key, versions),
                 "after a later version of the key",
             ),
             (
-                before.is_none_or(|it| it.digest == event.change.new_digest),
+                written.is_restored_by(event, &key, versions),
                 "with another value than the one it replaced",
             ),
             (

@@ -1,6 +1,8 @@
 //! The verifier must accept expiries, activations and requests that follow later versions, and reject forged ones even
 //! if the chain was rebuilt.
 
+mod layers;
+
 use confman_core::ids::{Period, StandbyName};
 use confman_core::proposal::{ActivateStandby, Command, PublishHeld, RaiseClusterVersion};
 use confman_core::publish_request::{Decision, RequestSpec, Terms};

@@ -7,7 +7,7 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::publish_request::RequestState;
 use confman_testing::acts::any_history;
 use confman_testing::git_history::{GitWorld, any_git_history};
-use confman_testing::history::play;
+use confman_testing::history::play_at;
 use confman_testing::world::World;
 use proptest::strategy::{Strategy, ValueTree as _};
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
@@ -28,11 +28,20 @@ fn seeded<S: Strategy>(strategy: &S, number: u64) -> S::Value {
 
 /// Plays the history for the seed `number`. Every eighth one has pull requests and approver rules.
 fn play_seeded(number: u64) -> World {
+    let version = match number % 5 {
+        3 => 4,
+        4 => 5,
+        _ => 1,
+    };
     if !number.is_multiple_of(8) {
-        return play(&seeded(&any_history(), number));
+        return play_at(&seeded(&any_history(), number), version);
     }
     let (policy, actions) = seeded(&any_git_history(), number);
     let mut git = GitWorld::new(policy);
+    if version >= 4 {
+        git.raise_version();
+        git.world.raise_version(version);
+    }
     for action in actions {
         git.perform(action);
     }
