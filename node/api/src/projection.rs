@@ -143,6 +143,9 @@ pub struct Publication {
     /// Whether it goes ahead of other changes, and soaks only briefly.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_urgent: bool,
+    /// Whether it activates a standby change, which the operator never takes back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_activation: bool,
     /// Whether an ancestor's rollout still keeps it out of the projection.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub waits_for_ancestor: bool,

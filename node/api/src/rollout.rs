@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use confman_core::digest::Digest;
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, StandbyName, Timestamp};
 pub use confman_core::proposal::{MoveRollout, RolloutOutcome, RolloutResult, RolloutStep};
 pub use confman_core::rollout::{SelectedPod, direct_write_index};
 use garde::Validate;
@@ -29,6 +29,13 @@ pub struct RolloutView {
     pub stages: Vec<String>,
     /// The changes that have not finished their bake, oldest first.
     pub changes: Vec<RolloutChangeView>,
+    /// The unfinished changes whose keys all have a temporary value. They return to `changes` when that ends.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub covered: Vec<RolloutChangeView>,
+    /// In the response to a decision, the changes that it has moved: request IDs, or `write-INDEX`. Absent while a second
+    /// person is needed, and before cluster version 5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub decided: Vec<String>,
     /// The stage or bake that is running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempt: Option<AttemptView>,
@@ -64,14 +71,30 @@ pub struct RolloutChangeView {
     /// Name of its `PublishRequest` object, if it has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request_name: Option<String>,
+    /// True if it activates a standby change. No abort or failure takes it from the applications that have it.
+    #[serde(default)]
+    pub is_activation: bool,
+    /// Name of the standby change that it activates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub standby: Option<StandbyName>,
     /// Its first 10 keys.
     #[schema(value_type = Vec<String>)]
     pub keys: Vec<ConfigKey>,
     /// Which applications get it.
     pub state: RolloutChangeState,
-    /// Why it has failed, or which ancestor's rollout it waits for.
+    /// Why it has failed, or what it waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,
+}
+
+impl RolloutChangeView {
+    /// What names this change in a decision: its request's ID, or `write-INDEX`.
+    pub fn id(&self) -> Option<RequestId> {
+        self.request_id
+            .clone()
+            .or_else(|| confman_core::rollout::direct_write_id(self.index))
+    }
 }
 
 /// Which applications get a change.
@@ -83,7 +106,7 @@ pub enum RolloutChangeState {
     RollingOut,
     /// All of them. It can still fail or be aborted.
     Baking,
-    /// None: it has failed or was aborted, and is still published.
+    /// None: it has failed or was aborted, and is still published. An activation stays with those that it has reached.
     Failed,
     /// A value from a newer node. Only clients produce it.
     Unknown,
@@ -165,10 +188,15 @@ pub struct RolloutReaderView {
 pub struct RolloutDecisionBody {
     /// What to do.
     pub action: RolloutAction,
-    /// With `promote`: skip all remaining stages. It takes two people.
+    /// The change to act on: its request's ID, or `write-INDEX`. Needs cluster version 5. Default: those that have come
+    /// furthest or, for a retry, the failed ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub request: Option<RequestId>,
+    /// With `promote` or `retry`: skip all remaining stages. It takes two people.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub full: bool,
-    /// With `promote`: roll out the changes that have failed or were aborted.
+    /// With `promote`: the same as the action `retry`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub retry: bool,
     /// The `revision` that you saw. The decision is rejected if the rollout has moved since.
@@ -185,8 +213,10 @@ pub struct RolloutDecisionBody {
 pub enum RolloutAction {
     /// Move on to the next stage.
     Promote,
-    /// Return all applications to the last good values. The changes stay published.
+    /// Take the changes from all applications. They stay published. An activation is never aborted.
     Abort,
+    /// Roll out changes that have failed or were aborted.
+    Retry,
 }
 
 /// What the operator needs to move a rollout.
@@ -201,6 +231,9 @@ pub struct RolloutState {
     pub content_revision: u64,
     /// True if [`RolloutStep::Start`] has something to start.
     pub can_start: bool,
+    /// True if that is an activation, which nothing may delay.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub starts_activation: bool,
     /// How to undo the running changes that allow an automatic undo, newest first.
     pub undos: Vec<AutomaticUndo>,
 }

@@ -33,6 +33,10 @@ pub struct TemporaryView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub activates: Option<RequestId>,
+    /// For an activation: whether a reader has its values, or can still get them. For a standby change that is read or
+    /// listed: whether that holds for any activation of its name in its namespace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_active: Option<bool>,
     /// Why the standby change cannot be activated, or the expired change cannot be taken back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
@@ -48,6 +52,7 @@ impl TemporaryView {
             available_until: request.available_until(),
             activation: request.last_activation().cloned(),
             activates: request.activates().cloned(),
+            is_active: request.activates().map(|_| request.awaits_expiry()),
             failure: request.failure().map(str::to_owned),
         })
     }
@@ -62,7 +67,7 @@ pub struct ActivationBody {
     #[serde(rename = "for", default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "30m")]
     pub duration: Option<Period>,
-    /// Ends the last activation now, instead.
+    /// Ends every activation of this name in the namespace now, instead. Sent to an activation, it ends only that one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub end: bool,
     /// The reason, for the audit log: at most 2 KiB.

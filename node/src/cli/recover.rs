@@ -206,5 +206,11 @@ fn report_rebuilt(args: &NewClusterArgs, rebuilt: &RebuildSummary) -> anyhow::Re
         rebuilt.at_index,
         rebuilt.node_id
     )?;
+    for (namespace, name) in &rebuilt.withdrawn_standby {
+        writeln!(
+            out,
+            "standby change {name} in {namespace} was withdrawn: submit it again"
+        )?;
+    }
     Ok(())
 }

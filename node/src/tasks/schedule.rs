@@ -36,7 +36,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// How often the approvals of a request that awaits a publisher are counted although no settings have changed: a change
 /// of values may have brought it under a descendant's rule.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
-/// How often a standby change is checked against the current values and schemas.
+/// How often a standby change is checked against the current values, schemas and rollouts.
 const STANDBY_INTERVAL: Duration = Duration::from_secs(3);
 /// Delay before retrying an expiry that has failed.
 const FAILED_EXPIRY_DELAY: Duration = Duration::from_secs(10);
@@ -83,7 +83,8 @@ struct Schedule {
 }
 
 impl Schedule {
-    /// Refreshes the cache and returns the requests to take back now.
+    /// Refreshes the cache and returns the requests to take back now, in the order of their ends: an expiry may be valid
+    /// only after an earlier one.
     fn expired_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<RequestId>, ReadError> {
         let (mut cached, time, mut due) = (std::mem::take(&mut self.expiring), now(), Vec::new());
         for id in view.list_expiring_request_ids()? {
@@ -95,12 +96,14 @@ impl Schedule {
                 if next <= time {
                     let delay = request.failure().map_or(RETRY_DELAY, |_| FAILED_EXPIRY_DELAY);
                     next = Period::from_secs(u32::try_from(delay.as_secs()).unwrap_or(1)).end_from(time);
-                    due.push(id.clone());
+                    let published = request.steps.last().map(|step| step.position.index);
+                    due.push((request.expires_at(), published, id.clone()));
                 }
             }
             self.expiring.insert(id, next);
         }
-        Ok(due)
+        due.sort();
+        Ok(due.into_iter().map(|(_, _, id)| id).collect())
     }
 
     /// Refreshes the cache and returns the requests to publish now, grouped by namespace, earliest first.
@@ -181,7 +184,7 @@ impl Schedule {
     fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
         let mut requests = validator.state.read(|view| self.due_requests(view))?;
         let expired = validator.state.read(|view| self.expired_requests(view))?;
-        requests.extend(expired.into_iter().map(|id| vec![id]));
+        requests.extend((!expired.is_empty()).then_some(expired));
         if requests.is_empty() {
             requests.push(self.unapproved_requests(validator)?);
         }

@@ -11,6 +11,7 @@ use confman_api::limits;
 use confman_api::problem::Problem;
 use confman_api::projection::Publication;
 use confman_api::publish_request::ObjectView;
+use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
@@ -18,6 +19,7 @@ use confman_core::namespace::effective_workflow;
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::{direct_write_id, waits_for_ancestor};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_schema::SchemaSet;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
@@ -76,6 +78,7 @@ fn find_publications(
     schemas: &SchemaSet,
 ) -> Result<Vec<Publication>, ReadError> {
     let mut by_index = BTreeMap::new();
+    let has_layers = view.has(Feature::UnsettledChanges)?;
     for (layer, namespace) in layers.iter().enumerate() {
         if view.content_revision(namespace)? < *range.start() {
             continue;
@@ -90,6 +93,8 @@ fn find_publications(
         };
         for key in keys {
             let mut before = None;
+            let mut history = History::new(view);
+            let mut undone_writes = Vec::new();
             for age in 0..MAX_VERSIONS {
                 let version = view.list_versions(namespace, &key, before, 1)?.items.pop();
                 let Some(version) = version.filter(|version| version.position.index >= *range.start()) else {
@@ -100,14 +105,17 @@ fn find_publications(
                 }
                 before = Some(version.number);
                 let index = version.position.index;
+                let direct = DirectWrite::find(view, &mut history, &version, &mut undone_writes)?;
                 if range.contains(&index) {
+                    // A later change that has ended replaces nothing.
+                    let is_replaced = age > 0 && !(has_layers && history.top(namespace, &key)?.index == index);
                     let is_withheld = is_withheld_from_projection(&version, schemas);
                     let publication = match by_index.entry(index) {
                         Entry::Occupied(occupied) => occupied.into_mut(),
-                        Entry::Vacant(vacant) => vacant.insert(build_publication(view, version)?),
+                        Entry::Vacant(vacant) => vacant.insert(build_publication(view, version, direct)?),
                     };
-                    publication.is_replaced |= age > 0;
-                    publication.replaced_keys += usize::from(age > 0);
+                    publication.is_replaced |= is_replaced;
+                    publication.replaced_keys += usize::from(is_replaced);
                     publication.withheld_keys += usize::from(is_withheld);
                     publication.projected_keys += usize::from(!is_withheld);
                 }
@@ -134,14 +142,18 @@ fn is_overridden(
     Ok(effective_layer.is_some_and(|effective_layer| effective_layer < layer || (effective_layer > layer && is_final)))
 }
 
-fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Publication, ReadError> {
+fn build_publication(
+    view: &SnapshotView<'_>,
+    version: Version,
+    direct: Option<DirectWrite>,
+) -> Result<Publication, ReadError> {
     let request = version.request_id.as_ref().map(|id| view.request(id));
     let request = request.transpose()?.flatten();
     let index = version.position.index;
     let undone = request.as_ref().and_then(|request| request.undone.as_ref());
     let undone_at = undone.map(|undone| undone.position.index);
     let is_undo = undone_at == Some(index);
-    let direct = DirectWrite::find(view, &version)?;
+    let is_activation = request.as_ref().and_then(PublishRequest::activates).is_some();
     let publication = Publication {
         index,
         namespace: version.namespace,
@@ -153,10 +165,11 @@ fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Public
         replaced_keys: 0,
         waits_for_ancestor: false,
         is_urgent: request.as_ref().is_some_and(PublishRequest::is_urgent),
+        is_activation: is_activation && !is_undo,
         time: Some(version.published_at),
         projected_keys: 0,
         withheld_keys: 0,
-        auto_undo: !is_undo && request.as_ref().is_some_and(|request| request.terms.auto_undo),
+        auto_undo: !is_undo && !is_activation && request.as_ref().is_some_and(|request| request.terms.auto_undo),
         object: request.and_then(|request| request.object).map(|object| ObjectView {
             kubernetes_namespace: object.kubernetes_namespace,
             name: object.name,
@@ -175,25 +188,30 @@ fn build_publication(view: &SnapshotView<'_>, version: Version) -> Result<Public
 }
 
 /// A direct write that the operator may undo, or has undone.
+#[derive(Clone, Copy)]
 struct DirectWrite {
     index: u64,
     is_undone: bool,
 }
 
 impl DirectWrite {
-    /// Finds the write that created `version`, or that it undoes.
-    fn find(view: &SnapshotView<'_>, version: &Version) -> Result<Option<Self>, ReadError> {
-        let neighbour = |number| view.version(&version.namespace, &version.key, number);
+    /// Finds the write that created `version`, or that it undoes. A key's versions must be visited newest first, since
+    /// `undone` collects the log indexes of the writes that they undo.
+    fn find(
+        view: &SnapshotView<'_>,
+        history: &mut History<'_, SnapshotView<'_>>,
+        version: &Version,
+        undone: &mut Vec<u64>,
+    ) -> Result<Option<Self>, ReadError> {
         if version.is_undo_of_direct_write() {
-            return Ok(neighbour(version.number - 1)?.map(|undone| Self {
-                index: undone.position.index,
-                is_undone: true,
-            }));
+            let index = history.at(&version.namespace, &version.key, version.number - 1)?.index;
+            undone.push(index);
+            return Ok((index > 0).then_some(Self { index, is_undone: true }));
         }
         if !version.is_direct_write() {
             return Ok(None);
         }
-        let is_undone = neighbour(version.number + 1)?.is_some_and(|it| it.is_undo_of_direct_write());
+        let is_undone = undone.contains(&version.position.index);
         let workflow = effective_workflow(iter_ancestry(view.namespaces(), &version.namespace));
         let index = version.position.index;
         Ok((is_undone || workflow.auto_undo_window().is_some()).then_some(Self { index, is_undone }))

@@ -1,4 +1,4 @@
-//! Shows a namespace's rollout to HTTP readers, and lets publishers promote or abort it.
+//! Shows a namespace's rollout to HTTP readers, and lets publishers promote, abort or retry its changes.
 
 mod view;
 
@@ -9,6 +9,7 @@ use confman_api::rollout::{RolloutAction, RolloutDecisionBody, RolloutView};
 use confman_api::{limits, target};
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
+use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, DecideRollout, RolloutDecision};
 use confman_core::rollout::governing_rollout;
 use http::{Response, StatusCode};
@@ -58,9 +59,9 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
     body::expect_json(ctx.headers())?;
     let given: RolloutDecisionBody = body::parse_request(&incoming.bytes)?;
     let decision = match given.action {
-        RolloutAction::Promote => RolloutDecision::Promote {
+        RolloutAction::Promote | RolloutAction::Retry => RolloutDecision::Promote {
             is_full: given.full,
-            is_retry: given.retry,
+            is_retry: given.retry || given.action == RolloutAction::Retry,
         },
         RolloutAction::Abort if given.full || given.retry => {
             return Err(Problem::new(ProblemType::InvalidBody, "full and retry are for promote").field("action"));
@@ -73,13 +74,17 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
         decision,
         revision: given.revision,
         comment: given.comment,
-        request_id: None,
+        request_id: given.request,
         batch: None,
     });
     let result = write::propose(app, incoming, command).await?;
     // The decision has taken effect, so ignore a failure to catch up and show the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
-    write::json_response(StatusCode::OK, &public_view(app, ctx, &path).await?, result.index)
+    let mut view = public_view(app, ctx, &path).await?;
+    if let Outcome::RolloutMoved { decided, .. } = result.outcome {
+        view.decided = decided;
+    }
+    write::json_response(StatusCode::OK, &view, result.index)
 }
 
 pub(in crate::http) async fn read_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {

@@ -132,6 +132,9 @@ impl EventDetails {
     fn title(&self) -> &'static str {
         let is_by_leader = self.actor == Principal::nodes().to_string();
         match self.event {
+            WebhookEvent::Rejected if self.state.as_deref() == Some("Withdrawn") => {
+                "A restore or recovery has withdrawn a standby change"
+            }
             WebhookEvent::Rejected if is_by_leader => "A standby or expiring change needs attention",
             WebhookEvent::RolledBack if is_by_leader => "A change has expired",
             WebhookEvent::Published if self.cause.is_some() => "A standby change was activated",

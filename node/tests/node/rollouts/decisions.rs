@@ -4,8 +4,9 @@ use confman_api::problem::ProblemType;
 use confman_api::rollout::RolloutStep;
 use serde_json::{Value, json};
 
-use super::{Staged, assert_refused, roles, set_stages};
+use super::{Staged, assert_refused, fail, roles, set_stages};
 use crate::inheritance::tree::{Tree, assert_rejected, frozen, reviewed};
+use crate::temporary::{activate, with_terms};
 
 fn promote() -> Value {
     json!({"action": "promote"})
@@ -66,10 +67,7 @@ async fn aborted_change_stays_held_until_retried_and_abort_ends_with_bake() {
     staged.finish().await;
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
     assert_eq!(staged.tree.effective(&staged.path, "colour").await, "red");
-    staged
-        .decide("pat", promote())
-        .await
-        .assert_contains("promote with retry");
+    staged.decide("pat", promote()).await.assert_contains("retry them");
 
     let retry = json!({"action": "promote", "retry": true});
     staged.decide("pat", retry).await.assert_status(200);
@@ -140,4 +138,75 @@ async fn widening_or_removing_rollout_needs_approval() {
     assert_eq!(staged.served("colour").await, ["red", "blue"]);
     staged.tree.approve_if_pending(removal).await;
     assert_eq!(staged.served("colour").await, ["red", "red"]);
+}
+
+async fn approve_switch(staged: &Staged) -> Value {
+    let body = with_terms(json!({"payments": false}), json!({"standby": "payments-off"}));
+    staged.tree.submit_and_approve(&staged.path, body).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn abort_and_retry_name_their_change_and_leave_activation_alone() {
+    let staged = Staged::new(reviewed(1)).await;
+    let standby = approve_switch(&staged).await;
+    let harm = staged.start(json!({"colour": "red"})).await;
+    staged.step(RolloutStep::Advance).await;
+    activate(&staged.tree, "pat", &standby, json!({}))
+        .await
+        .assert_status(200);
+    let aborted = staged.decide("pat", json!({"action": "abort"})).await.json();
+    assert_eq!(aborted["decided"], json!([harm["id"]]), "{aborted}");
+    assert_eq!(aborted["changes"][1]["isActivation"], true);
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+
+    staged.step(fail()).await;
+    let retried = staged
+        .decide("pat", json!({"action": "retry", "request": harm["id"]}))
+        .await;
+    assert_eq!(retried.json()["decided"], json!([harm["id"]]), "{}", retried.text);
+    retried.assert_contains("stays with the readers that it has reached");
+    assert_eq!(staged.served("payments").await, [json!(false), Value::Null]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activations_of_withdrawn_standby_change_are_listed_and_ended_by_name() {
+    let staged = Staged::new(reviewed(1)).await;
+    let tree = &staged.tree;
+    let old = approve_switch(&staged).await;
+    for _ in 0..2 {
+        activate(tree, "pat", &old, json!({})).await.assert_status(200);
+    }
+    tree.decide("eve", &old, "withdraw").await.assert_status(200);
+    let new = approve_switch(&staged).await;
+    let path = format!("/publish-requests?state=active&namespace={}", staged.path);
+    let listed = tree.user("pat").get(&path).await.json();
+    assert_eq!(listed["items"].as_array().map(Vec::len), Some(2), "{listed}");
+    assert_eq!(tree.read(&new).await["temporary"]["isActive"], true);
+
+    activate(tree, "eve", &new, json!({"end": true}))
+        .await
+        .assert_status(403);
+    activate(tree, "pat", &new, json!({"end": true}))
+        .await
+        .assert_status(200);
+    assert_eq!(staged.served("payments").await, [Value::Null, Value::Null]);
+    assert_eq!(tree.read(&new).await["temporary"]["isActive"], false);
+    assert_eq!(tree.user("pat").get(&path).await.json()["items"], json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failed_change_beneath_temporary_one_is_listed_as_covered() {
+    let staged = Staged::new(json!({})).await;
+    staged.start(json!({"colour": "red"})).await;
+    staged.step(fail()).await;
+    let failed = staged.state().await.view.changes;
+    let fix = with_terms(
+        json!({"colour": "green"}),
+        json!({"expiresAfter": "1h", "urgent": true}),
+    );
+    let fix = staged.tree.publish_body(&staged.path, fix).await;
+    staged.finish().await;
+    assert_eq!(staged.state().await.view.covered, failed);
+    staged.tree.undo(&fix).await.assert_status(200);
+    assert_eq!(staged.state().await.view.changes, failed);
 }

@@ -8,6 +8,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::rollout::HeldValues;
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
 
 use crate::http::extract::context::storage_problem;
@@ -28,6 +29,7 @@ pub(super) fn leave_out(
         Ok(Err(Problem::new(ProblemType::NotAcceptable, detail)))
     };
     let mut held = served.clone().unwrap_or_default();
+    let mut history = History::new(view);
     for (index, layer) in indexes
         .iter()
         .rev()
@@ -36,27 +38,18 @@ pub(super) fn leave_out(
         for (key, number) in written_at(view, layer, index)? {
             let last = view.entry(layer, &key)?.map(|entry| entry.last_version);
             let current = held.version(layer, &key).or(last).unwrap_or(0);
-            // Undoing a later change writes the failed value again, under a new number.
-            let [failed, current] = [number, current].map(|number| view.version(layer, &key, number));
-            let (failed, current) = (failed?, current?);
-            let is_restored = |it: &confman_core::entry::Version| {
-                let request = it.request_id.as_ref().map(|id| view.request(id)).transpose()?.flatten();
-                let is_undo = it.is_undo_of_direct_write() || request.is_some_and(|it| it.undone.is_some());
-                Ok::<_, ReadError>(is_undo && failed.as_ref().is_some_and(|failed| failed.digest == it.digest))
-            };
-            let has_failed_value = match &current {
-                Some(current) => current.number == number || is_restored(current)?,
-                None => false,
-            };
-            if !has_failed_value {
+            // The end of a later change writes the failed value again, under a new number.
+            if current != number && history.at(layer, &key, current)?.original != number {
                 continue;
             }
-            let previous = match view.version(layer, &key, number - 1)? {
+            // The version before it may be a temporary one that has ended since.
+            let beneath = history.at(layer, &key, number - 1)?.number;
+            let previous = match view.version(layer, &key, beneath)? {
                 Some(previous) if previous.is_erased() => {
                     return refuse(format!("the value that {key} had before was erased"));
                 }
                 Some(previous) => previous.value.map_or(0, |_| previous.number),
-                None if number == 1 => 0,
+                None if beneath == 0 => 0,
                 None => return refuse(format!("retention has dropped the value that {key} had before")),
             };
             held.set_version(layer, key, previous);

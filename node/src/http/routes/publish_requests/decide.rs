@@ -15,7 +15,7 @@ use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
 
 use super::super::write;
-use super::{begin_write, parse_path, view_after_write};
+use super::{activation, begin_write, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
@@ -89,15 +89,34 @@ pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Res
     if end && duration.is_some() {
         return Err(Problem::new(ProblemType::InvalidBody, "give either for or end").field("for"));
     }
-    let command = Command::ActivateStandby(ActivateStandby {
-        actor: incoming.actor.clone(),
-        request_id: request.id,
-        duration,
-        is_end: end,
-        comment,
-        verdict: None,
-    });
-    propose_and_show(app, ctx, incoming, command).await
+    let actor = incoming.actor.clone();
+    let command_for = |request_id: RequestId| {
+        Command::ActivateStandby(ActivateStandby {
+            actor: actor.clone(),
+            request_id,
+            duration,
+            is_end: end,
+            comment: comment.clone(),
+            verdict: None,
+        })
+    };
+    let mut active = if end && request.is_standby() {
+        activation::list_to_end(app, &request).await?
+    } else {
+        Vec::new()
+    };
+    // The newest ends last, so that readers never return to the values of an older one.
+    let last = active.pop().unwrap_or_else(|| request.id.clone());
+    for id in active {
+        let ending = write::propose(app, incoming.clone().without_idempotency(), command_for(id.clone()));
+        // A refusal does not matter if the activation has expired meanwhile.
+        if let Err(problem) = ending.await
+            && activation::list_to_end(app, &request).await?.contains(&id)
+        {
+            return Err(problem);
+        }
+    }
+    propose_and_show(app, ctx, incoming, command_for(last)).await
 }
 
 async fn propose_and_show(

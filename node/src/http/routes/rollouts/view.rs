@@ -1,7 +1,7 @@
 //! Describes a rollout, combining its replicated state with what the nodes have seen readers fetch.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_api::rollout::{
@@ -15,6 +15,7 @@ use confman_core::rollout::{
     Attempt, HeldChange, HeldState, Rollout, direct_write_id, governing_rollout, waits_for_ancestor,
 };
 use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Unsettled, Withheld};
 use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{iter_ancestry, lineage};
@@ -22,6 +23,7 @@ use crate::readers::ReaderRecord;
 use crate::time::now;
 
 const MAX_LISTED_KEYS: usize = 10;
+const KEPT: &str = "stays with the readers that it has reached";
 
 /// Who asks for a rollout.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -62,20 +64,26 @@ pub(super) fn load(
         let timed_end = attempt.timed_end(&rules).filter(|_| audience == Audience::Public);
         attempt_view(attempt, timed_end, &records)
     });
+    let batches = rollout.batches(iter_lineage(&lineage), false);
+    let next = batches.first().filter(|batch| rollout.can_start(batch));
+    let is_next = |change: &HeldChange| next.is_some_and(|batch| batch.contains(&change.index));
     Ok(Some(RolloutState {
         enabled_at: rollout.enabled_at.unwrap_or(0),
         // The rows may be newer than `rollout`, and a change that it lacks would count as delivered.
         content_revision: content_revision.min(state.applied_position().map_or(0, |it| it.index)),
-        can_start: rollout
-            .batches(iter_lineage(&lineage), false)
-            .first()
-            .is_some_and(|batch| rollout.can_start(batch)),
+        can_start: next.is_some(),
+        starts_activation: rollout
+            .changes
+            .iter()
+            .any(|change| change.is_activation() && is_next(change)),
         undos,
         view: RolloutView {
             namespace: path.clone(),
             revision: rollout.revision,
             stages: rules.stages.into_iter().map(|stage| stage.name).collect(),
             changes,
+            covered: covered_views(state, &lineage, rollout)?,
+            decided: Vec::new(),
             attempt,
             blocked: rollout.blocked.clone(),
             promoted_by: rollout.promotion.as_ref().map(|it| it.by.to_string()),
@@ -85,13 +93,90 @@ pub(super) fn load(
     }))
 }
 
+/// Describes the covered changes that return when a temporary change ends.
+fn covered_views(
+    state: &SnapshotView<'_>,
+    lineage: &[Arc<ConfigNamespace>],
+    rollout: &Rollout,
+) -> Result<Vec<RolloutChangeView>, ReadError> {
+    let mut history = History::new(state);
+    let withheld = Withheld::by(lineage.iter().rev());
+    let mut views = Vec::new();
+    for change in &rollout.covered {
+        if change.hidden_by.is_empty() || change.is_activation() {
+            continue;
+        }
+        let mut keys = Vec::new();
+        for key in change.bases.keys() {
+            let layers = history.layers(&change.namespace, key, &withheld)?;
+            if layers
+                .iter()
+                .any(|layer| (change.first_index..=change.index).contains(&layer.index))
+            {
+                keys.push(key.clone());
+            }
+            if keys.len() == MAX_LISTED_KEYS {
+                break;
+            }
+        }
+        if !keys.is_empty() {
+            views.push(RolloutChangeView {
+                keys,
+                ..change_view(state, lineage, rollout, change)?
+            });
+        }
+    }
+    Ok(views)
+}
+
+/// Says what keeps the queued `change` from starting, apart from the running attempt.
+fn explain_wait(lineage: &[Arc<ConfigNamespace>], rollout: &Rollout, change: &HeldChange) -> Option<String> {
+    let own = &lineage.first()?.path;
+    let range = (change.first_index, change.index);
+    if let Some((path, entry)) = waits_for_ancestor(iter_lineage(lineage), &change.namespace, range) {
+        let verb = if entry.has_failed() {
+            "has failed in"
+        } else {
+            "waits for"
+        };
+        return Some(format!("it {verb} the rollout of {path}"));
+    }
+    if change.keys().next().is_none() {
+        return Some("temporary values hide all of its keys; it gets its turn when they end".to_owned());
+    }
+    let queued = rollout
+        .changes
+        .iter()
+        .filter(|other| other.state == HeldState::Queued && other.hidden_by.is_empty());
+    let startable: BTreeSet<_> = queued.map(|other| other.index).collect();
+    if let Some(needed) = rollout.unmet_need(change, &startable) {
+        return Some(format!(
+            "it includes values of an earlier change: {}",
+            Unsettled::in_rollout(own, needed)
+        ));
+    }
+    if !change.hidden_by.is_empty() && !change.is_urgent {
+        return Some(format!(
+            "a temporary value hides one of its keys, so no stage would test it; wait for that to end, or run \
+             `kubectl confman rollout promote {own} --request {}`",
+            change.id()
+        ));
+    }
+    change.kept_by.as_ref().map(|_| format!("it {KEPT}"))
+}
+
 fn change_view(
     state: &SnapshotView<'_>,
     lineage: &[Arc<ConfigNamespace>],
     rollout: &Rollout,
     change: &HeldChange,
 ) -> Result<RolloutChangeView, ReadError> {
-    let request = change.request_id.as_ref().map(|id| state.request(id)).transpose()?;
+    let request = change
+        .request_id
+        .as_ref()
+        .map(|id| state.request(id))
+        .transpose()?
+        .flatten();
     let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.stage.is_none());
     let (change_state, message) = match &change.state {
         HeldState::Running if is_baking => (RolloutChangeState::Baking, None),
@@ -100,25 +185,21 @@ fn change_view(
             Some("its bake waits for an urgent change".to_owned()),
         ),
         HeldState::Running => (RolloutChangeState::RollingOut, None),
+        HeldState::Failed(cause) if change.kept_by.is_some() => (
+            RolloutChangeState::Failed,
+            Some(format!("it {KEPT}, and spreads no further: {cause}")),
+        ),
         HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
-        HeldState::Queued => {
-            let range = (change.first_index, change.index);
-            let ancestor = waits_for_ancestor(iter_lineage(lineage), &change.namespace, range);
-            let message = ancestor.map(|(path, held)| match held.state {
-                HeldState::Failed(_) => format!("it has failed in the rollout of {path}"),
-                HeldState::Queued | HeldState::Running | HeldState::Paused => {
-                    format!("it waits for the rollout of {path}")
-                }
-            });
-            (RolloutChangeState::Queued, message)
-        }
+        HeldState::Queued => (RolloutChangeState::Queued, explain_wait(lineage, rollout, change)),
     };
     Ok(RolloutChangeView {
         index: change.index,
         first_index: Some(change.first_index).filter(|first| *first < change.index),
         namespace: change.namespace.clone(),
         request_id: change.request_id.clone(),
-        request_name: request.flatten().and_then(|it| it.object).map(|it| it.name),
+        is_activation: change.is_activation(),
+        standby: request.as_ref().and_then(|request| request.terms.standby),
+        request_name: request.and_then(|it| it.object).map(|it| it.name),
         keys: change.keys().take(MAX_LISTED_KEYS).cloned().collect(),
         state: change_state,
         message,
@@ -134,7 +215,7 @@ fn automatic_undo(
     let target = if let Some(id) = &change.request_id {
         let request = state
             .request(id)?
-            .filter(|it| it.terms.auto_undo && it.undone.is_none());
+            .filter(|request| request.terms.auto_undo && request.undone.is_none() && request.activates().is_none());
         request.map(|it| (it.id, it.digest))
     } else {
         let is_undoable = effective_workflow(iter_lineage(lineage)).auto_undo_window().is_some()

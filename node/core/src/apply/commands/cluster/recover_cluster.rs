@@ -9,11 +9,14 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::withdraw_open_request;
 use crate::audit::AuditAction;
 use crate::cluster::{ClusterRecord, Recovery, StampKey};
+use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
 use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::proposal::RecoverCluster;
+use crate::publish_request::RequestState;
 use crate::state::{Change, StateView};
+use crate::webhook::WebhookEvent;
 
 /// Audit comment on the withdrawals and stamp keys of a recovery.
 const CLUSTER_RECOVERED: &str = "cluster-recovered";
@@ -80,7 +83,17 @@ fn add_stamp_keys<V: StateView>(
 fn withdraw_open_requests<V: StateView>(context: &Context<'_, V>, journal: &mut Journal) -> ApplyResult<(), V> {
     for id in context.view.open_requests().map_err(ApplyError::Storage)? {
         let mut request = context.load_request(&id)?;
-        withdraw_open_request(context, journal, None, Some(CLUSTER_RECOVERED), &mut request);
+        // Nobody waits for an approved standby change, so its loss would go unnoticed until an incident.
+        if let Some(name) = request.terms.standby
+            && request.state == RequestState::Approved
+            && context.has(Feature::UnsettledChanges)
+        {
+            let comment = format!("{CLUSTER_RECOVERED}: submit the standby change {name} again");
+            withdraw_open_request(context, journal, None, Some(&comment), &mut request);
+            journal.enqueue_webhooks(context, &context.lineage(&request.namespace)?, WebhookEvent::Rejected)?;
+        } else {
+            withdraw_open_request(context, journal, None, Some(CLUSTER_RECOVERED), &mut request);
+        }
     }
     Ok(())
 }
