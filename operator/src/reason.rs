@@ -33,7 +33,8 @@ pub(crate) enum Reason {
     NotProjected, Delivered, PartlyProjected, Untested, CrashLooping, Queued, Baking, Soaking, RollingOut,
     RolloutBlocked, RolloutFailed, Replaced, Undone,
     // Rejections by the nodes that the operator acts on.
-    NewerClusterVersion, NotDelegated, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey, ValidationFailed,
+    NewerClusterVersion, NotDelegated, RolloutRefused, StaleGovernanceStamp, StampKeyExpired, UnknownStampKey,
+    ValidationFailed,
     /// An unknown code, from a node or a stored status. Only parsing creates this variant, so it never duplicates a
     /// named one.
     #[strum(default)]

@@ -224,6 +224,7 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let delay = view.map_or(Some(RESYNC_INTERVAL), |request| {
         requeue::next_delay(request, jiff::Timestamp::now())
     });
+    let delay = result.obstacle().map(|_| requeue::OBSTACLE_INTERVAL).or(delay);
     let requeue = match plan {
         Plan::Wait(..) => Requeue::Backoff,
         Plan::Deleting | Plan::Stall(..) | Plan::Submit(_) | Plan::Relay(_) => {

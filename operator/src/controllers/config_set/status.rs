@@ -194,6 +194,9 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
     let approved = find_condition(request, "Approved");
     let outdated = approved.filter(|approved| approved.reason == Reason::Outdated);
     if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
+        if stalled.reason == Reason::RolloutRefused {
+            return Some(Reason::RolloutRefused.with(describe(stalled)).stalled());
+        }
         let violations = request.status.iter().flat_map(|status| &status.violations);
         let violations: Vec<_> = violations
             .map(|violation| format!("{}: {}", violation.pointer, violation.message))

@@ -6,7 +6,7 @@ use confman_api::warning::Warning;
 use confman_crds::{PublishRequest, RefusedReview, Review, Violation};
 
 use crate::node_client::result_cache::CachedResults;
-use crate::reason::Cause;
+use crate::reason::{Cause, Reason};
 
 /// The input of the planner: a `PublishRequest` and the cluster's view of it.
 #[derive(Clone, Debug)]
@@ -67,4 +67,25 @@ pub(crate) struct RelayResult {
     pub violations: Vec<Violation>,
     /// The warnings that caused a rejection because the workflow denies them, if any.
     pub warnings: Vec<Warning>,
+}
+
+impl RelayResult {
+    /// Describes the unsettled change for which the nodes have refused the submission, or a review of the open request.
+    pub(super) fn obstacle(&self) -> Option<Cause> {
+        let message = match &self.request {
+            None => {
+                &self
+                    .rejection
+                    .as_ref()
+                    .filter(|cause| cause.reason == Reason::RolloutRefused)?
+                    .message
+            }
+            Some(request) if request.state.is_final() => return None,
+            Some(_) => {
+                let mut refused = self.refused_reviews.iter();
+                &refused.find(|review| review.reason == Reason::RolloutRefused)?.message
+            }
+        };
+        Some(Reason::RolloutRefused.with(format!("{message}. The operator keeps trying")))
+    }
 }

@@ -11,6 +11,8 @@ use crate::runtime::backoff::delay_until;
 
 /// Requeue interval for a request that is stalled or awaiting review.
 pub(crate) const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
+/// Requeue interval for a request that has an unsettled change in its way.
+pub(super) const OBSTACLE_INTERVAL: Duration = Duration::from_secs(30);
 /// Poll interval for a request that is held by a freeze with no known end, such as a descendant's. No event or log
 /// entry marks the end of such a freeze.
 const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
@@ -18,6 +20,8 @@ const FROZEN_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 const UNVERIFIED_REQUEUE_INTERVAL: Duration = Duration::from_secs(30);
 /// Poll interval for an available standby change and an overdue expiry, whose failures the leader finds on a timer.
 const TEMPORARY_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
+/// Poll interval for a request whose keys have unsettled changes. If one of those fails, reviewers must be warned soon.
+const UNSETTLED_REQUEUE_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Returns the delay until the request should be reconciled again, or `None` once it can no longer change.
 pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Option<Duration> {
@@ -38,7 +42,11 @@ pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Opt
     let publish_hold = view.review.as_ref().and_then(|review| review.waiting.as_ref());
     let delay =
         publish_hold.and_then(|publish_hold| publish_hold.until.map_or(Some(FROZEN_REQUEUE_INTERVAL), delay_before));
-    let delay = delay.unwrap_or(RESYNC_INTERVAL);
+    let mut delay = delay.unwrap_or(RESYNC_INTERVAL);
+    let has_unsettled = view.review.as_ref().is_some_and(|review| !review.unsettled.is_empty());
+    if has_unsettled && view.state == RequestState::PendingReview {
+        delay = delay.min(UNSETTLED_REQUEUE_INTERVAL);
+    }
     Some(pull_request_delay(view, now).map_or(delay, |poll| poll.min(delay)))
 }
 

@@ -59,11 +59,12 @@ pub(super) fn compute_status(
             );
             Reason::Forbidden.with(message).stalled()
         }
+        (Plan::Submit(_), None, Some(_)) if let Some(obstacle) = result.obstacle() => obstacle.stalled(),
         (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
             copy_from_view(request, &mut next);
             next.refused_reviews.clone_from(&result.refused_reviews);
-            let mut desired = state_conditions(request);
+            let mut desired = state_conditions(request, result.obstacle());
             desired.extend(approvals::pull_request_condition(request));
             desired
         }
@@ -184,7 +185,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
 
 /// Maps the request's state to conditions. Waiting for approval is not `Reconciling`, because tools that wait on that
 /// condition would time out.
-fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
+fn state_conditions(request: &PublishRequestView, obstacle: Option<Cause>) -> Vec<ConditionSpec> {
     let submitted = Reason::Submitted.with("the cluster has it");
     let accepted = submitted.condition("Accepted", "True");
     let last_step = request.steps.last();
@@ -201,7 +202,7 @@ fn state_conditions(request: &PublishRequestView) -> Vec<ConditionSpec> {
     }
     let mut desired = match request.state {
         RequestState::PendingReview | RequestState::Approved => {
-            return vec![accepted, approved_condition(request)];
+            return vec![accepted, approved_condition(request, obstacle)];
         }
         RequestState::Published if let Some(undone) = &request.undone => {
             let message = terms::describe_undo(&undone.by, &undone.at, undone.comment.as_deref());
@@ -307,10 +308,14 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
     })
 }
 
-fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
+fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> ConditionSpec {
     let is_approved = request.state == RequestState::Approved;
     let publish_hold = request.review.as_ref().and_then(|review| review.waiting.as_ref());
     let unmet = approvals::describe_unmet(request);
+    let status = if is_approved { "True" } else { "Unknown" };
+    if let Some(obstacle) = obstacle {
+        return obstacle.condition("Approved", status);
+    }
     let cause = match outdated_message(request) {
         Some(why) => Reason::Outdated.with(format!("{why}. Withdraw it and submit it again")),
         None if is_approved && !unmet.is_empty() => {
@@ -333,7 +338,7 @@ fn approved_condition(request: &PublishRequestView) -> ConditionSpec {
             Reason::WaitingForReviews.with(parts.join("; "))
         }
     };
-    cause.condition("Approved", if is_approved { "True" } else { "Unknown" })
+    cause.condition("Approved", status)
 }
 
 fn published_reason(request: &PublishRequestView) -> Reason {

@@ -84,6 +84,7 @@ pub(super) struct Source<'a> {
     /// The name of its request's object, or else the request's ID; `None` for a direct write.
     pub(super) request: Option<&'a str>,
     pub(super) index: u64,
+    pub(super) is_activation: bool,
 }
 
 impl<'a> Source<'a> {
@@ -94,6 +95,7 @@ impl<'a> Source<'a> {
             namespace: publication.namespace.as_str(),
             request: publication.object.as_ref().map(|it| it.name.as_str()).or(id),
             index: publication.index,
+            is_activation: publication.is_activation,
         }
     }
 
@@ -110,7 +112,13 @@ impl<'a> Source<'a> {
 
 /// Says which changes stay published after a failure, newest first, and how to take them back.
 pub(super) fn explain_no_undo<'a>(sources: impl Iterator<Item = Source<'a>>, own_path: &str) -> String {
-    let sources: Vec<_> = sources.take(MAX_NAMED_SOURCES).collect();
+    let (activations, mut sources): (Vec<_>, Vec<_>) = sources.partition(|source| source.is_activation);
+    if sources.is_empty()
+        && let Some(id) = activations.first().and_then(|source| source.request)
+    {
+        return format!("an activation stays until it expires or a publisher ends it: kubectl confman undo {id}");
+    }
+    sources.truncate(MAX_NAMED_SOURCES);
     let Some(newest) = sources.first() else {
         return "no publish here caused it; an ancestor may have changed final or inherit".to_owned();
     };

@@ -168,6 +168,13 @@ async fn move_rollout(owner: &RolloutOwner<'_>, step: RolloutStep, own: &mut Rea
             let is_starting = step == RolloutStep::Start;
             let is_outdated =
                 current.is_none_or(|it| it.view.revision != command.revision || (is_starting && !it.can_start));
+            if !is_outdated && step == RolloutStep::Retry {
+                // A refused retry is not repeated: after a freeze, it would start at a time that nobody chose.
+                own.retry_annotation = owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned();
+                let event = EventSpec::warning("RetryRefused", format!("Retry {}", owner.path), why);
+                owner.context.publish_event(owner.object, event).await;
+                return Ok(true);
+            }
             if !is_outdated {
                 tracing::warn!(namespace = %owner.path, why, "the nodes refuse a step of a rollout");
                 own.refusal = Some(why);

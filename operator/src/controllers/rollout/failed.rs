@@ -28,12 +28,20 @@ fn find_published<'a>(publications: &'a [Publication], failed: &FailedChange) ->
     found.filter(|it| !it.is_undone)
 }
 
+/// Returns whether the change at log `index` is an activation that has not ended. A failure never leaves one out.
+pub(super) fn is_activation(all: &[Publication], index: i64) -> bool {
+    all.iter()
+        .any(|found| found.is_activation && !found.is_undone && saturating_i64(found.index) == index)
+}
+
 /// Returns the log indexes of the changes to leave out of the content. The content that has failed stays the rollout's
 /// own until something else is published, so that its status keeps describing the failure.
 fn changes_to_hold(owner: &ConfigNamespace, status: &RolloutStatus, all: &[Publication]) -> Vec<i64> {
     if is_retry_requested(owner, status.retry_annotation.as_ref()) {
         return Vec::new();
     }
+    // An activation must go on without the changes that have failed beside it.
+    let has_activation = status.changes.iter().any(|index| is_activation(all, *index));
     let is_held = |failed: &&FailedChange| {
         let is_followed = all.iter().any(|it| saturating_i64(it.index) > failed.content_revision);
         let is_followed = is_followed || status.held.contains(&failed.revision) || !status.deferred.is_empty();
@@ -43,7 +51,9 @@ fn changes_to_hold(owner: &ConfigNamespace, status: &RolloutStatus, all: &[Publi
                 .as_ref()
                 .is_some_and(|id| pending.any(|it| it == id.as_str()))
         };
-        !failed.retrying && is_followed && find_published(all, failed).is_some_and(|it| !awaits_undo(it))
+        !failed.retrying
+            && (is_followed || has_activation)
+            && find_published(all, failed).is_some_and(|it| !awaits_undo(it))
     };
     status.failed.iter().filter(is_held).map(|it| it.revision).collect()
 }
@@ -98,7 +108,7 @@ pub(super) fn forget_resolved(observed: &Observed<'_>, status: &mut RolloutStatu
 }
 
 /// Records the changes in the content if a stage has blamed them.
-pub(super) fn record_failed(status: &mut RolloutStatus) {
+pub(super) fn record_failed(observed: &Observed<'_>, status: &mut RolloutStatus) {
     let Some(stage) = status.stages.iter().find(|it| it.change_blamed && it.failure.is_some()) else {
         return;
     };
@@ -109,6 +119,7 @@ pub(super) fn record_failed(status: &mut RolloutStatus) {
     let revisions: Vec<_> = retried
         .map(|it| it.revision)
         .chain(status.changes.iter().copied())
+        .filter(|index| !is_activation(&observed.publications, *index))
         .collect();
     for revision in revisions {
         let failed = FailedChange {

@@ -30,7 +30,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Ac
     let mut status = target::starting_status(observed, &contents);
     let mut actions = Actions::default();
     let signal = plan_stages(observed, facts, &mut status, &mut actions);
-    failed::record_failed(&mut status);
+    failed::record_failed(observed, &mut status);
     if revert_failed_stages(observed, facts, &contents, &mut status)
         || try_finish_rollout(observed, facts, signal, &mut status, &mut actions)
     {
@@ -132,8 +132,14 @@ fn revert_failed_stages(
     }
     let is_blamed = status.stages.iter().any(|stage| stage.change_blamed);
     let annotation = stage::restart_annotation(status.revision, &last_good.digest, status.retries);
+    let is_activation = |index: &i64| failed::is_activation(&observed.publications, *index);
+    let has_only_activations = !status.changes.is_empty() && status.changes.iter().all(is_activation);
     let mut has_reverted = false;
     for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
+        // An activation stays in the stages that it has reached.
+        if has_only_activations && stage.digest == status.digest {
+            continue;
+        }
         let was_down = stage.workloads.iter().any(|workload| workload.was_down);
         let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
         let has_crashed = stage.workloads.iter().any(|it| it.state == DeliveryState::Failed);

@@ -4,6 +4,7 @@
 //! supplies what they cannot know: which pods to select, and whether those stay healthy. It judges health, checks and
 //! blame by the same rules as the rollout of a projection.
 
+mod activation;
 mod monitor;
 mod pods;
 
@@ -68,6 +69,7 @@ fn source(change: &RolloutChangeView) -> Source<'_> {
         namespace: change.namespace.as_str(),
         request: change.request_name.as_deref().or(id),
         index: change.index,
+        is_activation: change.is_activation,
     }
 }
 
@@ -96,6 +98,8 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
     if own.attempt > 0 && own.attempt == own.failed_attempt {
         let cause = truncate(progress.failure.as_deref().unwrap_or_default(), MAX_MESSAGE_BYTES);
         actions.steps = vec![Step::Move(RolloutStep::Fail { cause })];
+    } else if observed.state.starts_activation {
+        actions.steps.insert(0, Step::Move(RolloutStep::Start));
     } else if observed.retry_annotation.is_some() && observed.retry_annotation != own.retry_annotation.as_ref() {
         actions.steps = vec![Step::Move(RolloutStep::Retry)];
     } else if observed.state.can_start && progress.pending_undos.is_empty() {
@@ -145,7 +149,9 @@ fn follow_nodes(observed: &Observed<'_>, facts: &Facts, progress: &mut WatchProg
     let revision = saturating_i64(view.revision);
     own.refusal.take_if(|_| revision != own.revision || !nodes.can_start);
     (own.revision, own.attempt, own.stage, own.message) = (revision, attempt, stage, None);
-    let pending = view.changes.iter().map(|change| PendingChange {
+    let mut listed: Vec<_> = view.changes.iter().chain(&view.covered).collect();
+    listed.sort_by_key(|change| change.index);
+    let pending = listed.into_iter().map(|change| PendingChange {
         revision: saturating_i64(change.index),
         first_revision: saturating_i64(change.first_index.unwrap_or(change.index)),
         source: source(change).describe(view.namespace.as_str()),
@@ -154,6 +160,10 @@ fn follow_nodes(observed: &Observed<'_>, facts: &Facts, progress: &mut WatchProg
         message: change.message.clone(),
     });
     let before = std::mem::replace(&mut own.changes, pending.collect());
+    // A change returns when the one that replaced it is undone.
+    progress
+        .replaced
+        .retain(|index| own.changes.iter().all(|change| change.revision != *index));
     let is_gone = |it: &&PendingChange| it.failed && !own.changes.iter().any(|now| now.revision == it.revision);
     progress
         .replaced

@@ -231,6 +231,7 @@ impl StagePlanner<'_> {
         let since = parse_time(status.restored_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         since.is_some_and(|since| since < to_duration(self.spec.deadline).max(MIN_COOL_DOWN_TIMEOUT))
             && !self.is_pure_undo()
+            && !self.history().changes().any(|change| change.is_activation)
             && checks::is_baseline_failing(&self.spec.checks, self.facts, actions)
     }
 

@@ -1,5 +1,6 @@
 //! Tests of the rollout and watch state machines against simulated nodes, Kubernetes and Prometheus.
 
+mod activations;
 mod checks;
 mod health;
 mod ordering;

@@ -572,3 +572,33 @@ fn expiry_is_an_error_only_if_it_fails() {
         "{overdue}"
     );
 }
+
+#[test]
+fn approval_behind_unsettled_change_is_explained_and_resent() {
+    let mut observed = observed(
+        &[review("bob", "Approve")],
+        submitted_view(RequestState::PendingReview, &[]),
+    );
+    let RequestLookup::Found(request) = observed.view.clone() else {
+        unreachable!("the request was submitted")
+    };
+    let stored = observed.object.status.as_mut().expect("a status");
+    stored.refused_reviews = vec![to_refused_review(
+        &stored.reviews[0],
+        "RolloutRefused",
+        "pr-7 is temporary",
+    )];
+    let result = RelayResult {
+        request: Some(*request),
+        refused_reviews: stored.refused_reviews.clone(),
+        ..RelayResult::default()
+    };
+    assert_eq!(describe_plan(&observed), "[relay Approve by bob]");
+    let next = status::compute_status(&observed, &plan(&observed), &result, &Time(jiff::Timestamp::UNIX_EPOCH));
+    let conditions = next.expect("a status").conditions;
+    let approved = conditions
+        .iter()
+        .find(|found| found.type_ == "Approved")
+        .expect("a condition");
+    assert_eq!(approved.message, "pr-7 is temporary. The operator keeps trying");
+}

@@ -5,12 +5,12 @@ use std::time::Duration;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::principal::PrincipalKind;
 use confman_api::publish_request::Terms;
-use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutStep};
+use confman_api::rollout::{AttemptView, RolloutReaderView, RolloutStep};
 use confman_api::safeguards::{DEFAULT_BAKE, DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK};
 use confman_crds::{DeliveryState, ReaderProgress, WatchProgress};
 
 use super::pods::{Exposure, Members, UNKNOWN_POD_HINT, is_listed, short_uid};
-use super::{Canary, is_running, source};
+use super::{Canary, activation, source};
 use crate::controllers::rollout::blame::{self, HealthFailure};
 use crate::controllers::rollout::checks;
 use crate::controllers::rollout::facts::{Actions, Pod, PodState, Step, Workload, elapsed_or_start, parse_time};
@@ -61,12 +61,22 @@ pub(super) fn monitor(
         unfetched: Vec::new(),
     };
     monitor.record_fetches();
-    let (pod_signal, judged) = monitor.assess_pods();
+    let (mut pod_signal, judged) = monitor.assess_pods();
     let (canary_signal, canary_failure) = monitor.assess_canaries();
-    let (check_signal, failed_check) = monitor.assess_checks();
+    let is_activation = activation::runs_alone(&members.observed.state.view, attempt);
+    // A metric cannot tell an activation from the outage that it is meant to end.
+    let (check_signal, failed_check) = if is_activation {
+        (HealthSignal::Healthy, None)
+    } else {
+        monitor.assess_checks()
+    };
     let judged: Vec<_> = judged.iter().map(|it| it.as_ref().map_err(Clone::clone)).collect();
     let failure = blame::find_failure(&monitor.progress.workloads, &judged, failed_check);
-    if let Some(failure) = failure.or(canary_failure)
+    let counts = |failure: &HealthFailure| !is_activation || (failure.is_of_pods && failure.other_cause.is_none());
+    if failure.as_ref().is_some_and(|failure| !counts(failure)) {
+        pod_signal = HealthSignal::Healthy;
+    }
+    if let Some(failure) = failure.into_iter().chain(canary_failure).find(counts)
         && monitor.fail(&failure)
     {
         return Soak::default();
@@ -145,6 +155,10 @@ impl Monitor<'_, '_> {
             let is_selected = |pod: &Pod| self.attempt.pods.iter().any(|it| it.uid == pod.uid);
             if let Some(workload) = workload.as_ref().ok().filter(|_| exposure != Exposure::All) {
                 members.record_baseline((status, workload), is_selected, self.own);
+            }
+            if let Ok(workload) = workload {
+                let is_exposed = |pod: &Pod| exposure == Exposure::All || is_selected(pod);
+                activation::update_excluded(members, self.attempt, (&*status, *workload), is_exposed, self.own);
             }
             let has_change = |pod: &Pod| match exposure {
                 Exposure::None => false,
@@ -262,10 +276,8 @@ impl Monitor<'_, '_> {
             self.progress.blocked = Some(format!("{}. The change stays, since {why}", failure.message));
             return false;
         }
-        // A change whose bake waits for an urgent one is not to blame for that one's stages.
-        let is_suspect =
-            |it: &&RolloutChangeView| it.state == RolloutChangeState::RollingOut || self.attempt.stage.is_none();
-        let running = || state.view.changes.iter().filter(|it| is_running(it)).filter(is_suspect);
+        let suspects = activation::suspects(&state.view, self.attempt);
+        let running = || suspects.iter().copied();
         let undos = state
             .undos
             .iter()

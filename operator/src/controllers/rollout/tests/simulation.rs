@@ -150,6 +150,7 @@ impl World {
             replaced_keys: 0,
             waits_for_ancestor: false,
             is_urgent: false,
+            is_activation: false,
             auto_undo: true,
             time: None,
             projected_keys: usize::from(key != SECRET_KEY),
@@ -163,6 +164,13 @@ impl World {
         let index = self.publish(OWN_PATH, key, value);
         self.log.last_mut().expect("it is published").publication.is_urgent = true;
         index
+    }
+
+    pub(super) fn activate(&mut self, key: &'static str, value: &'static str) {
+        self.publish_urgently(key, value);
+        let publication = &mut self.log.last_mut().expect("it is published").publication;
+        publication.is_activation = true;
+        publication.auto_undo = false;
     }
 
     pub(super) fn publish_without_auto_undo(&mut self, key: &'static str, value: &'static str) -> u64 {
@@ -194,6 +202,7 @@ impl World {
         let undo = Publication {
             index: self.live().index + 1,
             is_undo: true,
+            is_activation: false,
             ..publication.clone()
         };
         self.append(undo, key, before.and_then(|before| before.value));
