@@ -3,6 +3,7 @@
 use confman_api::client::RequestFilter;
 use confman_api::ids::{ConfigKey, NamespacePath, Period, RequestId, StandbyName, Timestamp};
 use confman_api::internal::RequestState;
+use confman_api::publish_request::PublishRequestItem;
 use serde::Serialize;
 
 use crate::backend::http_api::get_request;
@@ -11,7 +12,7 @@ use crate::failure::Failure;
 use crate::output::table::{Cell, ERROR, Table, WARNING};
 use crate::text::{comma_separated, excerpt};
 
-/// An approved standby change.
+/// A standby change that is approved, or still active.
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Standby {
@@ -20,11 +21,38 @@ pub(crate) struct Standby {
     pub(crate) namespace: NamespacePath,
     keys: Vec<ConfigKey>,
     longest_activation: Period,
-    available_until: Option<Timestamp>,
+    /// `None` if it can no longer be activated.
+    pub(crate) available_until: Option<Timestamp>,
     /// The last activation, which may have ended.
     activation: Option<RequestId>,
-    active_until: Option<Timestamp>,
+    pub(crate) active_until: Option<Timestamp>,
     failure: Option<String>,
+    /// False with nodes before 0.5.0, which do not say what is active.
+    #[serde(skip)]
+    is_activity_known: bool,
+}
+
+impl Standby {
+    /// Describes the standby change that `item` is, or activates.
+    fn from_item(item: PublishRequestItem) -> Option<Self> {
+        let temporary = item.temporary?;
+        Some(Self {
+            name: temporary.standby?,
+            activation: temporary
+                .activates
+                .as_ref()
+                .map(|_| item.id.clone())
+                .or(temporary.activation),
+            id: temporary.activates.unwrap_or(item.id),
+            namespace: item.namespace,
+            keys: item.key.map_or(item.changed_keys, |key| vec![key]),
+            longest_activation: temporary.duration,
+            available_until: temporary.available_until,
+            active_until: temporary.expires_at,
+            failure: temporary.failure,
+            is_activity_known: temporary.is_active.is_some(),
+        })
+    }
 }
 
 /// Lists the standby changes that the caller can read in `namespace` and below, without the details that
@@ -37,24 +65,26 @@ pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath
     };
     let items = collect_pages(async |paging| nodes.client.list_publish_requests(&filter, &paging).await).await;
     let items = items.map_err(|error| nodes.to_failure("list the standby changes", &error))?;
-    let found = items.into_iter().filter_map(|item| {
-        let temporary = item.temporary?;
-        Some(Standby {
-            name: temporary.standby?,
-            id: item.id,
-            namespace: item.namespace,
-            keys: item.key.into_iter().collect(),
-            longest_activation: temporary.duration,
-            available_until: temporary.available_until,
-            activation: temporary.activation,
-            active_until: None,
-            failure: temporary.failure,
-        })
-    });
-    Ok(found.collect())
+    let mut all: Vec<_> = items.into_iter().filter_map(Standby::from_item).collect();
+    let within = filter.namespace.as_ref();
+    let activations = match collect_pages(async |paging| nodes.client.list_activations(within, &paging).await).await {
+        Ok(items) => items,
+        Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => Vec::new(),
+        Err(error) => return Err(nodes.to_failure("list the activations", &error)),
+    };
+    // An activation whose standby change was replaced or withdrawn gets its own row, since it may have other keys.
+    for active in activations.into_iter().filter_map(Standby::from_item) {
+        if let Some(standby) = all.iter_mut().find(|standby| standby.id == active.id) {
+            standby.active_until = standby.active_until.max(active.active_until);
+            standby.failure = active.failure.or(standby.failure.take());
+        } else {
+            all.push(active);
+        }
+    }
+    Ok(all)
 }
 
-/// Like [`list`], with the keys of change sets and the end of each running activation.
+/// Like [`list`], with the keys of change sets. It asks nodes before 0.5.0 for each last activation.
 pub(crate) async fn list_with_details(
     nodes: &NodeConnection,
     namespace: Option<NamespacePath>,
@@ -65,7 +95,7 @@ pub(crate) async fn list_with_details(
             let request = get_request(nodes, standby.id.as_str()).await?;
             standby.keys = request.changes.into_iter().map(|change| change.key).collect();
         }
-        let Some(id) = &standby.activation else {
+        let Some(id) = standby.activation.as_ref().filter(|_| !standby.is_activity_known) else {
             continue;
         };
         let found = nodes.client.get_publish_request(id).await;

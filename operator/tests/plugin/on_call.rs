@@ -49,6 +49,11 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
     assert_shows(&run("activate payments-off --end --context cleo"), 0, &["has ended"]);
     assert_eq!(run("get payments/enabled").0, "true");
 
+    let printed = run("activate payments-off -o json --context cleo").0;
+    let id = printed.split('"').find(|word| word.starts_with("pr-")).expect("an ID");
+    assert_shows(&confirm(&format!("undo {id} --context cleo")), 0, &["has ended"]);
+    assert_eq!(run("get payments/enabled").0, "true");
+
     let frozen = run("freeze payments --until 2h -m sale --context platform");
     assert_shows(&frozen, 0, &["/teams/payments is frozen until"]);
     // Its requester and its approver are the two admins who could lift the freeze.

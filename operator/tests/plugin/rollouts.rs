@@ -37,7 +37,29 @@ async fn publishers_abort_retry_and_promote_rollout() {
     assert_shows(&run(&by_object), 2, &["lists the IDs"]);
 
     let aborted = run("rollout abort payments -m 'errors rise' --context bob");
-    assert_shows(&aborted, 0, &["Failed", "aborted by user:bob: errors rise", "--retry"]);
+    assert_shows(
+        &aborted,
+        0,
+        &["Failed", "aborted by user:bob: errors rise", "rollout retry payments"],
+    );
+    let name = aborted
+        .0
+        .split_whitespace()
+        .skip_while(|word| *word != "Aborted")
+        .nth(1);
+    let name = name.expect("it names the change");
+    let retried = run(&format!("rollout retry /teams/payments --request {name} --context bob"));
+    assert_shows(&retried, 0, &["Retried", name, "stage canary"]);
+    assert_shows(
+        &run("rollout abort payments --request other --context bob"),
+        3,
+        &["other is not in the rollout"],
+    );
+    assert_shows(
+        &run(&format!("rollout abort payments --request {name} --context bob")),
+        0,
+        &["Failed"],
+    );
     assert_shows(
         &run("rollout promote payments --retry --context bob"),
         0,

@@ -22,7 +22,7 @@ pub(crate) struct Activate {
     /// How long the values stay, such as 30m. Default: the longest that was approved.
     #[arg(long = "for", value_name = "DURATION", value_parser = Period::parse, requires = "name")]
     duration: Option<Period>,
-    /// End the activation now.
+    /// End every activation of this name now, even if its standby change was edited or deleted.
     #[arg(long, requires = "name", conflicts_with = "duration")]
     end: bool,
     /// The reason, recorded in the audit log.
@@ -46,10 +46,11 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
             format!("{table}\nActivate one: {KUBECTL_CONFMAN} activate NAME --for DURATION\n")
         });
     };
-    let all = Box::pin(standby::list(&nodes, within.clone())).await?;
+    let mut all = Box::pin(standby::list(&nodes, within.clone())).await?;
+    all.retain(|standby| args.end || standby.available_until.is_some());
     let Standby {
         name, id, namespace, ..
-    } = select(&all, wanted, within.as_ref())?;
+    } = select(&all, wanted, within.as_ref(), args.end)?;
     let body = ActivationBody {
         duration: args.duration,
         end: args.end,
@@ -64,7 +65,13 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         ))
     }))?;
     let message = if args.end {
-        format!("{name} has ended in {namespace}; it can be activated again.\n")
+        let mut available = all.iter().filter(|standby| standby.available_until.is_some());
+        let again = if available.any(|standby| standby.name == *name && standby.namespace == *namespace) {
+            "it can be activated again"
+        } else {
+            "no approved standby change has that name now"
+        };
+        format!("{name} has ended in {namespace}; {again}.\n")
     } else {
         format!(
             "{name} is active in {namespace} until {}.\nTo end it early: {KUBECTL_CONFMAN} activate {} --end --in {}\n",
@@ -77,11 +84,21 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
 }
 
 /// Finds the one standby change with this name or ID. One in `within` itself wins over those below it.
-fn select<'a>(all: &'a [Standby], wanted: &str, within: Option<&NamespacePath>) -> Result<&'a Standby, Failure> {
+fn select<'a>(
+    all: &'a [Standby],
+    wanted: &str,
+    within: Option<&NamespacePath>,
+    is_end: bool,
+) -> Result<&'a Standby, Failure> {
     let is_named = |it: &&Standby| it.name.as_str() == wanted || it.id.as_str() == wanted;
     let mut found: Vec<_> = all.iter().filter(is_named).collect();
     if found.iter().any(|it| Some(&it.namespace) == within) {
         found.retain(|it| Some(&it.namespace) == within);
+    }
+    if is_end && found.iter().any(|standby| standby.active_until.is_some()) {
+        // The nodes end all activations of a name in a namespace, whichever standby change is given.
+        found.retain(|standby| standby.active_until.is_some());
+        found.dedup_by(|one, other| one.namespace == other.namespace);
     }
     match found.as_slice() {
         [only] => Ok(*only),

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, Review};
 use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
@@ -137,9 +138,9 @@ pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(
     let connection = Connection::open(options)?;
     if let Some(name) = input.name
         && let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await?
-        && let Some(body) = body_of(&request)
+        && (body_of(&request).is_some() || (input.decision == Decision::Undo && request.object.is_none()))
     {
-        return Box::pin(erasure::run(options, &nodes, &request, body, &input)).await;
+        return Box::pin(run_on_nodes(options, &nodes, request, &input)).await;
     }
     if input.decision == Decision::Withdraw {
         return Box::pin(withdraw::run(&connection, &input)).await;
@@ -214,16 +215,32 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
         None => http_api::find_only_candidate(&nodes, decision).await?,
     };
     let request = http_api::get_request(&nodes, &name).await?;
+    Box::pin(run_on_nodes(options, &nodes, request, input)).await
+}
+
+/// Sends the decision straight to the nodes: in direct mode, and for a request that has no object.
+async fn run_on_nodes(
+    options: &Options,
+    nodes: &NodeConnection,
+    request: PublishRequestView,
+    input: &DecisionInput<'_>,
+) -> Result<(), Failure> {
+    let (name, decision) = (request.id.to_string(), input.decision);
     if let Some(body) = body_of(&request) {
-        return Box::pin(erasure::run(options, &nodes, &request, body, input)).await;
+        return Box::pin(erasure::run(options, nodes, &request, body, input)).await;
     }
     let (digest, review) = (request.digest.to_string(), request.review.as_ref());
     input.check_digest(&name, &digest)?;
     input.check_showable(&name, &request.unknown_content)?;
+    let undo_refusal = review.and_then(|review| review.refusals.as_ref()?.undo.as_ref());
+    // Unlike an undo, ending an activation works with a Kubernetes login, and in a namespace that is closed to HTTP.
+    let ends_activation = decision == Decision::Undo
+        && undo::is_unended_activation(&request)
+        && (undo_refusal.is_some() || nodes.object_uid.is_some());
     let mut view = RequestView::from_response(&request);
     if decision == Decision::Undo {
         // Report a known rejection before prompting. Without an undo window, the nodes report it after the prompt.
-        if let Some(rejection) = review.and_then(|review| review.refusals.as_ref()?.undo.as_ref()) {
+        if let Some(rejection) = undo_refusal.filter(|_| !ends_activation) {
             return Err(FailureKind::Rejected.with_message(format!("{name}: {}", rejection.message)));
         }
         view.diff = view.diff.inverse();
@@ -232,7 +249,7 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
     }
     if input.prompt {
         write(&view.render())?;
-        details::print(&nodes, &request, Comments::Latest).await?;
+        details::print(nodes, &request, Comments::Latest).await?;
         let diff = review.and_then(|review| review.diff.as_ref());
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
         input.confirm(&name, &digest, diff.is_none_or(|diff| diff.truncated).then_some(hint))?;
@@ -240,7 +257,10 @@ async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), 
         print_effective_changes(&view.diff.effective);
         warnings::print_all(&view.warnings);
     }
-    let decided = http_api::send_decision(options, &nodes, &request, decision, input.comment).await;
+    if ends_activation {
+        return undo::end_activation(options, nodes, &request, input.comment).await;
+    }
+    let decided = http_api::send_decision(options, nodes, &request, decision, input.comment).await;
     decided.map(drop)
 }
 

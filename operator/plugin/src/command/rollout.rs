@@ -1,11 +1,12 @@
-//! `rollout`: shows which applications get which published changes, and promotes or aborts their rollout.
+//! `rollout`: shows which applications get which published changes, and promotes, aborts or retries them.
 
 mod report;
 mod workloads;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::ClientError;
-use confman_api::rollout::{RolloutAction, RolloutDecisionBody, RolloutView};
+use confman_api::ids::RequestId;
+use confman_api::rollout::{RolloutAction, RolloutChangeView, RolloutDecisionBody, RolloutView};
 use confman_crds::ConfigNamespace;
 use jiff::Timestamp;
 
@@ -16,7 +17,7 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
-use crate::text::sanitize;
+use crate::text::{comma_separated, sanitize};
 use crate::{backend, candidates};
 
 /// The subcommands of `rollout`.
@@ -26,8 +27,10 @@ pub(crate) enum Rollout {
     Status(Status),
     /// Start queued changes, or move on to the next stage. Skipping a soak or the bake takes two publishers.
     Promote(Promote),
-    /// Return all applications to the last good values. The changes stay published.
+    /// Take changes from all applications. They stay published. An activation is never aborted.
     Abort(DecisionArgs),
+    /// Roll out changes that have failed or were aborted.
+    Retry(Retry),
 }
 
 /// Arguments of `rollout status`.
@@ -46,46 +49,95 @@ pub(crate) struct Promote {
     /// Skip all remaining stages. It takes two publishers.
     #[arg(long)]
     full: bool,
-    /// Roll out the changes that have failed or were aborted.
+    /// The same as `rollout retry`.
     #[arg(long)]
     retry: bool,
 }
 
-/// Arguments of `rollout abort`, which `rollout promote` also has.
+/// Arguments of `rollout retry`.
+#[derive(Clone, Debug, clap::Args)]
+pub(crate) struct Retry {
+    #[command(flatten)]
+    decision: DecisionArgs,
+    /// Give the changes to all applications at once. It takes two publishers.
+    #[arg(long)]
+    full: bool,
+}
+
+/// Arguments of `rollout abort`, which `rollout promote` and `rollout retry` also have.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct DecisionArgs {
     /// Name of the `ConfigNamespace`, or the path of a namespace.
     #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     name: String,
+    /// Act only on this change: the ID or name of its request, the name of its standby change, or write-INDEX.
+    #[arg(long, value_name = "ID")]
+    request: Option<String>,
     /// The reason, recorded in the audit log.
     #[arg(short = 'm', long)]
     comment: Option<String>,
 }
 
-impl DecisionArgs {
-    fn to_body(&self, action: RolloutAction) -> RolloutDecisionBody {
-        RolloutDecisionBody {
+impl Rollout {
+    /// Returns the decision on the rollout as it is in `seen`; `None` for `status`.
+    fn to_body(&self, seen: &RolloutView) -> Result<Option<RolloutDecisionBody>, Failure> {
+        let (args, action, full, retry) = match self {
+            Self::Status(_) => return Ok(None),
+            Self::Promote(args) => (&args.decision, RolloutAction::Promote, args.full, args.retry),
+            // Nodes before 0.5.0 know a retry only in this form.
+            Self::Retry(args) => (&args.decision, RolloutAction::Promote, args.full, true),
+            Self::Abort(args) => (args, RolloutAction::Abort, false, false),
+        };
+        Ok(Some(RolloutDecisionBody {
             action,
-            full: false,
-            retry: false,
-            revision: None,
-            comment: self.comment.clone(),
-        }
+            request: args
+                .request
+                .as_deref()
+                .map(|name| find_change(seen, name))
+                .transpose()?,
+            full,
+            retry,
+            revision: Some(seen.revision),
+            comment: args.comment.clone(),
+        }))
+    }
+}
+
+/// Resolves `--request` to an ID. The name of a standby change stands for its newest activation.
+fn find_change(view: &RolloutView, wanted: &str) -> Result<RequestId, Failure> {
+    let changes = view.changes.iter().chain(&view.covered).rev();
+    if let Some(id) = changes
+        .clone()
+        .filter_map(RolloutChangeView::id)
+        .find(|id| id.as_str() == wanted)
+    {
+        return Ok(id);
+    }
+    let is_named = |change: &&RolloutChangeView| {
+        change.request_name.as_deref() == Some(wanted) || change.standby.is_some_and(|name| name.as_str() == wanted)
+    };
+    let mut named: Vec<_> = changes.filter(is_named).collect();
+    named.dedup_by(|older, newer| older.is_activation && newer.is_activation && older.namespace == newer.namespace);
+    let ids: Vec<_> = named.into_iter().filter_map(RolloutChangeView::id).collect();
+    match ids.as_slice() {
+        [only] => Ok(only.clone()),
+        // The nodes can say better why an ID is not listed.
+        [] => RequestId::parse(wanted).map_err(|_| {
+            FailureKind::NotFound.with_message(format!("{wanted} is not in the rollout of {}", view.namespace))
+        }),
+        several => Err(FailureKind::Usage.with_message(format!(
+            "more than one change is called {wanted}; give an ID: {}",
+            comma_separated(several)
+        ))),
     }
 }
 
 pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Failure> {
-    let (name, decision) = match command {
-        Rollout::Status(args) => (args.name.as_deref(), None),
-        Rollout::Promote(args) => {
-            let body = RolloutDecisionBody {
-                full: args.full,
-                retry: args.retry,
-                ..args.decision.to_body(RolloutAction::Promote)
-            };
-            (Some(args.decision.name.as_str()), Some(body))
-        }
-        Rollout::Abort(args) => (Some(args.name.as_str()), Some(args.to_body(RolloutAction::Abort))),
+    let name = match command {
+        Rollout::Status(args) => args.name.as_deref(),
+        Rollout::Promote(Promote { decision, .. })
+        | Rollout::Retry(Retry { decision, .. })
+        | Rollout::Abort(decision) => Some(decision.name.as_str()),
     };
     let (nodes, location) = Box::pin(backend::connect_to_location(options, name)).await?;
     let path = location.as_namespace()?;
@@ -94,14 +146,14 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
         Err(error) => {
             let failure = nodes.to_failure(&format!("read the rollout of {path}"), &error);
             let object = Box::pin(find_workload_rollout(options, &location, &error)).await?;
-            return print_workloads(options, &object.ok_or(failure)?, decision.is_some());
+            return print_workloads(options, &object.ok_or(failure)?, !matches!(command, Rollout::Status(_)));
         }
     };
     if view.namespace != path {
         print_notice(&format!("{path} inherits the rollout of {}.", view.namespace));
     }
     let target = object_name(&location).unwrap_or(path.as_str());
-    if let Some(body) = decision {
+    if let Some(body) = command.to_body(&view)? {
         view = Box::pin(decide(options, &nodes, &view, body, target)).await?;
     }
     let report = Report {
@@ -140,7 +192,7 @@ fn print_workloads(options: &Options, object: &ConfigNamespace, is_decision: boo
     let name = object.metadata.name.as_deref().unwrap_or_default();
     if is_decision {
         return Err(FailureKind::Usage.with_message(format!(
-            "promote and abort apply to spec.rollout, and ConfigNamespace {name} has none in effect.\n\
+            "promote, abort and retry apply to spec.rollout, and ConfigNamespace {name} has none in effect.\n\
              `{KUBECTL_CONFMAN} rollout status {name}` shows its workloads; undo or revert a request to stop its change"
         )));
     }
@@ -152,13 +204,13 @@ async fn decide(
     options: &Options,
     nodes: &NodeConnection,
     seen: &RolloutView,
-    mut body: RolloutDecisionBody,
+    body: RolloutDecisionBody,
     target: &str,
 ) -> Result<RolloutView, Failure> {
-    body.revision = Some(seen.revision);
     let namespace = &seen.namespace;
     let (verb, done) = match body.action {
-        RolloutAction::Promote => ("promote", "Promoted"),
+        RolloutAction::Promote if !body.retry => ("promote", "Promoted"),
+        RolloutAction::Promote | RolloutAction::Retry => ("retry", "Retried"),
         RolloutAction::Abort => ("abort", "Aborted"),
     };
     let view = nodes.client.decide_rollout(namespace, &body).await;
@@ -170,14 +222,35 @@ async fn decide(
             None => KUBECTL_CONFMAN.to_string(),
         };
         format!(
-            "Nothing has moved: this takes two people. Another publisher runs:\n  {prefix} rollout promote {}{}{}\n",
+            "Nothing has moved: this takes two people. Another publisher runs:\n  {prefix} rollout {verb} {}{}{}\n",
             shell_quote(target),
-            if body.retry { " --retry" } else { "" },
+            body.request
+                .as_ref()
+                .map(|id| format!(" --request {id}"))
+                .unwrap_or_default(),
             if body.full { " --full" } else { "" }
         )
-    } else {
+    } else if view.decided.is_empty() {
         format!("{done} the rollout of {namespace}.\n")
+    } else {
+        let names = comma_separated(view.decided.iter().map(|id| describe_change(seen, id)));
+        format!("{done} {names} in the rollout of {namespace}.\n")
     };
     print_notice(&sanitize(&outcome));
     Ok(view)
+}
+
+/// Adds to `id` the name of its object or standby change, if it has one.
+fn describe_change(view: &RolloutView, id: &str) -> String {
+    let has_id = |change: &&RolloutChangeView| change.id().is_some_and(|own| own.as_str() == id);
+    match view.changes.iter().find(has_id) {
+        Some(RolloutChangeView {
+            standby: Some(name), ..
+        }) => format!("{name} ({id})"),
+        Some(RolloutChangeView {
+            request_name: Some(name),
+            ..
+        }) => format!("{name} ({id})"),
+        Some(_) | None => id.to_owned(),
+    }
 }

@@ -1,6 +1,8 @@
 //! `undo`: reverses a published request without a new review, within the undo window that its reviewers approved.
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::publish_request::PublishRequestView;
+use confman_api::temporary::ActivationBody;
 use confman_crds::PublishRequest;
 use confman_translate::terms;
 use jiff::Timestamp;
@@ -8,7 +10,8 @@ use kube::ResourceExt as _;
 
 use super::{DecisionArgs, DecisionInput, prompt_yes_no, submit_decision};
 use crate::candidates;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::write;
 use crate::request::difference::RequestDiff;
@@ -19,7 +22,7 @@ use crate::request::{select, status_digest, unknown, verify_digest};
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(mut_arg("name", |name| name
-    .help("Name of the published request. Default: the only one that can be undone")
+    .help("Name or ID of the published request or activation. Default: the only one that can be undone")
     .add(ArgValueCandidates::new(candidates::undoable_requests))))]
 pub(crate) struct Undo {
     #[command(flatten)]
@@ -55,4 +58,31 @@ fn check_undo_window(object: &PublishRequest) -> Result<(), Failure> {
     let status = object.status.clone().unwrap_or_default();
     terms::check_undoable(&status, crate::change::terms::now())
         .map_err(|why| FailureKind::Rejected.with_message(format!("cannot undo {}: {why}", object.name_any())))
+}
+
+pub(super) fn is_unended_activation(request: &PublishRequestView) -> bool {
+    request.undone.is_none()
+        && request
+            .temporary
+            .as_ref()
+            .is_some_and(|temporary| temporary.activates.is_some())
+}
+
+pub(super) async fn end_activation(
+    options: &Options,
+    nodes: &NodeConnection,
+    activation: &PublishRequestView,
+    comment: Option<&str>,
+) -> Result<(), Failure> {
+    let id = &activation.id;
+    let body = ActivationBody {
+        duration: None,
+        end: true,
+        comment: comment.map(str::to_owned),
+    };
+    let ended = nodes.client.activate(id, &body).await;
+    let ended = ended.map_err(|error| nodes.to_failure(&format!("end {id}"), &error))?;
+    options
+        .output
+        .print(&ended, || format!("{id} has ended in {}.\n", ended.namespace))
 }

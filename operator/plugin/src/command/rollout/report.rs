@@ -55,8 +55,16 @@ impl Report<'_> {
             fields.push(("Waits for:", self.describe_wait(attempt)));
         } else if view.changes.is_empty() {
             fields.push(("State:", "idle; all applications get the published values".to_owned()));
+        } else if view.changes.iter().any(|change| change.is_activation) {
+            fields.push((
+                "State:",
+                "stopped; an activation has not finished its stages".to_owned(),
+            ));
         } else {
-            fields.push(("State:", "held; all applications get the last good values".to_owned()));
+            fields.push((
+                "State:",
+                "withheld; all applications get the last good values".to_owned(),
+            ));
         }
         fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
         // Once the soak is over, a request to skip only that needs no second publisher.
@@ -87,13 +95,15 @@ impl Report<'_> {
     }
 
     fn changes(&self) -> String {
-        if self.view.changes.is_empty() {
+        if self.view.changes.is_empty() && self.view.covered.is_empty() {
             return String::new();
         }
         let mut table = Table::new(&["REQUEST", "NAMESPACE", "STATE", "GOES TO", "KEYS"]);
         let mut messages = String::new();
-        for change in &self.view.changes {
+        for change in self.view.covered.iter().chain(&self.view.changes) {
             let (state, style, audience) = match change.state {
+                RolloutChangeState::Queued if change.is_activation => ("Queued", WARNING, "those it has reached"),
+                RolloutChangeState::Failed if change.is_activation => ("Failed", ERROR, "those it has reached"),
                 RolloutChangeState::Queued => ("Queued", DIM, "nobody yet"),
                 RolloutChangeState::RollingOut => ("RollingOut", WARNING, "the selected"),
                 RolloutChangeState::Baking => ("Baking", SUCCESS, "everyone"),
@@ -118,7 +128,10 @@ impl Report<'_> {
     fn change_name(&self, change: &RolloutChangeView) -> String {
         let object = change.request_name.clone().filter(|_| self.has_kubernetes);
         let request = object.or_else(|| change.request_id.as_ref().map(ToString::to_string));
-        let name = request.unwrap_or_else(|| format!("write {}", change.index));
+        let name = request.unwrap_or_else(|| format!("write-{}", change.index));
+        if let Some(standby) = change.standby {
+            return format!("{standby} ({name})");
+        }
         match change.first_index {
             Some(first) => format!("{name} and others since index {first}"),
             None => name,
@@ -201,8 +214,9 @@ impl Report<'_> {
         let promote = |flags: &str| format!("rollout promote {target}{flags}");
         let full = ("To skip all stages, two publishers each run", promote(" --full"));
         let queued = self.changes_in(RolloutChangeState::Queued);
-        let failed = self.changes_in(RolloutChangeState::Failed);
-        let mut steps = Vec::new();
+        let mut failed = self.changes_in(RolloutChangeState::Failed);
+        failed.retain(|change| !change.is_activation);
+        let mut steps = self.activation_steps();
         if let Some(attempt) = &self.view.attempt {
             if !self.has_kubernetes && !attempt.has_soaked && attempt.ends_at.is_some() {
                 steps.push(("To move on when the time is up", promote("")));
@@ -220,8 +234,7 @@ impl Report<'_> {
             let has_ended = attempt.has_soaked && attempt.ends_at.is_some_and(|end| to_jiff(end) <= self.now);
             // The nodes refuse an abort after the bake.
             if attempt.stage.is_some() || !has_ended {
-                let abort = format!("rollout abort {target}");
-                steps.push(("To return all applications to the last good values", abort));
+                steps.extend(self.abort_steps());
             }
         } else if queued.iter().any(|change| change.message.is_none()) {
             let purpose = if self.has_kubernetes {
@@ -239,15 +252,51 @@ impl Report<'_> {
         let mut text = String::new();
         if !failed.is_empty() {
             text = line("Failed changes are still published: take them back, publish a fix, or retry.");
-            steps.push(("To roll them out again", promote(" --retry")));
+            steps.push(("To roll them out again", format!("rollout retry {target}")));
             let purpose = "To give them to everyone at once, two publishers each run";
-            steps.push((purpose, promote(" --retry --full")));
+            steps.push((purpose, format!("rollout retry {target} --full")));
         }
         for (purpose, command) in steps {
             text.push_str(&line(&format!("{purpose}:")));
             text.push_str(&line(&format!("  {KUBECTL_CONFMAN} {command}")));
         }
         text
+    }
+
+    /// An activation is promoted by name, so that no other change moves with it.
+    fn activation_steps(&self) -> Vec<(&'static str, String)> {
+        let target = shell_quote(self.target);
+        let mut steps = Vec::new();
+        for change in self.view.changes.iter().filter(|change| change.is_activation) {
+            let Some(id) = change.id() else { continue };
+            if change.state != RolloutChangeState::Baking {
+                steps.push((
+                    "To move only the activation on",
+                    format!("rollout promote {target} --request {id}"),
+                ));
+            }
+            steps.push(("To end the activation", format!("undo {id}")));
+        }
+        steps
+    }
+
+    fn abort_steps(&self) -> Vec<(&'static str, String)> {
+        let abort = format!("rollout abort {}", shell_quote(self.target));
+        let mut served = self.changes_in(RolloutChangeState::RollingOut);
+        served.extend(self.changes_in(RolloutChangeState::Baking));
+        let has_one_state = served.first().map(|change| change.state) == served.last().map(|change| change.state);
+        if has_one_state && !self.view.changes.iter().any(|change| change.is_activation) {
+            return vec![("To return all applications to the last good values", abort)];
+        }
+        served.retain(|change| !change.is_activation);
+        let ids = served.into_iter().filter_map(RolloutChangeView::id);
+        ids.map(|id| {
+            (
+                "To take only this change from all applications",
+                format!("{abort} --request {id}"),
+            )
+        })
+        .collect()
     }
 
     /// Returns the purposes and arguments of the commands that remove a failed change.
@@ -394,6 +443,24 @@ To return all applications to the last good values:
     }
 
     #[test]
+    fn activation_is_promoted_or_ended_by_name_and_never_aborted() {
+        let mut view = held("Failed");
+        view["changes"][0]["isActivation"] = json!(true);
+        let text = render(&view, true);
+        assert!(text.contains("those it has reached"), "{text}");
+        assert_eq!(commands(&text), ["rollout promote shop --request id-1", "undo id-1"]);
+
+        let mut view = canary();
+        view["changes"][0]["isActivation"] = json!(true);
+        let harm = json!({"index": 9, "namespace": "/shop", "keys": ["pool"], "state": "Baking"});
+        view["changes"] = json!([harm, view["changes"][0]]);
+        let text = render(&view, true);
+        let mut aborts = commands(&text);
+        aborts.retain(|command| command.contains("abort"));
+        assert_eq!(aborts, ["rollout abort shop --request write-9"]);
+    }
+
+    #[test]
     fn bake_can_be_skipped_or_aborted() {
         let mut view = canary();
         view["attempt"]["stage"] = Value::Null;
@@ -407,7 +474,7 @@ To return all applications to the last good values:
     fn failed_change_is_named_as_each_mode_knows_it() {
         let text = render(&held("Failed"), true);
         assert!(text.contains("outdated values, perhaps a failed change"), "{text}");
-        let (retry, full) = ("rollout promote shop --retry", "rollout promote shop --retry --full");
+        let (retry, full) = ("rollout retry shop", "rollout retry shop --full");
         assert_eq!(commands(&text), ["undo limit-2000", "revert limit-2000", retry, full]);
         assert_eq!(commands(&render(&held("Failed"), false)), ["undo id-1", retry, full]);
     }
