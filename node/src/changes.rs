@@ -2,13 +2,19 @@
 //! masked.
 
 use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
+use confman_api::publish_request::UnsettledView;
 use confman_core::effect::{Effect, KeyEffect, Origin};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Layer, Unsettled};
 use confman_store::ReadError;
 
-use crate::validate::Gate;
+use crate::validate::baseline::Baseline;
+use crate::validate::{Gate, MayRead};
+
+/// Maximum number of unsettled changes in a response.
+const MAX_UNSETTLED_CHANGES: usize = 50;
 
 /// The effective value of one key before and after a change; `None` where the key has no value.
 pub(crate) struct KeyDiff<'r> {
@@ -50,33 +56,55 @@ impl KeyDiff<'_> {
     }
 }
 
-/// Returns the diff for one `change` of `request`, in the request's own namespace.
+/// Returns the diff for one `change` of `request` against the permanent value, in the request's own namespace.
 ///
-/// `effect` is given for an open request; a new override is then compared with the value that is inherited now. A
-/// deletion shows the inherited value recorded at submission, if there is one, because it cannot be published with any
-/// other.
+/// `effect` may be given for an open request. Its new override is compared with the value that is inherited now.
 pub(crate) fn diff_for_request<'r>(
-    gate: &Gate<'_, '_>,
+    baseline: &mut Baseline<'_, '_>,
     request: &'r PublishRequest,
     change: &RequestedChange<'r>,
     effect: Option<&Effect>,
 ) -> Result<KeyDiff<'r>, ReadError> {
-    let (key, namespace) = (change.key, &request.namespace);
-    let recorded = request.inheritance.as_ref().map(|it| it.inherited.get(key));
-    let current = effect.map(|effect| effect.inherited().get(key));
-    let inherited = |origin: Option<&Origin>| origin.map(|it| load_value(gate, key, it)).transpose();
-    let base = gate.view.version(namespace, key, change.base_version)?;
-    let has_own_value = change.base_version > 0 && base.as_ref().is_none_or(|base| base.value.is_some());
-    let before = if has_own_value {
-        Some(EffectiveValue {
-            namespace: namespace.clone(),
-            version: Some(change.base_version),
-            is_secret: gate.has_secrets(&base),
-            value: base.and_then(|base| base.value),
-        })
-    } else {
-        inherited(current.flatten().or(recorded.flatten().filter(|_| effect.is_none())))?
+    let (gate, key) = (baseline.gate, change.key);
+    let old = baseline.old_layer(change)?;
+    let before = match load_layer(gate, &request.namespace, key, &old)? {
+        Some(own) => Some(own),
+        None if request.state.is_final() => load_recorded(gate, request, key)?,
+        None => {
+            let inherited = baseline.permanent_inherited(key)?;
+            inherited.map(|origin| load_value(gate, key, &origin)).transpose()?
+        }
     };
+    diff_from(gate, request, change, effect, before)
+}
+
+/// Returns the diff for the undo or expiry of one `change` of `request`, which may uncover a temporary value.
+pub(crate) fn diff_for_ending<'r>(
+    gate: &Gate<'_, '_>,
+    request: &'r PublishRequest,
+    change: &RequestedChange<'r>,
+) -> Result<KeyDiff<'r>, ReadError> {
+    let (key, namespace) = (change.key, &request.namespace);
+    let layer = History::new(gate.view).restored(namespace, key, change.base_version)?;
+    let restored = match load_layer(gate, namespace, key, &layer)? {
+        Some(own) => Some(own),
+        None => load_recorded(gate, request, key)?,
+    };
+    let mut diff = diff_from(gate, request, change, None, restored)?;
+    std::mem::swap(&mut diff.before, &mut diff.after);
+    Ok(diff)
+}
+
+/// Pairs `before` with the result of `change`. A deletion shows the inherited value recorded at submission, if there is
+/// one, because it cannot be published with any other.
+fn diff_from<'r>(
+    gate: &Gate<'_, '_>,
+    request: &'r PublishRequest,
+    change: &RequestedChange<'r>,
+    effect: Option<&Effect>,
+    before: Option<EffectiveValue>,
+) -> Result<KeyDiff<'r>, ReadError> {
+    let (key, namespace) = (change.key, &request.namespace);
     let after = match change.value {
         Some(value) => Some(EffectiveValue {
             namespace: namespace.clone(),
@@ -84,9 +112,65 @@ pub(crate) fn diff_for_request<'r>(
             value: Some(value.clone()),
             is_secret: false,
         }),
-        None => inherited(recorded.or(current).flatten())?,
+        None if request.inheritance.is_some() => load_recorded(gate, request, key)?,
+        None => {
+            let inherited = effect.and_then(|effect| effect.inherited().get(key));
+            inherited.map(|origin| load_value(gate, key, origin)).transpose()?
+        }
     };
-    Ok(KeyDiff { key, before, after }.mask_if(change.is_masked() || gate.is_secret_key(namespace, key)))
+    let mut is_secret = change.is_masked() || gate.is_secret_key(namespace, key);
+    if before
+        .as_ref()
+        .is_none_or(|old| old.namespace != *namespace || old.version != Some(change.base_version))
+    {
+        // The new value may repeat the version that the diff looks past.
+        is_secret |= gate.has_secrets(&gate.view.version(namespace, key, change.base_version)?);
+    }
+    Ok(KeyDiff { key, before, after }.mask_if(is_secret))
+}
+
+/// Lists where readers can have another value than the old side of the diff of an open `request`.
+pub(crate) fn unsettled_changes(
+    baseline: &mut Baseline<'_, '_>,
+    request: &PublishRequest,
+    may_read: MayRead<'_>,
+) -> Result<Vec<UnsettledView>, ReadError> {
+    let mut listed = Vec::new();
+    if request.state.is_final() {
+        return Ok(listed);
+    }
+    for change in request.changes() {
+        for stack in baseline.stacks(change.key)? {
+            for ((layer, unsettled), beneath) in stack.unsettled.iter().zip(stack.layers().skip(1)) {
+                if listed.len() == MAX_UNSETTLED_CHANGES {
+                    return Ok(listed);
+                }
+                let (gate, key, owner) = (baseline.gate, change.key, &unsettled.change.namespace);
+                let before = load_layer(gate, owner, key, beneath)?;
+                let after = load_layer(gate, owner, key, layer)?;
+                let is_secret = change.is_masked() || gate.is_secret_key(&request.namespace, key);
+                let diff = KeyDiff { key, before, after }.mask_if(is_secret);
+                let summary = diff.to_view(&request.namespace).summary;
+                let cause = baseline.describe(unsettled, may_read);
+                listed.push(UnsettledView {
+                    key: key.clone(),
+                    request_id: unsettled.change.id(),
+                    message: format!("{} the change {summary}: {cause}", describe_reach(unsettled)),
+                });
+            }
+        }
+    }
+    Ok(listed)
+}
+
+const fn describe_reach(unsettled: &Unsettled) -> &'static str {
+    if unsettled.change.has_failed() {
+        "a rollout withholds"
+    } else if unsettled.change.is_temporary() {
+        "readers temporarily get"
+    } else {
+        "readers may still lack or lose"
+    }
 }
 
 /// Returns the diff for a `change` in the effective view of `namespace`, which a request affects. `requested` is what the
@@ -120,4 +204,38 @@ fn load_value(gate: &Gate<'_, '_>, key: &ConfigKey, origin: &Origin) -> Result<E
         is_secret: gate.has_secrets(&version),
         value: version.and_then(|version| version.value),
     })
+}
+
+/// Returns `None` if the key has no value in `layer`.
+fn load_layer(
+    gate: &Gate<'_, '_>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    layer: &Layer,
+) -> Result<Option<EffectiveValue>, ReadError> {
+    let version = gate.view.version(namespace, key, layer.number)?;
+    let has_value = layer.number > 0 && version.as_ref().is_none_or(|version| version.value.is_some());
+    Ok(has_value.then(|| EffectiveValue {
+        namespace: namespace.clone(),
+        version: Some(layer.number),
+        is_secret: gate.has_secrets(&version),
+        value: version.and_then(|version| version.value),
+    }))
+}
+
+/// Loads the inherited value that `request` has recorded for `key` or, if that was temporary, the one beneath it.
+fn load_recorded(
+    gate: &Gate<'_, '_>,
+    request: &PublishRequest,
+    key: &ConfigKey,
+) -> Result<Option<EffectiveValue>, ReadError> {
+    let Some(origin) = request
+        .inheritance
+        .as_ref()
+        .and_then(|recorded| recorded.inherited.get(key))
+    else {
+        return Ok(None);
+    };
+    let permanent = History::new(gate.view).permanent_at(&origin.namespace, key, origin.version)?;
+    load_layer(gate, &origin.namespace, key, &permanent)
 }

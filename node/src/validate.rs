@@ -8,6 +8,7 @@
 //! secret.
 
 mod active_schemas;
+pub(crate) mod baseline;
 mod gate;
 mod namespaces;
 mod plain_secrets;

@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 
 use crate::diff::{DiffView, present};
 
-/// An edit of an earlier version of a key, to merge with the live version.
+/// An edit of an earlier version of a key, to merge with its permanent value.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -31,7 +31,7 @@ pub struct MergeBody {
 /// How an edit relates to the live value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub enum MergeOutcome {
-    /// The live value is the one that was edited.
+    /// No permanent change stands in the way, so the edit can be submitted as it is.
     Current,
     /// The result has both changes.
     Merged,

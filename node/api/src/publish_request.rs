@@ -228,7 +228,7 @@ impl WaitingView {
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ReviewView {
-    /// The diff against the base value (own or inherited), or against the governance in effect. Absent once the base
+    /// The diff against the permanent value (own or inherited), or against the governance in effect. Absent once that
     /// version is no longer retained, and for a decided governance change. For a change set, each path begins with the
     /// key, and the entry of a secret has no content.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -278,6 +278,9 @@ pub struct ReviewView {
     /// differs from that of the request's namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effective: Vec<EffectiveChangeView>,
+    /// For an open request: the first 50 changes through which readers can have another value than the diff's old side.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unsettled: Vec<UnsettledView>,
     /// True if the approvers must include an admin of both the namespace and its parent; publishers can give the other
     /// approvals. This applies if a `final` value would override a descendant's own, or if a change of `final` or
     /// `inherit` needs several approvals.
@@ -293,6 +296,19 @@ pub struct ReviewView {
     /// undo window.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusals: Option<RefusalsView>,
+}
+
+/// A change of one of a request's keys that is temporary, or that a rollout has not finished with.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UnsettledView {
+    /// Name of the key.
+    #[schema(value_type = String)]
+    pub key: ConfigKey,
+    /// ID of the request that made the change, or `write-INDEX` for a direct write.
+    pub request_id: String,
+    /// The change, its state, and the command that settles it. Never contains a secret.
+    pub message: String,
 }
 
 /// A key that changed after a request was submitted.

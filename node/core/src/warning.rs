@@ -22,7 +22,7 @@ impl Warning {
     pub const NOT_RENDERABLE: &str = "NotRenderable";
     /// The change reaches a descendant that would require more approvals or is frozen, but has no `protectInherited`.
     pub const UNPROTECTED_DESCENDANT: &str = "UnprotectedDescendant";
-    /// The undo of the change would violate a schema.
+    /// The undo or expiry of the change would violate a schema.
     pub const UNDO_VIOLATES_SCHEMA: &str = "UndoViolatesSchema";
     /// A value is stored in plain text, although a schema marks its key as encrypted.
     pub const PLAIN_SECRET: &str = "PlainSecret";
@@ -32,8 +32,14 @@ impl Warning {
     pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
     /// The request sets `autoUndo`, but no rollout or watch would detect a failure.
     pub const AUTO_UNDO_WITHOUT_TRIGGER: &str = "AutoUndoWithoutTrigger";
-    /// The operator has just undone the same value, because its rollout or watch failed.
+    /// The value repeats all or part of a change that has failed, or that the operator has just undone.
     pub const FAILED_BEFORE: &str = "FailedBefore";
+    /// The change ends a temporary value, covers it, or makes it permanent.
+    pub const REPLACES_TEMPORARY: &str = "ReplacesTemporary";
+    /// Like [`Self::REPLACES_TEMPORARY`], for the value of an active standby change.
+    pub const REPLACES_ACTIVATION: &str = "ReplacesActivation";
+    /// A rollback publishes a temporary version for good.
+    pub const WAS_TEMPORARY: &str = "WasTemporary";
     /// The undo window ends before the rollout or watch does.
     pub const UNDO_WINDOW_TOO_SHORT: &str = "UndoWindowTooShort";
     /// A flattened list is shorter than the inherited one, so the effective view has items of both.

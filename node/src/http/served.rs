@@ -25,6 +25,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::net::remote::RemoteAddress;
 use crate::readers::TokenPod;
+use crate::validate::baseline::permanent_values;
 
 /// A reader that rollouts apply to.
 #[derive(Clone)]
@@ -90,9 +91,18 @@ pub(crate) struct Served {
     pub(crate) switched_at: u64,
     /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
     headers: Option<(&'static str, usize)>,
+    is_permanent: bool,
 }
 
 impl Served {
+    /// The published values without temporary changes.
+    pub(crate) fn permanent() -> Self {
+        Self {
+            is_permanent: true,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn find(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Self {
         let namespaces = app.reader.state().namespaces();
         if iter_ancestry(&namespaces, namespace).all(|it| it.rollout.is_none()) {
@@ -212,6 +222,9 @@ impl Served {
 
     /// Tells this view from the others of the same revision, in a cache key.
     pub(crate) fn cache_key_part(&self) -> String {
+        if self.is_permanent {
+            return "permanent".to_owned();
+        }
         let owner = self.owner.as_ref();
         let staged = owner.map(|owner| format!("{owner} {} {}", self.attempt, self.switched_at));
         let mut part = staged.unwrap_or_default();
@@ -222,6 +235,9 @@ impl Served {
     /// Returns what the caller sees in an earlier state. If `view` is newer than this decision, the caller gets only
     /// changes of the attempt for which they were selected.
     pub(crate) fn held_values(&self, view: &SnapshotView<'_>) -> Result<Option<HeldValues>, ReadError> {
+        if self.is_permanent {
+            return permanent_values(view).map(Some);
+        }
         let rollout = self.owner.as_ref().map(|owner| view.stored_rollout(owner));
         let rollout = rollout.transpose()?.flatten().filter(|it| !it.changes.is_empty());
         Ok(rollout.map(|rollout| {

@@ -5,6 +5,7 @@ mod advisory;
 mod cost;
 mod lists;
 mod rendering;
+mod unsettled;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -22,6 +23,7 @@ use confman_formats::check_syntax;
 use confman_store::{ReadError, SnapshotView};
 
 pub use self::rendering::projection_layout;
+use super::baseline::Baseline;
 use super::verdict::validates_effective_views;
 use super::{Gate, MayRead, ValidationError, Validator};
 use crate::auth::access::lineage;
@@ -69,6 +71,13 @@ impl Validator {
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
                 let edit = request.to_value_edit();
+                // These come first, so that a long list does not cut them off.
+                warnings.extend(unsettled::request_warnings(
+                    &Gate::new(view, self),
+                    request,
+                    effect,
+                    may_read,
+                )?);
                 warnings.extend(self.blocking_warnings(view, &edit, effect, may_read)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read)
             }
@@ -139,13 +148,23 @@ impl Validator {
         };
         let (active, gate) = (self.active_schemas(view, namespace).ok(), Gate::new(view, self));
         let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+        let mut baseline = Baseline::new(&gate, namespace)?;
         for &(key, value) in values {
+            if self.is_last_good_value(&mut baseline, namespace, key, value)? {
+                deleted.extend(value.is_none().then_some(key));
+                continue;
+            }
             let stored = |origin: Option<&Origin>| match origin {
                 Some(origin) => view.version(&origin.namespace, key, origin.version),
                 None => Ok(None),
             };
             let change = effect.own_view().key(key);
-            let before = stored(change.and_then(KeyEffect::before))?;
+            let stacks = baseline.stacks(key)?;
+            let before = if stacks.is_empty() {
+                stored(change.and_then(KeyEffect::before))?
+            } else {
+                stored(baseline.lasting_value(key, &stacks)?.as_ref())?
+            };
             let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(&before);
             let old = before
                 .as_ref()
@@ -181,6 +200,27 @@ impl Validator {
         }
         warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
         Ok(warnings)
+    }
+
+    /// Returns whether `value` is the one beneath all unsettled changes of `key`. Returning to it is always allowed.
+    fn is_last_good_value(
+        &self,
+        baseline: &mut Baseline<'_, '_>,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        value: Option<&ConfigValue>,
+    ) -> Result<bool, ReadError> {
+        let Some(stack) = baseline.own_stack(key)? else {
+            return Ok(false);
+        };
+        let settled = baseline.gate.view.version(namespace, key, stack.settled.number)?;
+        let settled = settled.and_then(|version| version.value);
+        let (Some(old), Some(new)) = (&settled, value) else {
+            return Ok(settled.is_none() && value.is_none());
+        };
+        let old = self.secrets.decrypt_or_original(namespace, key, old);
+        let new = self.secrets.decrypt_or_original(namespace, key, new);
+        Ok(has_same_content(&old, &new))
     }
 }
 

@@ -44,7 +44,7 @@ use crate::namespaces::{
 };
 use crate::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use crate::problem::Problem;
-use crate::publish_request::ConflictView;
+use crate::publish_request::{ConflictView, UnsettledView};
 use crate::publish_request::{
     DecisionBody, DismissalBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem,
     PublishRequestView, RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, UndoneView, WaitingView,
@@ -226,6 +226,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ActivityValue>()
         .schema_from::<SearchMatch>()
         .schema_from::<ConflictView>()
+        .schema_from::<UnsettledView>()
         .responses_from_iter(problems::response_components())
         .schema("KeyPage", page_schema("KeyView"))
         .schema("EffectivePage", page_schema("EffectiveValueView"))

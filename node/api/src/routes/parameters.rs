@@ -116,6 +116,10 @@ pub(super) const READ_VIEW_PARAMS: &[Parameter] = &[
     LIMIT,
     CURSOR,
     parameter(
+        "permanent",
+        "true: the published values without temporary changes, to prepare an edit",
+    ),
+    parameter(
         "dialect",
         "for text/x-dotenv: sh (default), docker (also for kustomize) or node",
     ),

@@ -3,7 +3,7 @@
 use axum::body::Body;
 use confman_api::problem::Problem;
 use confman_api::projection::{CompareRequest, CompareResponse};
-use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Withheld};
 use http::Response;
 
 use crate::http::App;
@@ -17,20 +17,11 @@ pub async fn compare(app: &App, ctx: &RequestContext, body: Body) -> Result<Resp
     app.read_barrier().await?;
     let compared = app.read_blocking(move |view| {
         let mut response = CompareResponse::default();
+        let mut history = History::new(view);
         for (key, digest) in expected {
             let live = view.get_live_version(&namespace, &key)?;
-            let expiry = if let Some(live) = &live {
-                live.expiry
-            } else {
-                // The deletion may be temporary.
-                let last = view.entry(&namespace, &key)?.map_or(0, |entry| entry.last_version);
-                view.version(&namespace, &key, last)?.and_then(|last| last.expiry)
-            };
-            if let Some(expiry) = expiry {
-                let permanent = view.version(&namespace, &key, expiry.returns_to)?;
-                response
-                    .temporary
-                    .insert(key.clone(), permanent.and_then(|it| it.digest) == digest);
+            if let Some(stack) = history.stack(&namespace, &key, &Withheld::default())? {
+                response.temporary.insert(key.clone(), stack.settled.digest == digest);
             }
             if live.and_then(|live| live.digest) != digest {
                 response.differing.push(key);

@@ -52,7 +52,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .wait_for_consistency(ctx, |namespaces| resolve(namespaces).is_some())
         .await?;
     let resolved = resolve(&app.reader.state().namespaces()).ok_or_else(not_found)?;
-    let served = Served::find(app, ctx, resolved.namespace());
+    let served = select_view(app, ctx, resolved.namespace())?;
     let mut response = match resolved {
         ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, &served, read_point).await?,
         ResolvedTarget::Key(key) => read_value(app, ctx, key, &served, read_point).await?,
@@ -66,6 +66,13 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     );
     served.set_headers(&mut response);
     Ok(response)
+}
+
+fn select_view(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<Served, Problem> {
+    if ctx.bool_parameter("permanent")? {
+        return Ok(Served::permanent());
+    }
+    Ok(Served::find(app, ctx, namespace))
 }
 
 /// Resolves `target` for `actor`, requiring its namespace to exist.
@@ -269,7 +276,7 @@ async fn has_changed_since(
 ) -> Result<bool, Problem> {
     let is_lost = app.reader.state().cluster().is_some_and(|it| it.has_lost_entry(index));
     let is_ahead = index > app.validator().applied_position().index;
-    let current = Served::find(app, ctx, namespace).adjust(current_index(app, namespace).await?);
+    let current = select_view(app, ctx, namespace)?.adjust(current_index(app, namespace).await?);
     Ok(is_lost || is_ahead || current.changed > index)
 }
 

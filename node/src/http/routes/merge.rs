@@ -1,4 +1,4 @@
-//! Merges an edit of an earlier version of a key with the live version.
+//! Merges an edit of an earlier version of a key with its permanent value.
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
@@ -6,6 +6,7 @@ use confman_api::merge::{MergeBody, MergeOutcome, MergeView};
 use confman_api::problem::Problem;
 use confman_core::access::Action;
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_core::value::ConfigValue;
 use confman_store::ReadError;
 use http::Response;
@@ -18,6 +19,7 @@ use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
 use crate::validate::Gate;
+use crate::validate::baseline::{permanent_layer, superseding_version};
 
 pub(crate) async fn merge(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let edit: MergeBody = body::read_request(ctx, body).await?;
@@ -38,11 +40,14 @@ pub(crate) async fn merge(app: &App, ctx: &RequestContext, body: Body) -> Result
 
 fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>) -> Result<MergeView, ReadError> {
     let (view, namespace, key) = (gate.view, &edit.namespace, &edit.key);
-    let last_number = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
-    let (base, last) = (
-        view.version(namespace, key, edit.base_version)?,
-        view.version(namespace, key, last_number)?,
-    );
+    let later = superseding_version(view, namespace, key, edit.base_version)?;
+    // A temporary value is never merged in, and its lines leave an edit that began with it once it has ended.
+    let mut target = History::new(view).top(namespace, key)?;
+    if ![target.original, target.number].contains(&edit.base_version) {
+        target = permanent_layer(view, namespace, key)?;
+    }
+    let base = view.version(namespace, key, edit.base_version)?;
+    let last = view.version(namespace, key, target.number)?;
     let is_base_known = base.is_some() || edit.base_version == 0;
     // A secret is not even compared with the edit, since the outcome would confirm a guess.
     let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(base.iter().chain(&last));
@@ -50,18 +55,22 @@ fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>)
     let is_current = is_base_known && before.map(ConfigValue::digest) == live.map(ConfigValue::digest);
     let sides = ours.zip(live).filter(|_| !is_current && !is_secret);
     let merged = sides.and_then(|(ours, live)| crate::merge::merge(before, ours, live));
+    // Only a permanent change can conflict.
+    let may_conflict = later.is_some() || !is_base_known;
+    let merged = merged.filter(|merged| may_conflict || merged.conflicts.is_empty());
     let (outcome, conflicts) = match &merged {
-        None if is_current => (MergeOutcome::Current, Vec::new()),
+        None if is_current || !may_conflict => (MergeOutcome::Current, Vec::new()),
         None => (MergeOutcome::Conflict, vec![String::new()]),
         Some(merged) if merged.conflicts.is_empty() => (MergeOutcome::Merged, Vec::new()),
         Some(merged) => (MergeOutcome::Conflict, merged.conflicts.clone()),
     };
-    let id = last.as_ref().and_then(|version| version.request_id.clone());
+    let winner = view.version(namespace, key, later.unwrap_or(target.number))?;
+    let id = winner.as_ref().and_then(|version| version.request_id.clone());
     let request = id.as_ref().map(|id| view.request(id)).transpose()?.flatten();
-    let publisher = last.as_ref().map(|version| version.published_by.clone());
+    let publisher = winner.map(|version| version.published_by);
     Ok(MergeView {
         outcome,
-        live_version: live.map_or(0, |_| last_number),
+        live_version: view.live_head(namespace, key)?.map_or(0, |head| head.number),
         value: merged.and_then(|merged| RawValue::from_string(merged.value.to_json_text()).ok()),
         conflicts,
         diff: DiffView::from_diff(diff(before, live, is_secret), is_secret),

@@ -21,6 +21,7 @@ pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;
 use crate::validate::Gate;
+use crate::validate::baseline::Baseline;
 
 /// Maximum number of a request's changed keys shown in a message.
 const MAX_CHANGE_LINES: usize = 10;
@@ -196,11 +197,13 @@ fn summarise_changes(
     event: &AuditEvent,
 ) -> Result<Vec<String>, ReadError> {
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
+    let mut baseline = Baseline::new(gate, &request.namespace)?;
     let lines = request.effective_changes().take(MAX_CHANGE_LINES).map(|change| {
-        let mut result = changes::diff_for_request(gate, request, &change, None)?;
-        if is_undo {
-            std::mem::swap(&mut result.before, &mut result.after);
-        }
+        let result = if is_undo {
+            changes::diff_for_ending(gate, request, &change)?
+        } else {
+            changes::diff_for_request(&mut baseline, request, &change, None)?
+        };
         Ok(format!(
             "{}: {}",
             change.key,

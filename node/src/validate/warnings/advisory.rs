@@ -4,9 +4,9 @@
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::SOAK_LABEL;
-use confman_core::principal::Principal;
+use confman_core::namespace::{ConfigNamespace, SOAK_LABEL};
 use confman_core::publish_request::PublishRequest;
+use confman_core::rollout::{HeldChange, Rollout};
 use confman_core::setting_name::Naming;
 use confman_core::state::StateView as _;
 use confman_core::value::{ConfigValue, ValueType};
@@ -17,12 +17,14 @@ use confman_formats::spring::FinalLocks;
 use confman_schema::Stopwatch;
 use confman_store::{ReadError, SnapshotView};
 
+use super::super::baseline::Baseline;
 use super::super::view_schemas::ViewSchemas;
 use super::super::violations::{ValidationPurpose, ViolationFinder, forbids_undo};
-use super::super::{ValidationError, Validator};
+use super::super::{Gate, ValidationError, Validator};
 use super::lists::{mixed_list_warnings, written_list};
+use super::unsettled::failure_warnings;
 use super::{MayRead, display_name, summarise_names};
-use crate::auth::access::{inheritance_layers, lineage};
+use crate::auth::access::{inheritance_layers, iter_ancestry, lineage};
 use crate::budget::large_work;
 use crate::time::now;
 
@@ -78,8 +80,7 @@ impl Validator {
     ) -> Result<Vec<Warning>, ValidationError> {
         let mut warnings = self.final_key_warnings(state, edit, effect)?;
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
-        warnings.extend(failed_before_warnings(state, request)?);
-        let has_undo = request.terms.undo_window.is_some();
+        let has_undo = request.terms.allows_undo();
         if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
             return Ok(warnings);
         }
@@ -89,6 +90,14 @@ impl Validator {
         if !has_undo {
             return Ok(warnings);
         }
+        let (ending, refusal) = if request.terms.expires_after.is_some() {
+            (
+                "its expiry",
+                "this change can never expire, and an undo will be refused",
+            )
+        } else {
+            ("an undo", "an undo will be refused")
+        };
         let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_masked());
         warnings.extend(auto_undo_warning(request, effect, is_projected));
         for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_masked()) {
@@ -96,8 +105,8 @@ impl Validator {
                 .get_live_version(&request.namespace, key)?
                 .and_then(|live| live.value);
             if live.is_some_and(|value| !rules.is_protected(&value)) {
-                let message = "an undo will be refused: it would store the old value of this secret in plain text";
-                warnings.push(Warning::new(Warning::UNDO_VIOLATES_SCHEMA, key, message.to_owned()));
+                let message = format!("{refusal}: it would store the old value of this secret in plain text");
+                warnings.push(Warning::new(Warning::UNDO_VIOLATES_SCHEMA, key, message));
                 return Ok(warnings);
             }
         }
@@ -106,9 +115,9 @@ impl Validator {
         let worst = forbidding.or(report.violations.first());
         if let Some((violation, first)) = worst.zip(keys().next()) {
             let consequence = if report.forbids_undo {
-                "an undo will be refused, since it would violate the schema"
+                format!("{refusal}, since it would violate the schema")
             } else {
-                "an undo would restore a schema violation"
+                format!("{ending} would restore a schema violation")
             };
             let detail = format!("{} {}", violation.pointer, violation.message);
             let key = key_for_pointer(request, &violation.pointer).unwrap_or(first);
@@ -118,7 +127,8 @@ impl Validator {
         Ok(warnings)
     }
 
-    /// Returns warnings about the effect of a direct write on clients and descendant namespaces.
+    /// Returns warnings about the effect of a direct write on clients and descendant namespaces, and about the failed
+    /// changes that it repeats.
     pub(crate) fn write_warnings(
         &self,
         state: &SnapshotView<'_>,
@@ -140,6 +150,15 @@ impl Validator {
             edit.new_values().map(|(key, _)| key),
         ));
         warnings.extend(self.client_warnings(state, edit, &effect, may_read)?);
+        if let Edit::Values(values) = edit {
+            let gate = Gate::new(state, self);
+            let mut baseline = Baseline::new(&gate, namespace)?;
+            for &(key, value) in values {
+                if let Some(stack) = baseline.own_stack(key)? {
+                    warnings.extend(failure_warnings(&baseline, key, &stack, value, may_read)?);
+                }
+            }
+        }
         Ok(warnings)
     }
 
@@ -173,6 +192,11 @@ impl Validator {
         }
         self.state.read(|state| {
             let descendants = inheriting_descendants(state, namespace)?;
+            if iter_ancestry(state.namespaces(), namespace).any(has_failed_change)
+                || descendants.iter().any(|descendant| has_failed_change(descendant))
+            {
+                return Ok(true);
+            }
             let Some(cluster) = state.cluster()?.filter(|_| !descendants.is_empty()) else {
                 return Ok(false);
             };
@@ -205,25 +229,9 @@ impl Validator {
     }
 }
 
-/// Warns about each value that the operator has just undone, as when a manifest in Git still has it.
-fn failed_before_warnings(state: &SnapshotView<'_>, request: &PublishRequest) -> Result<Vec<Warning>, ValidationError> {
-    let (namespace, mut warnings) = (&request.namespace, Vec::new());
-    for change in request
-        .effective_changes()
-        .filter(|it| it.base_version > 1 && !it.is_masked())
-    {
-        let version = |number| state.version(namespace, change.key, number);
-        let undo = version(change.base_version)?.filter(|it| it.published_by == Principal::operator());
-        let Some(undo) = undo else { continue };
-        let failed = version(undo.number - 1)?.filter(|it| !it.is_secret());
-        if failed.is_some_and(|it| it.digest == change.value.map(ConfigValue::digest)) {
-            let (number, at) = (undo.number - 1, undo.published_at);
-            let message =
-                format!("this value failed in pods as version {number}, and was undone automatically at {at}");
-            warnings.push(Warning::new(Warning::FAILED_BEFORE, change.key, message));
-        }
-    }
-    Ok(warnings)
+fn has_failed_change(namespace: &ConfigNamespace) -> bool {
+    let mut changes = namespace.active_rollout().into_iter().flat_map(Rollout::entries);
+    changes.any(HeldChange::has_failed)
 }
 
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still

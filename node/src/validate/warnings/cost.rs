@@ -2,6 +2,7 @@
 
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
+use confman_core::unsettled::Withheld;
 use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
 
@@ -27,11 +28,12 @@ impl Validator {
         let is_small =
             |value: Option<&ConfigValue>| value.is_some_and(|it| it.canonical_bytes().len() <= MAX_VALUE_BYTES);
         let is_simple = is_small(change.value)
-            && request.terms.undo_window.is_none()
+            && !request.terms.allows_undo()
             && written_list(change.key, change.value).is_none()
             && self.cached_schemas(view.namespaces(), namespace).is_some()
             && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
-            && view.namespaces_below(namespace)?.is_empty();
+            && view.namespaces_below(namespace)?.is_empty()
+            && Withheld::around(view, namespace)?.changes().is_empty();
         if !is_simple {
             return Ok(false);
         }
@@ -43,6 +45,6 @@ impl Validator {
         }
         // A new key is compared with the names of the other keys.
         let live = view.get_live_version(namespace, change.key)?;
-        Ok(live.is_some_and(|live| is_small(live.value.as_ref())))
+        Ok(live.is_some_and(|live| live.expiry.is_none() && is_small(live.value.as_ref())))
     }
 }

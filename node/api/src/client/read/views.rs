@@ -55,6 +55,17 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
+    /// Like [`Self::list_effective_values`], for the published values without temporary changes. Nodes before 0.5
+    /// respond with 400.
+    pub async fn list_permanent_values(
+        &self,
+        namespace: &NamespacePath,
+        paging: &Paging,
+    ) -> Result<Page<EffectiveValueView>, ClientError> {
+        let query = self.read_query().with_flag("permanent", true).with_paging(paging);
+        self.get(query.into_path(&resource_path("effective", namespace))).await
+    }
+
     /// Reads the effective value of a key. Returns `None` if it does not exist or the caller may not read it.
     pub async fn get_effective_value(
         &self,
@@ -119,6 +130,17 @@ impl Client {
         paging: &Paging,
     ) -> Result<Page<PublishRequestItem>, ClientError> {
         let query = filter.add_to_query(self.read_query()).with_paging(paging);
+        self.get(query.into_path("/api/v1/publish-requests")).await
+    }
+
+    /// Lists one page of the active activations in `namespace` and below, with their keys. Nodes before 0.5.0 answer 400.
+    pub async fn list_activations(
+        &self,
+        namespace: Option<&NamespacePath>,
+        paging: &Paging,
+    ) -> Result<Page<PublishRequestItem>, ClientError> {
+        let query = self.read_query().with("namespace", namespace).with_paging(paging);
+        let query = query.with("state", Some("active")).with("keys", Some("true"));
         self.get(query.into_path("/api/v1/publish-requests")).await
     }
 

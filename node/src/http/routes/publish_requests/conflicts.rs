@@ -11,8 +11,9 @@ use confman_store::ReadError;
 
 use crate::auth::access::inheritance_layers;
 use crate::validate::Gate;
+use crate::validate::baseline::superseding_version;
 
-/// Covers the keys of `request` that have a newer version, and `outdated_keys`.
+/// Covers the keys of `request` that have changed, and `outdated_keys`.
 pub(super) fn find(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
@@ -24,12 +25,17 @@ pub(super) fn find(
     changes.extend(request.changes().map(|change| (change.key, Some(change))));
     let mut conflicts = Vec::new();
     for (key, change) in changes {
-        let last = view.entry(namespace, key)?.map_or(0, |entry| entry.last_version);
-        let is_newer = change.as_ref().is_none_or(|change| change.base_version != last);
-        if !is_newer && !outdated_keys.contains(key) {
+        let newer = match &change {
+            Some(change) => superseding_version(view, namespace, key, change.base_version)?,
+            None => view.entry(namespace, key)?.map(|entry| entry.last_version),
+        };
+        if newer.is_none() && !outdated_keys.contains(key) {
             continue;
         }
-        let winner = view.version(namespace, key, last)?.filter(|_| is_newer);
+        let winner = newer
+            .map(|number| view.version(namespace, key, number))
+            .transpose()?
+            .flatten();
         let is_secret = change.is_some_and(|change| change.is_masked()) || gate.is_secret_key(namespace, key);
         let live = view.effective_version(&layers, key)?.map(|live| EffectiveValue {
             is_secret: is_secret || gate.is_secret(&live),

@@ -11,13 +11,15 @@ use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, RequestState};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
 
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
+use crate::validate::baseline::{permanent_layer, superseding_version};
 
-/// Returns the changes that revert request `id`. Fails if a key that the request deleted has been written since, which
-/// the state machine cannot always detect.
+/// Returns the changes that restore the permanent values from before request `id`. Fails if a key that the request
+/// deleted has changed since, which the state machine cannot always detect.
 pub(super) async fn changes_to_revert(
     app: &App,
     namespace: &NamespacePath,
@@ -40,19 +42,23 @@ pub(super) async fn changes_to_revert(
             .effective_changes()
             .map(|change| (change.key, change.published_version));
         let published: BTreeMap<_, _> = published.collect();
+        let mut history = History::new(view);
         for change in &mut changes {
-            let published = published.get(&change.key).copied().flatten();
-            let last_version = view
-                .entry(&request.namespace, &change.key)?
-                .map(|entry| entry.last_version);
+            let (namespace, key) = (&request.namespace, change.key.clone());
+            let published = published.get(&key).copied().flatten().unwrap_or(0);
+            let is_deleted = change.expected_version == Some(0);
             // The state machine detects later writes through `expectedVersion`, but treats every deleted key as
             // version 0. It would miss a key that was recreated and deleted again, so check that here.
-            if change.expected_version == Some(0) && last_version != published {
-                return Ok(Err((change.key.clone(), last_version.unwrap_or(0))));
+            if is_deleted && let Some(later) = superseding_version(view, namespace, &key, published)? {
+                return Ok(Err((key, later)));
             }
-            if can_expect_deletions {
-                change.expected_version = published;
-            }
+            let target = history.permanent_at(namespace, &key, change.to_version.unwrap_or(0))?;
+            let expected = if is_deleted && !can_expect_deletions {
+                0
+            } else {
+                published
+            };
+            *change = KeyChange::for_restore(key, target.number, expected);
         }
         Ok(Ok(changes))
     });
@@ -71,7 +77,7 @@ pub(super) struct RestorePlan {
     pub(super) revision: Option<u64>,
 }
 
-/// Returns the changes that give the keys of `namespace` the values that they had at `time`.
+/// Returns the changes that give the keys of `namespace` the permanent values that they had at `time`.
 pub(super) async fn plan_restore(
     app: &App,
     namespace: &NamespacePath,
@@ -121,7 +127,13 @@ fn compute_restore_plan(
             && event.resource.namespace == *namespace
             && confman_api::watch::ChangeKind::from_action(event.action) == confman_api::watch::ChangeKind::Values
         {
-            earlier.insert(key.clone(), (change.previous_version, change.previous_digest));
+            earlier.insert(
+                key.clone(),
+                (
+                    change.new_version.unwrap_or(0).saturating_sub(1),
+                    change.previous_digest,
+                ),
+            );
         }
         FilterAction::PassOver
     })?;
@@ -129,11 +141,25 @@ fn compute_restore_plan(
         return Ok(None);
     }
     let mut changes = Vec::new();
-    for (key, (version, digest)) in earlier {
-        let live = view.get_live_version(namespace, &key)?;
-        if live.as_ref().and_then(|live| live.digest) != digest {
-            let live = live.map_or(0, |live| live.number);
-            changes.push(KeyChange::for_restore(key, version.unwrap_or(0), live));
+    let mut history = History::new(view);
+    for (key, (number, audited_digest)) in earlier {
+        let mut target = history.permanent_at(namespace, &key, number)?;
+        if target.is_lost && target.number == number {
+            // The audit log still tells whether the version is needed.
+            target.digest = audited_digest;
+            target.is_lost = false;
+        }
+        let top = history.top(namespace, &key)?;
+        let is_changed = permanent_layer(view, namespace, &key)?.digest != target.digest;
+        let is_covered_since = top.original > number && top.digest != target.digest;
+        if is_changed || is_covered_since || target.is_lost {
+            let version = if target.digest.is_some() || target.is_lost {
+                target.number
+            } else {
+                0
+            };
+            let live = view.live_head(namespace, &key)?.map_or(0, |live| live.number);
+            changes.push(KeyChange::for_restore(key, version, live));
         }
     }
     let is_supported = view

@@ -26,6 +26,7 @@ use crate::auth::access::lineage;
 use crate::budget::large_work::diff;
 use crate::changes::{self, KeyDiff};
 use crate::time::now;
+use crate::validate::baseline::{Baseline, superseding_version};
 use crate::validate::{Gate, MayRead};
 
 /// Builds the review details of `request` from one snapshot. `effect` is given if the request is open and can change an
@@ -63,7 +64,7 @@ pub(super) fn review_view(
                 .map_or(0, |entry| entry.last_version);
             if !request.is_change_set() {
                 last_version = Some(last);
-            } else if last != change.base_version {
+            } else if superseding_version(view, &request.namespace, change.key, change.base_version)?.is_some() {
                 outdated_keys.push(change.key.clone());
             }
         }
@@ -79,9 +80,10 @@ pub(super) fn review_view(
             outdated_keys.push(key);
         }
     }
+    let mut baseline = Baseline::new(gate, &request.namespace)?;
     let key_diffs = request
         .effective_changes()
-        .map(|change| changes::diff_for_request(gate, request, &change, effect));
+        .map(|change| changes::diff_for_request(&mut baseline, request, &change, effect));
     let key_diffs = key_diffs.collect::<Result<Vec<_>, _>>()?;
     let inherited = key_diffs
         .iter()
@@ -115,6 +117,7 @@ pub(super) fn review_view(
         conflicts: Vec::new(),
         impact: None,
         effective: inherited.map(|key_diff| key_diff.to_view(&request.namespace)).collect(),
+        unsettled: changes::unsettled_changes(&mut baseline, request, may_read)?,
         needs_admin: request.needs_admin(),
         waiting: waiting_view(view, request, effect, may_read)?,
         refusals: None,

@@ -10,6 +10,7 @@ use confman_api::revision::{KeyDiffView, RevisionDiffView, RevisionView, Revisio
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::publish_request::{PublishRequest, RequestedChange, StepKind};
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
@@ -126,16 +127,18 @@ fn diff_key(
     old: Option<&RequestedChange<'_>>,
     new: Option<&RequestedChange<'_>>,
 ) -> Result<DiffView, ReadError> {
-    let number = |change: Option<&RequestedChange<'_>>| change.map_or(0, |it| it.base_version);
-    let (old_number, new_number) = (number(old.or(new)), number(new.or(old)));
-    let old_base = gate.view.version(namespace, key, old_number)?;
-    let new_base = gate.view.version(namespace, key, new_number)?;
+    let mut history = History::new(gate.view);
+    let base = |change: Option<&RequestedChange<'_>>| change.map_or(0, |change| change.base_version);
+    let old_layer = history.permanent_at(namespace, key, base(old.or(new)))?;
+    let new_layer = history.permanent_at(namespace, key, base(new.or(old)))?;
+    let old_base = gate.view.version(namespace, key, old_layer.number)?;
+    let new_base = gate.view.version(namespace, key, new_layer.number)?;
     let is_secret = gate.is_secret_key(namespace, key)
         || gate.has_secrets(old_base.iter().chain(&new_base))
         || old.into_iter().chain(new).any(RequestedChange::is_masked);
     let (old_base, new_base) = (old_base.and_then(|it| it.value), new_base.and_then(|it| it.value));
     let before = match old {
-        Some(old) if old_number == new_number => old.value.cloned(),
+        Some(old) if old_layer.original == new_layer.original => old.value.cloned(),
         Some(old) if !is_secret => {
             let sides = old.value.zip(new_base.as_ref());
             let merged = sides.and_then(|(ours, theirs)| merge::merge(old_base.as_ref(), ours, theirs));
