@@ -35,7 +35,7 @@ use crate::objects::conditions;
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{BOLD, Cell, DIM, ERROR, SUCCESS, WARNING};
-use crate::text::{comma_separated, format_age, sanitize, sanitize_diff};
+use crate::text::{comma_separated, format_age, sanitize, sanitize_diff, violation_line};
 
 /// Highest base version that `verify_digest` tries. No key has more versions in practice, and trying all takes well
 /// under a second.
@@ -261,9 +261,14 @@ pub(crate) fn example(status: &serde_json::Value) -> (PublishRequest, ConfigName
 /// Returns the message of the `Stalled` condition, followed by any schema violations.
 pub(crate) fn stalled_message(status: &PublishRequestStatus) -> Option<String> {
     let stalled = conditions::find_true(&status.conditions, "Stalled")?;
+    Some(stalled.message.clone() + &format_violations(status))
+}
+
+fn format_violations(status: &PublishRequestStatus) -> String {
     let violations = status.violations.iter();
-    let violations = violations.map(|violation| format!("\n  {}: {}", violation.pointer, violation.message));
-    Some(stalled.message.clone() + &violations.collect::<String>())
+    violations
+        .map(|violation| violation_line(&violation.pointer, &violation.message))
+        .collect()
 }
 
 /// Returns a suffix such as `; user:bob can approve`, to follow an approval count.

@@ -101,6 +101,12 @@ pub(crate) fn comma_separated(items: impl IntoIterator<Item = impl ToString>) ->
     items.join(", ")
 }
 
+/// Formats a schema violation as an indented line, to follow a message.
+pub(crate) fn violation_line(pointer: &str, message: &str) -> String {
+    let separator = if pointer.is_empty() { "" } else { ": " };
+    format!("\n  {pointer}{separator}{message}")
+}
+
 /// Formats the time since `then` in a single unit, like kubectl's AGE column.
 pub(crate) fn format_age(now: Timestamp, then: Timestamp) -> String {
     let seconds = now.as_second().saturating_sub(then.as_second()).max(0);

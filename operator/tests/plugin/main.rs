@@ -15,6 +15,7 @@ mod login;
 mod on_call;
 mod onboarding;
 mod other_namespaces;
+mod permanent_values;
 mod port_forward;
 mod proxies;
 mod released;

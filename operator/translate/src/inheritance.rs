@@ -13,7 +13,8 @@ pub const NEEDS_ADMIN: &str = "an admin of the namespace and of its parent must 
 const MAX_LISTED_KEYS: usize = 50;
 const MAX_LINE_BYTES: usize = 2048;
 
-/// Formats `review.effective` as one line per key. Keys of descendant namespaces are shown with their full path.
+/// Formats `review.effective` as one line per key, followed by `review.unsettled`. Keys of descendant namespaces are shown
+/// with their full path.
 pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
     let line = |change: &EffectiveChangeView| {
         let key = if change.namespace == request.namespace {
@@ -24,7 +25,9 @@ pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
         escape_unprintable(&format!("{key}: {}", change.summary))
     };
     let changes = request.review.iter().flat_map(|review| &review.effective);
-    changes.map(line).collect()
+    let unsettled = request.review.iter().flat_map(|review| &review.unsettled);
+    let unsettled = unsettled.map(|change| escape_unprintable(&format!("{}: {}", change.key, change.message)));
+    changes.map(line).chain(unsettled).collect()
 }
 
 /// Formats the approvals of a governance change, such as `1 of 2 approvals`. `None` if one approval is enough.

@@ -19,12 +19,15 @@ use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
+use crate::text::{comma_separated, sanitize};
 
 pub(crate) struct EffectiveView {
     pub(crate) path: NamespacePath,
     /// Name of the `ConfigNamespace`, if this Kubernetes namespace has one for `path`.
     object: Option<String>,
     pub(crate) values: BTreeMap<ConfigKey, EffectiveValueView>,
+    /// The keys for which `values` looks beneath a temporary change, each with the namespace's own live version or 0.
+    temporary: BTreeMap<ConfigKey, u64>,
     pub(crate) nodes: NodeConnection,
 }
 
@@ -60,8 +63,47 @@ impl EffectiveView {
             path,
             object: None,
             values,
+            temporary: BTreeMap::new(),
             nodes: nodes.clone(),
         })
+    }
+
+    /// Leaves the temporary changes out, so that an edit of the values does not make one permanent by accident.
+    pub(crate) async fn into_permanent(mut self) -> Result<Self, Failure> {
+        let (nodes, path) = (&self.nodes, &self.path);
+        let listed = collect_pages(async |paging| nodes.client.list_permanent_values(path, &paging).await).await;
+        let permanent: BTreeMap<_, _> = match listed {
+            Ok(values) => values.into_iter().map(|value| (value.key.clone(), value)).collect(),
+            // Nodes before 0.5 have only the live values.
+            Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => return Ok(self),
+            Err(error) => return Err(nodes.to_failure(&format!("read {path}"), &error)),
+        };
+        let source = |value: &EffectiveValueView| (value.origin.clone(), value.version);
+        let mut temporary = BTreeMap::new();
+        for key in self.values.keys().chain(permanent.keys()) {
+            if self.values.get(key).map(source) != permanent.get(key).map(source) {
+                temporary.insert(key.clone(), self.own_version(key));
+            }
+        }
+        self.temporary = temporary;
+        self.values = permanent;
+        Ok(self)
+    }
+
+    /// Names the keys that have a temporary change, on standard error.
+    pub(crate) fn print_temporary_keys(&self) {
+        if !self.temporary.is_empty() {
+            let keys = sanitize(&comma_separated(self.temporary.keys()));
+            print_notice(&format!(
+                "note: using the permanent values, without the temporary changes of {keys}"
+            ));
+        }
+        for value in self.values.values().filter(|value| value.expires_at.is_some()) {
+            let key = sanitize(value.key.as_str());
+            print_notice(&format!(
+                "warning: {key} is temporary, and nodes before 0.5 cannot show its permanent value"
+            ));
+        }
     }
 
     pub(crate) fn is_in_cluster_of(&self, other: &Self) -> bool {
@@ -96,9 +138,10 @@ impl EffectiveView {
         self.values.get(key).filter(|live| live.origin == self.path)
     }
 
-    /// The version of the namespace's own value of `key`, or 0.
+    /// The live version of the namespace's own value of `key`, or 0.
     pub(crate) fn own_version(&self, key: &ConfigKey) -> u64 {
-        self.own_value(key).map_or(0, |live| live.version)
+        let shown = self.own_value(key).map_or(0, |value| value.version);
+        self.temporary.get(key).copied().unwrap_or(shown)
     }
 
     pub(crate) fn own_values(&self) -> impl Iterator<Item = &EffectiveValueView> {

@@ -27,7 +27,7 @@ use crate::client::{credential, login, port_forward};
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, scoped_context};
-use crate::text::sanitize;
+use crate::text::{sanitize, violation_line};
 
 const NODE_HTTP_PORT: u16 = 8080;
 /// Timeout of one HTTP request. Longer than the 10 s that a node itself waits for a commit.
@@ -176,9 +176,12 @@ impl NodeConnection {
     /// Converts a client error to a failure with advice. `action` completes the phrase "cannot …".
     pub(crate) fn to_failure(&self, action: &str, error: &ClientError) -> Failure {
         let status = error.problem().map(|problem| problem.status);
-        let detail = error
+        let mut detail = error
             .problem()
             .map_or_else(|| error.to_string(), |problem| problem.detail.clone());
+        for violation in error.problem().into_iter().flat_map(|problem| &problem.violations) {
+            detail += &violation_line(&violation.pointer, &violation.message);
+        }
         match status {
             Some(401) => {
                 let is_transient = self.login_failure.as_ref().is_some_and(|why| why.kind == FailureKind::Runtime);

@@ -33,6 +33,8 @@ type Values = BTreeMap<ConfigKey, ConfigValue>;
 pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Failure> {
     let view = EffectiveView::read(connection, &args.name).await?;
     view.require_object_name()?;
+    let view = Box::pin(view.into_permanent()).await?;
+    view.print_temporary_keys();
     let (mut before, mut hidden_keys) = (Values::new(), BTreeSet::new());
     for value in view.own_values() {
         if value.sensitive || value.value_type == ValueType::Binary {
@@ -54,7 +56,8 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
         }
         let live = EffectiveView::read(connection, &args.name).await?;
         for (key, value) in &mut changes {
-            if let Some(conflict) = merge::onto_live(&live, key, view.own_version(key), value).await? {
+            let base = view.own_value(key).map_or(0, |edited| edited.version);
+            if let Some(conflict) = merge::onto_live(&live, key, base, value).await? {
                 let message = format!("{}This conflicts with your edit; edit again", conflict.description);
                 return Err(FailureKind::Rejected.with_message(message));
             }
@@ -79,14 +82,9 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
     let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
-    let temporary = view.own_values().filter_map(|value| {
-        let (key, end) = (&value.key, value.expires_at?);
-        Some(format!("# Expires at {end}; `submit` the value to keep it: {key}\n"))
-    });
     let notes: Vec<_> = hidden_keys
         .iter()
         .map(|key| format!("# Not shown, sensitive or binary: {key}\n"))
-        .chain(temporary)
         .collect();
     Ok(format!(
         "# The own values of {}, as YAML 1.2. Removing a key deletes it; an empty file cancels.\n{}{yaml}",

@@ -66,6 +66,8 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     } else {
         EffectiveView::read(&Connection::open(options)?, &args.name).await?
     };
+    let view = Box::pin(view.into_permanent()).await?;
+    view.print_temporary_keys();
     let (mut values, mut is_sensitive) = (Values::new(), false);
     for live in view.values.values() {
         let is_included = args.effective || live.origin == view.path;

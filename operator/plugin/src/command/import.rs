@@ -24,6 +24,9 @@ use crate::output::{print_notice, warnings, write};
 use crate::request::{colorize_diff, format_effective_changes};
 use crate::text::sanitize;
 
+/// A rollout names at most this many keys of a change, which may then have any other too.
+const MAX_ROLLOUT_KEYS: usize = 10;
+
 /// Arguments of `import`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Import {
@@ -58,6 +61,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         let connection = Connection::open(options)?;
         let view = EffectiveView::read(&connection, &args.name).await?;
         view.require_object_name()?;
+        let view = Box::pin(view.into_permanent()).await?;
         let Some(changes) = plan_changes(options, args, &view, &mut imported).await? else {
             return Ok(());
         };
@@ -83,6 +87,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         failure
     })?;
+    let view = Box::pin(view.into_permanent()).await?;
     let Some(changes) = plan_changes(options, args, &view, &mut imported).await? else {
         return Ok(());
     };
@@ -97,7 +102,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
 
 fn to_change_set_body(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {
     let changes = changes.iter().map(|(key, value)| KeyChangeBody {
-        expected_version: Some(view.own_value(key).map_or(0, |live| live.version)),
+        expected_version: Some(view.own_version(key)),
         ..KeyChangeBody::put_or_delete(key.clone(), value.as_ref())
     });
     ChangeSetBody {
@@ -123,6 +128,9 @@ async fn preview_effective(view: &EffectiveView, imported: &ImportResult, change
             if let Some(review) = &mut planned.review {
                 review
                     .effective
+                    .retain(|change| !is_sensitive_or_credential(view, imported, &change.key));
+                review
+                    .unsettled
                     .retain(|change| !is_sensitive_or_credential(view, imported, &change.key));
             }
             inheritance::effective_lines(&planned)
@@ -159,14 +167,15 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
     )))
 }
 
-/// Computes the changes against the live values and prints them. Returns `None` if nothing is to be submitted: in a dry
-/// run, or if nothing changes.
+/// Computes the changes against the permanent values and prints them. Returns `None` if nothing is to be submitted: in a
+/// dry run, or if nothing changes.
 async fn plan_changes(
     options: &Options,
     args: &Import,
     view: &EffectiveView,
     imported: &mut ImportResult,
 ) -> Result<Option<Changes>, Failure> {
+    view.print_temporary_keys();
     print_messages(&imported.keep_live_credentials(|key| {
         let live = view.values.get(key)?;
         Some((parse_live_value(live).ok()?, live.sensitive))
@@ -215,10 +224,14 @@ async fn plan_changes(
         };
         keys.entry(kind).or_default().push(key);
     }
+    let mut listed = changes.clone();
+    if !changes.is_empty() {
+        Box::pin(add_withheld_values(view, imported, &mut listed)).await?;
+    }
     let is_submitted = !args.dry_run && !changes.is_empty();
     // Preview the inherited values only in a dry run; a submitted request reports them itself.
     let effective = if args.dry_run {
-        preview_effective(view, imported, &changes).await
+        preview_effective(view, imported, &listed).await
     } else {
         Vec::new()
     };
@@ -237,7 +250,37 @@ async fn plan_changes(
         count("deleted"),
         if is_submitted { "" } else { "; nothing was submitted" }
     ));
-    Ok(is_submitted.then_some(changes))
+    Ok(is_submitted.then_some(listed))
+}
+
+/// Adds the unchanged keys of the import that a rollout has not finished with. Readers could otherwise get a mix of the
+/// imported values and older ones.
+async fn add_withheld_values(
+    view: &EffectiveView,
+    imported: &ImportResult,
+    changes: &mut Changes,
+) -> Result<(), Failure> {
+    let rollout = match view.nodes.client.rollout(&view.path).await {
+        Ok(rollout) => rollout,
+        Err(error) if error.problem().is_some_and(|problem| problem.status < 500) => return Ok(()),
+        Err(error) => {
+            return Err(view
+                .nodes
+                .to_failure(&format!("read the rollout of {}", view.path), &error));
+        }
+    };
+    for own in view.own_values() {
+        let key = &own.key;
+        let mut unfinished = rollout.changes.iter().filter(|change| change.namespace == view.path);
+        if unfinished.any(|change| change.keys.contains(key) || change.keys.len() >= MAX_ROLLOUT_KEYS)
+            && imported.entries.contains_key(key)
+            && !is_sensitive_or_credential(view, imported, key)
+        {
+            let value = parse_live_value(own)?;
+            changes.entry(key.clone()).or_insert(Some(value));
+        }
+    }
+    Ok(())
 }
 
 fn parse_live_value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {

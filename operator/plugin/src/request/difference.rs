@@ -3,11 +3,11 @@
 
 use std::fmt::Write as _;
 
+use confman_api::config::ConfigValueView;
 use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::publish_request::{GovernanceChange, ImpactView, KeyChange, PublishRequestView};
 use confman_api::safeguards::SAFEGUARDS_LABEL;
-use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
 use confman_translate::{changes, inheritance};
@@ -28,7 +28,7 @@ use crate::text::sanitize;
 pub(crate) struct RequestDiff {
     /// Lines that begin with `-`, `+` or a space. Secrets are masked by the cluster.
     pub(crate) text: String,
-    /// One line for each key whose old or new effective value is inherited.
+    /// One line for each key whose old or new effective value is inherited, and for each unsettled change of a key.
     pub(crate) effective: Vec<String>,
     /// If the diff is incomplete, the reason why the rest is unavailable.
     pub(crate) truncation_reason: Option<String>,
@@ -117,7 +117,13 @@ async fn load_full_diff(connection: &Connection, object: &PublishRequest) -> Res
     };
     let before = match base {
         0 => None,
-        version => Some(fetch_version(connection, &namespace, &spec.key, version).await?),
+        version => {
+            let found = fetch_version(connection, &namespace, &spec.key, version).await?;
+            if found.expires_at.is_some() {
+                return full_diff_from_nodes(connection, object, &namespace).await;
+            }
+            Some(parse_value(found.value.get(), found.value_type)?)
+        }
     };
     Ok(RequestDiff {
         text: changes::render_between(before.as_ref(), spec.value.as_ref()),
@@ -138,7 +144,8 @@ async fn fetch_request(
     found.map_err(|error| nodes.to_failure("read the request", &error))
 }
 
-/// Fetches the full diff of a change set, or of a change to an inherited value. Only the nodes can compute those diffs.
+/// Fetches the full diff of a change set, or of a change to an inherited or unsettled value. Only the nodes can compute
+/// those diffs.
 async fn full_diff_from_nodes(
     connection: &Connection,
     object: &PublishRequest,
@@ -171,7 +178,7 @@ async fn fetch_version(
     namespace: &ConfigNamespace,
     key: &ConfigKey,
     version: u64,
-) -> Result<ConfigValue, Failure> {
+) -> Result<ConfigValueView, Failure> {
     let unreadable =
         |error: &dyn std::error::Error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}"));
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| unreadable(&error))?;
@@ -179,10 +186,9 @@ async fn fetch_version(
     let what = format!("read version {version} of {}", path.join(key));
     let found = nodes.client.get_value_at_version(&path, key, version).await;
     let found = found.map_err(|error| nodes.to_failure(&what, &error))?;
-    let found = found.ok_or_else(|| {
+    found.ok_or_else(|| {
         FailureKind::NotFound.with_message(format!("cannot {what}: it has no value, or you hold no role there"))
-    })?;
-    parse_value(found.value.get(), found.value_type)
+    })
 }
 
 /// Lists the descendant namespaces that inherit a change; empty if there are none.

@@ -21,8 +21,8 @@ use crate::output::Progress;
 use crate::output::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
 use crate::request::approvals::ApprovalDetails;
 use crate::request::{
-    format_approvals, hold_reason, is_undoable, pending_message, stalled_message, standby, state, state_name,
-    undo_summary,
+    format_approvals, format_violations, hold_reason, is_undoable, pending_message, stalled_message, standby, state,
+    state_name, undo_summary,
 };
 use crate::text::sanitize;
 
@@ -176,7 +176,8 @@ pub(crate) fn review_outcome(
     let Some(status) = &object.status else {
         return ControlFlow::Continue(progress_message(object));
     };
-    if let Some(rejection) = review_rejection(&status.refused_reviews, &status.reviews, reviewer) {
+    if let Some(mut rejection) = review_rejection(&status.refused_reviews, &status.reviews, reviewer) {
+        rejection.message += &format_violations(status);
         return ControlFlow::Break(Err(rejection));
     }
     if decision == Decision::Undo {

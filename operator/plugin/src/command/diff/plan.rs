@@ -33,7 +33,7 @@ pub(super) struct ObjectPlan {
     pub(super) kind: String,
     pub(super) name: String,
     pub(super) path: Option<NamespacePath>,
-    /// Diff against the live values; empty if nothing changes.
+    /// Diff against the permanent values; empty if nothing changes.
     pub(super) diff: String,
     /// One line for each key whose old or new effective value is inherited.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -279,7 +279,7 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
             ));
         }
     }
-    if request.state == RequestState::Published {
+    if request.state == RequestState::Published || has_only_permanent_values(&request, spec) {
         planned.notes.clear();
         return;
     }
@@ -306,6 +306,19 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned.warnings = request.warnings;
     planned.approvals_needed = Some(request.required_approvals);
     planned.impact = request.review.and_then(|review| review.impact);
+}
+
+/// Over HTTP, a change set with nothing but permanent values ends the temporary ones. An object leaves them alone.
+fn has_only_permanent_values(request: &PublishRequestView, spec: &RequestSpec) -> bool {
+    let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
+    let codes = [Warning::REPLACES_TEMPORARY, Warning::REPLACES_ACTIVATION];
+    spec.is_change_set()
+        && !TermOptions::from(spec.terms).is_for_later()
+        && diff.is_some_and(|diff| diff.entries.is_empty())
+        && request
+            .warnings
+            .iter()
+            .any(|warning| codes.contains(&warning.code.as_str()))
 }
 
 /// Returns the reasons why the nodes reject the change itself, or `None` if the problem lies with the caller or the

@@ -112,6 +112,7 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         outdated: None,
         conflicts: Vec::new(),
         effective: Vec::new(),
+        unsettled: Vec::new(),
         needs_admin: false,
         native_approvals_missing: None,
         unmet_rules: Vec::new(),
