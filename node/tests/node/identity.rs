@@ -81,7 +81,10 @@ pub(crate) async fn cluster_with_admins() -> (Cluster, ApiClient, ApiClient) {
 }
 
 pub(crate) async fn cluster_with_settings(tokens: &TokenIssuer, settings: Settings) -> Cluster {
-    let cluster = Cluster::start(settings);
+    bootstrap_with_admins(tokens, Cluster::start(settings)).await
+}
+
+pub(crate) async fn bootstrap_with_admins(tokens: &TokenIssuer, cluster: Cluster) -> Cluster {
     let admins = ["user:corp/ada", "user:corp/bob"].map(|subject| Principal::parse(subject).expect("a subject"));
     let ready = cluster.ready(|body| {
         body.identity.issuers = vec![tokens.issuer()];

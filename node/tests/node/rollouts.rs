@@ -24,7 +24,7 @@ struct Staged {
     operator: OperatorClient,
 }
 
-fn roles() -> Value {
+pub(crate) fn roles() -> Value {
     let (admin, publisher) = (users(&["amy", "abe"]), users(&["pat", "pam", "pia"]));
     let viewer = ["key:reader", "key:stranger"];
     json!({"roles": {"admin": admin, "publisher": publisher, "editor": users(&["eve"]), "viewer": viewer}})
@@ -115,11 +115,11 @@ impl Staged {
     }
 }
 
-fn parse(path: &str) -> NamespacePath {
+pub(crate) fn parse(path: &str) -> NamespacePath {
     NamespacePath::parse(path).expect("a path")
 }
 
-fn fail() -> RolloutStep {
+pub(crate) fn fail() -> RolloutStep {
     let cause = "pod web-0 crashes".to_owned();
     RolloutStep::Fail { cause }
 }

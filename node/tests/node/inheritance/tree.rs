@@ -41,6 +41,11 @@ impl Tree {
         };
         *shared = Arc::downgrade(&node);
         drop(shared);
+        Self::parent_on(node, governance).await
+    }
+
+    /// Like `parent`, on a node that the caller has started.
+    pub(crate) async fn parent_on(node: Arc<(TokenIssuer, Cluster)>, governance: Value) -> Self {
         let parent = format!("/tree{}", NEXT_TREE_ID.fetch_add(1, Ordering::Relaxed));
         let child = format!("{parent}/child");
         let tree = Self { node, parent, child };

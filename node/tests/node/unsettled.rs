@@ -1,0 +1,12 @@
+//! Tests the laws of unsettled changes (`docs/adr/0043-unsettled-changes.md`) from outside a real node.
+//!
+//! With `CONFMAN_RELEASED` set, the tests run against that release's node, which shows the laws that it breaks.
+
+mod endings;
+mod failures;
+mod histories;
+mod moves;
+mod reviews;
+mod shields;
+mod site;
+mod switches;

@@ -1,0 +1,58 @@
+//! Seeded random histories. `twins` checks laws 1 and 2, and `oracle` checks laws 3 to 6 after every step.
+//!
+//! `CONFMAN_UNSETTLED_SEEDS=500` runs that many seeds; `CONFMAN_UNSETTLED_SEEDS=17..18` runs a range. A failing seed
+//! prints its history, in which levels 0, 1 and 2 are the parent, production and its region, and step N writes `vN`.
+
+mod command;
+mod generator;
+mod oracle;
+mod twins;
+mod world;
+
+use std::ops::Range;
+use std::panic::AssertUnwindSafe;
+
+use futures::FutureExt as _;
+
+use self::command::Cases;
+use super::site::shared_node;
+
+const DEFAULT_SEEDS: u64 = 20;
+
+fn seeds() -> Range<u64> {
+    let Ok(text) = std::env::var("CONFMAN_UNSETTLED_SEEDS") else {
+        return 0..DEFAULT_SEEDS;
+    };
+    let (start, end) = text.split_once("..").unwrap_or(("0", &text));
+    let parse = |number: &str| number.parse().expect("a count, or a range such as 17..18");
+    parse(start)..parse(end)
+}
+
+/// Runs every seed, also after a failure, and checks that the `required` cases have occurred.
+async fn run_seeds(run: impl AsyncFn(u64, &mut Cases), required: &[&str]) {
+    let _node = shared_node().await;
+    let mut cases = Cases::default();
+    let mut failed = Vec::new();
+    for seed in seeds() {
+        let history = AssertUnwindSafe(Box::pin(run(seed, &mut cases)));
+        if history.catch_unwind().await.is_err() {
+            failed.push(seed);
+        }
+    }
+    eprintln!("{cases:#?}");
+    assert!(failed.is_empty(), "these seeds fail: {failed:?}");
+    if seeds().count() as u64 >= DEFAULT_SEEDS {
+        let missing: Vec<_> = required.iter().filter(|case| !cases.has(case)).collect();
+        assert!(missing.is_empty(), "the histories never reach {missing:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unsettled_change_lifts_no_rule_and_leaves_no_trace() {
+    run_seeds(twins::run, twins::REQUIRED_CASES).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn applications_get_only_what_was_reviewed() {
+    run_seeds(oracle::run, oracle::REQUIRED_CASES).await;
+}
