@@ -55,6 +55,14 @@ export async function allPages<T>(
   return items;
 }
 
+/** Reads with a query flag, and again without it if that is refused. `kubectl confman ui` may be newer than the nodes. */
+export function withNewFlag<T>(read: (flag?: "true") => Promise<T>): Promise<T> {
+  return read("true").catch((error: unknown) => {
+    if (hasStatus(error, 400)) return read();
+    throw error;
+  });
+}
+
 export type Pages<T> = UseInfiniteQueryResult<T[]>;
 
 function flatten<T>({ pages }: InfiniteData<Page<T>>): T[] {
@@ -83,7 +91,7 @@ export function useWhoami(): UseQueryResult<Schemas["WhoamiView"]> {
 }
 
 export function useNamespaces(): UseQueryResult<Namespace[]> {
-  const read = (cursor?: string): Promise<Schemas["NamespacePage"]> =>
+  const read = (cursor?: string): Promise<Page<unknown>> =>
     dataOf(api.GET("/api/v1/namespaces", { params: { query: { ...fresh(), limit: MAX_PAGE, cursor } } }));
   return useQuery({
     queryKey: ["governance", "namespaces"],
@@ -157,18 +165,33 @@ export function useValues(namespace: string | undefined): UseQueryResult<Values>
   return useQuery({ ...valuesQuery(namespace), enabled: namespace !== undefined });
 }
 
+async function readValues(
+  namespace: string,
+  query: { cursor?: string; permanent?: string },
+): Promise<Page<EffectiveValue>> {
+  const params = {
+    path: { path: namespaceTarget(namespace) },
+    query: { ...fresh(), ...MASK_SECRETS, limit: MAX_PAGE, ...query },
+  };
+  const page = (await dataOf(api.GET("/api/v1/effective/{path}", { params }))) as Page<EffectiveValue> | EffectiveValue;
+  if (!("items" in page)) throw new Error("This path names a key, not a namespace.");
+  return page;
+}
+
+/** The effective values without temporary changes. An edit starts from these, so that it makes none permanent unseen. */
+export function usePermanentValues(namespace: string): UseQueryResult<Values> {
+  const read = (cursor?: string): Promise<Page<EffectiveValue>> =>
+    withNewFlag((permanent) => readValues(namespace, { cursor, permanent }));
+  return useQuery({
+    ...valuesQuery(namespace),
+    queryKey: ["values", namespace, "permanent"],
+    queryFn: async () => ({ items: await allPages(read), complete: true }),
+  });
+}
+
 export function valuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
   const queryKey = ["values", namespace, "effective"];
-  const read = async (cursor?: string): Promise<Page<EffectiveValue>> => {
-    const params = {
-      path: { path: namespaceTarget(namespace ?? "/") },
-      query: { ...fresh(), ...MASK_SECRETS, limit: MAX_PAGE, cursor },
-    };
-    const page = (await dataOf(api.GET("/api/v1/effective/{path}", { params }))) as
-      Page<EffectiveValue> | EffectiveValue;
-    if (!("items" in page)) throw new Error("This path names a key, not a namespace.");
-    return page;
-  };
+  const read = (cursor?: string): Promise<Page<EffectiveValue>> => readValues(namespace ?? "/", { cursor });
   const showEarly = (items: EffectiveValue[]): void => {
     queryClient.setQueryData<Values>(queryKey, (shown) => (shown ? undefined : { items, complete: false }));
   };

@@ -5,6 +5,7 @@ import { api, dataOf, hasStatus } from "./client";
 import { rolloutInterval } from "./polling";
 import { queryClient } from "./queries";
 import type { Rollout, Schemas } from "./types";
+import { activate } from "./writes";
 
 const ROUTE = "/api/v1/rollouts/{path}";
 
@@ -30,6 +31,15 @@ export function decideRollout(
   return dataOf(api.POST(ROUTE, { params, body: { ...body, revision } })).finally(() =>
     queryClient.invalidateQueries({
       predicate: ({ queryKey }) => queryKey[0] === "values" && queryKey[2] === "rollout",
+    }),
+  );
+}
+
+/** Takes the activation's own ID, since its standby change may have been replaced or deleted. */
+export function endActivation(id: string, comment: string | undefined): Promise<void> {
+  return activate(id, { end: true, comment }).finally(() =>
+    queryClient.invalidateQueries({
+      predicate: ({ queryKey }) => queryKey[0] === "values" || queryKey[0] === "workflow",
     }),
   );
 }

@@ -1,9 +1,11 @@
 // What submitter and reviewers should know about a request besides its diff.
 import { type ReactNode, useState } from "react";
+import { Link } from "wouter";
 
 import { useNamespace } from "../api/queries";
 import type { PublishRequest, Schemas, Warning } from "../api/types";
-import { count } from "../text";
+import { count, shortId } from "../text";
+import { urls } from "../urls";
 import { ApproverRule } from "./ApproverRule";
 import { Label, NamespaceLink } from "./page";
 import { ShowMore } from "./ShowMore";
@@ -34,8 +36,31 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
           </p>
         </Notice>
       )}
+      <OtherValues request={request} />
       <Warnings warnings={request.warnings} />
     </>
+  );
+}
+
+/** Says where a temporary or withheld change gives readers another value than the old side of the diff. */
+function OtherValues({ request: { review } }: { request: PublishRequest }): ReactNode {
+  const [shown, setShown] = useState(10);
+  const notes = review?.unsettled ?? [];
+  if (notes.length === 0) return null;
+  return (
+    <Notice tone="warning" title="Applications have other values than the diff starts from">
+      <ul>
+        {notes.slice(0, shown).map(({ key, requestId, message }, index) => (
+          <li key={index}>
+            <Name text={key} /> <Visible text={message} />{" "}
+            {requestId && !requestId.startsWith("write-") && (
+              <Link href={urls.request(requestId)}>See {shortId(requestId)}</Link>
+            )}
+          </li>
+        ))}
+      </ul>
+      <ShowMore shown={shown} total={notes.length} noun="note" step={100} onChange={setShown} />
+    </Notice>
   );
 }
 

@@ -8,7 +8,7 @@ import { Link } from "wouter";
 
 import { readAudit } from "../api/audit";
 import { api, dataOf, hasStatus } from "../api/client";
-import { allPages, MAX_PAGE, usePages } from "../api/queries";
+import { allPages, MAX_PAGE, usePages, withNewFlag } from "../api/queries";
 import type { Schemas } from "../api/types";
 import { useLogin } from "../auth/login";
 import { shellCommand } from "../commands";
@@ -119,8 +119,11 @@ export function AuditPage(): ReactNode {
   const verification = useMutation({ mutationFn: verifyChain });
   const exporting = useMutation({
     mutationFn: async () => {
-      const params = { path, query: filter, header: { Accept: "application/x-ndjson" } };
-      download(`${fileName}.jsonl`, await dataOf(api.GET("/api/v1/audit/{path}", { params, parseAs: "blob" })));
+      const exported = await withNewFlag((full) => {
+        const params = { path, query: { ...filter, full }, header: { Accept: "application/x-ndjson" } };
+        return dataOf(api.GET("/api/v1/audit/{path}", { params, parseAs: "blob" }));
+      });
+      download(`${fileName}.jsonl`, exported);
     },
   });
 

@@ -24,7 +24,7 @@ test("a change is promoted, aborted and retried, and two people skip its soak", 
   const { id } = await node.publish("/staged", { limit: 5 });
 
   const ada = await open("ada", "/browse/staged");
-  await expect(ada.getByText("A rollout holds back 1 published change")).toBeVisible();
+  await expect(ada.getByText("A rollout withholds 1 published change")).toBeVisible();
   await ada.getByRole("link", { name: "See the rollout" }).click();
   await expect(region(ada, "Rollout")).toContainText("Queued");
   await decide(ada, "Promote");
@@ -46,7 +46,44 @@ test("a change is promoted, aborted and retried, and two people skip its soak", 
   await decide(bob, "Skip the soak");
   await expect(stateOf(ada)).toHaveText("Baking");
   await visit(ada, "/browse/staged");
-  await expect(ada.getByText("A rollout holds back")).toBeHidden();
+  await expect(ada.getByText("A rollout withholds")).toBeHidden();
+});
+
+async function decideChange(page: Page, row: Locator, label: string): Promise<void> {
+  await row.getByRole("button", { name: label }).click();
+  await button(page.getByRole("dialog"), label).click();
+  await expect(page.getByRole("dialog")).toBeHidden();
+}
+
+test("changes are decided by name, and an activation outlasts an abort until it is ended", async ({ node, open }) => {
+  const settings = { ...SAFEGUARDS, governance: { workflow: { minApprovers: 1 } } };
+  await node.call("ada", "POST", "/namespaces", { path: "/named", settings });
+  const standby = await node.publish("/named", { shed: true }, undefined, { standby: "shed" });
+  await node.publish("/named", { limit: 5 });
+  await node.publish("/named", { pool: 2 });
+
+  const bob = await open("bob", "/browse/named?tab=rollout");
+  const rowOf = (key: string): Locator =>
+    region(bob, "Rollout")
+      .getByRole("listitem")
+      .filter({ has: bob.getByText(key, { exact: true }) });
+  await decideChange(bob, rowOf("pool"), "Promote");
+  await expect(rowOf("pool")).toContainText("Rolling out");
+  await expect(rowOf("limit")).toContainText("Queued");
+
+  await node.call("bob", "POST", `/publish-requests/${standby.id}/activate`, {});
+  await expect(rowOf("shed")).toContainText("Activation");
+  await expect(rowOf("shed").getByRole("button", { name: "Abort" })).toBeHidden();
+  await decideChange(bob, rowOf("pool"), "Abort");
+  await expect(rowOf("pool")).toContainText("Failed");
+  await expect(rowOf("shed")).toContainText("Rolling out");
+  await inspect(bob, "rollout-activation");
+
+  await decideChange(bob, rowOf("shed"), "End");
+  await expect(rowOf("shed")).toBeHidden();
+  await decideChange(bob, rowOf("pool"), "Retry");
+  await expect(rowOf("pool")).toContainText("Rolling out");
+  await expect(rowOf("limit")).toContainText("Queued");
 });
 
 test("the workflow form shows the default for automatic undo, and keeps it", async ({ node, open }) => {

@@ -51,6 +51,20 @@ test("a standby change is reviewed, activated and ended by one person, and inval
   await expect(bob.getByRole("list", { name: "Standby changes" })).toContainText("submit it again");
 });
 
+test("an edit starts from the permanent value, and its review names the temporary one", async ({ node, open }) => {
+  await node.createNamespace("/beneath");
+  await node.publish("/beneath", { level: "info" });
+  const temporary = await node.publish("/beneath", { level: "debug" }, undefined, { expiresAfter: "1h" });
+
+  const ada = await open("ada", "/edit/beneath?key=level");
+  await expect(ada.getByLabel("Value of level")).toHaveText("info");
+  await ada.getByLabel("Value of level").fill("warn");
+  await button(ada, "Submit for review").click();
+  await expectState(ada, "Pending review");
+  await expect(ada.getByText("Applications have other values")).toBeVisible();
+  await expect(ada.getByRole("link", { name: `See ${temporary.id}` })).toBeVisible();
+});
+
 test("an admin approves an urgent request through a freeze", async ({ node, open }) => {
   await node.createNamespace("/frozen", { freeze: {}, roles: { publisher: ["user:dev/pat"] } });
   const { id, digest } = await node.submit("/frozen", { limit: 1 }, undefined, { urgent: true });

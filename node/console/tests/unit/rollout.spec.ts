@@ -2,7 +2,7 @@ import { expect, test } from "@playwright/test";
 
 import { rolloutInterval } from "../../src/api/polling";
 import type { Rollout, Schemas } from "../../src/api/types";
-import { decisionsFor } from "../../src/pages/rollout/decisions";
+import { decisionsFor, decisionsForChange } from "../../src/pages/rollout/decisions";
 
 const IDLE: Rollout = { namespace: "/shop", revision: 1, stages: ["canary", "half"], changes: [], readers: [] };
 
@@ -31,6 +31,28 @@ test("each state of a rollout offers its decisions, and skipping takes two peopl
   expect(offered(rollout({}, { stage: "half", hasSoaked: true }))).toBe("Promote, Abort");
   expect(offered(rollout({ state: "Baking" }, { hasSoaked: true, endsAt: "2020-01-02T12:00:00Z" }))).toBe("Promote");
   expect(offered(rollout({ state: "Failed" }))).toBe("Retry, Retry without stages (2)");
+});
+
+function offeredByName(given: Rollout): string[] {
+  const decisions = given.changes.flatMap((change) => decisionsForChange(given, change));
+  return decisions.map(({ body }) => `${body.action} ${body.request ?? ""}`);
+}
+
+test("an activation is ended or promoted, and never aborted or retried", () => {
+  const activation = { requestId: "pr-7", isActivation: true };
+  const running = rollout(activation, { stage: "half", hasSoaked: true });
+  expect(offered(running)).toBe("Promote");
+  expect(offeredByName(running)).toEqual(["end pr-7"]);
+  const failed = rollout({ ...activation, state: "Failed" });
+  expect(offered(failed)).toBe("");
+  expect(offeredByName(failed)).toEqual(["promote pr-7", "end pr-7"]);
+});
+
+test("each of several changes is decided by its name", () => {
+  const failed = rollout({ state: "Failed", requestId: "pr-1" });
+  expect(offeredByName(failed)).toEqual([]);
+  const changes = [...failed.changes, ...rollout({ state: "Queued", index: 9 }).changes];
+  expect(offeredByName({ ...IDLE, changes })).toEqual(["retry pr-1", "promote write-9", "abort write-9"]);
 });
 
 test("a promotion names who gets the changes next", () => {

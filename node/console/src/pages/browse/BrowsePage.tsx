@@ -8,10 +8,10 @@ import type { Namespace } from "../../api/types";
 import { useRefusal, useSettingsRefusal } from "../../auth/login";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
-import { HeldNotice } from "../../components/HeldNotice";
 import { Label, NamespaceLink, PageHeader, TabLinks } from "../../components/page";
 import { Empty, Pending } from "../../components/states";
 import { Visible } from "../../components/Visible";
+import { WithheldNotice } from "../../components/WithheldNotice";
 import { useUnsent } from "../../edits";
 import { isWithin } from "../../paths";
 import { urls, useQueryParameters } from "../../urls";
@@ -112,7 +112,7 @@ function Contents({ namespace }: { namespace: Namespace }): ReactNode {
       <RefusalNote refusal={editRefusal ?? (tab === "policy" ? settingsRefusal : undefined)} namespace={path} />
       <FreezeNotice namespace={path} />
       <FreezesBelow path={path} />
-      {showsValues && <HeldNotice namespace={path} />}
+      {showsValues && <WithheldNotice namespace={path} />}
       <TabLinks
         label="Namespace"
         tabs={[

@@ -11,7 +11,6 @@ import { useLogin, useRefusal } from "../../auth/login";
 import { CodeBlock } from "../../components/CodeBlock";
 import { Expiry } from "../../components/Expiry";
 import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
-import { HeldNotice } from "../../components/HeldNotice";
 import { CodeEditor } from "../../components/LazyEditor";
 import { OpenRequestsNotice, useOpenRequests } from "../../components/OpenRequests";
 import { Facts, Label, NamespaceLink } from "../../components/page";
@@ -19,6 +18,7 @@ import { SchemaHint, useHints } from "../../components/SchemaHint";
 import { Notice } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
+import { WithheldNotice } from "../../components/WithheldNotice";
 import { keyTarget } from "../../paths";
 import { isLarge, syntaxOf } from "../../syntax";
 import { urls } from "../../urls";
@@ -65,7 +65,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
           </Notice>
         )}
         <OpenRequestsNotice requests={open} />
-        <HeldNotice namespace={namespace} onlyKey={key} />
+        <WithheldNotice namespace={namespace} onlyKey={key} />
         <Value value={value} label={`Value of ${key}`} />
         <div className="row">
           <GuardedButton refusal={refusal} href={urls.edit(namespace, key)} className="go" leftSection={<PencilIcon />}>

@@ -29,6 +29,8 @@ interface Props {
   namespace: string;
   edit: Edit;
   live?: EffectiveValue;
+  /** The value without temporary changes, from which an edit starts. */
+  permanent?: EffectiveValue;
   /** On the server, and not submitted. */
   draft?: Draft;
   openRequests?: RequestItem[];
@@ -45,7 +47,7 @@ export function EditCard(props: Props): ReactNode {
   const { key, format, isDeleted } = edit;
   const ownVersion = live?.origin === namespace ? live.version : 0;
   // A saved deletion has no text, which would blank the key that is kept.
-  const restored = isDeleted && edit.text === "" ? editOf(key, live, edit.expectedVersion) : {};
+  const restored = isDeleted && edit.text === "" ? editOf(key, props.permanent, edit.expectedVersion) : {};
   const problem = incompleteness(edit);
   return (
     <section className="panel" aria-label={key}>
@@ -61,7 +63,7 @@ export function EditCard(props: Props): ReactNode {
         )}
         {live?.expiresAt && (
           <span className="muted small">
-            Live value: <Expiry at={live.expiresAt} />
+            Edits start from the permanent value. Live value: <Expiry at={live.expiresAt} />
           </span>
         )}
         {edit.isSecret && <Label tone="warning">Secret</Label>}

@@ -5,7 +5,7 @@ import { type ReactNode, useEffect, useEffectEvent, useMemo, useRef, useState } 
 
 import { ApiError, hasStatus } from "../../api/client";
 import { cachedDrafts } from "../../api/drafts";
-import { useConfigSets, useNamespaces, useValues } from "../../api/queries";
+import { useConfigSets, useNamespaces, usePermanentValues, useValues } from "../../api/queries";
 import { useIsReread } from "../../api/reread";
 import type { ConfigSet, Draft, EffectiveValue, KeyChange, PublishRequest, Submission } from "../../api/types";
 import { TYPING_PAUSE_MS, useDryRun } from "../../api/writes";
@@ -57,13 +57,23 @@ const MAX_SUGGESTIONS = 50;
 
 export function EditPage({ namespace }: { namespace: string }): ReactNode {
   const values = useValues(namespace);
+  const permanentValues = usePermanentValues(namespace);
   const state = useUnsent(namespace);
   const namespaces = useNamespaces();
   const schemas = useHints(namespace);
   const refusal = useRefusal(namespace, "editor");
   // An edit keeps the value, version, draft and type with which it began.
-  const isCurrent = [useIsReread(values), useIsReread(state.drafts), useIsReread(namespaces)].every(Boolean);
+  const isCurrent = [
+    useIsReread(values),
+    useIsReread(permanentValues),
+    useIsReread(state.drafts),
+    useIsReread(namespaces),
+  ].every(Boolean);
   const live = useMemo(() => new Map(values.data?.items.map((value) => [value.key, value])), [values.data]);
+  const permanent = useMemo(
+    () => new Map(permanentValues.data?.items.map((value) => [value.key, value])),
+    [permanentValues.data],
+  );
   if (hasStatus(values.error, 400, 404)) {
     return <Empty title="Namespace not found">It does not exist, or you have no role in it.</Empty>;
   }
@@ -75,18 +85,19 @@ export function EditPage({ namespace }: { namespace: string }): ReactNode {
     );
   }
   if (!isCurrent || !state.isLoaded || schemas.isPending)
-    return <Pending query={[values, namespaces].find(({ error }) => error) ?? state.drafts} />;
-  return <Editor namespace={namespace} live={live} hints={schemas.hints} state={state} />;
+    return <Pending query={[values, permanentValues, namespaces].find(({ error }) => error) ?? state.drafts} />;
+  return <Editor namespace={namespace} live={live} permanent={permanent} hints={schemas.hints} state={state} />;
 }
 
 interface EditorProps {
   namespace: string;
   live: Map<string, EffectiveValue>;
+  permanent: Map<string, EffectiveValue>;
   hints: Map<string, Hint>;
   state: UnsentState;
 }
 
-function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
+function Editor({ namespace, live, permanent, hints, state }: EditorProps): ReactNode {
   const { config, me } = useLogin();
   const parameters = useQueryParameters();
   const { unsent, update, versionOf } = state;
@@ -113,12 +124,19 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
   const preview = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
   const violations = (submission && dryRun.error instanceof ApiError && dryRun.error.problem.violations) || [];
 
-  const isSecret = (key: string): boolean => live.get(key)?.sensitive === true || hints.get(key)?.isSecret === true;
+  const isSecret = (key: string): boolean =>
+    live.get(key)?.sensitive === true || permanent.get(key)?.sensitive === true || hints.get(key)?.isSecret === true;
+  // The two lists are read separately. A live value that is permanent is preferred, since it matches `versionOf`.
+  const startOf = (key: string): EffectiveValue | undefined => {
+    const value = live.get(key);
+    return value?.origin === namespace && !value.expiresAt ? value : permanent.get(key);
+  };
   const add = (key: string): void => {
     const hint = hints.get(key);
     const format = hint?.isSecretRef ? "secretRef" : hint?.isJson ? "json" : "text";
-    const begun = editOf(key, live.get(key), versionOf(key));
-    const edit: Edit = { ...begun, format: live.has(key) ? begun.format : format, isSecret: isSecret(key) };
+    const start = startOf(key);
+    const begun = editOf(key, start, versionOf(key));
+    const edit: Edit = { ...begun, format: start ? begun.format : format, isSecret: isSecret(key) };
     update((current) => withEdits(current, [current.edits.find((each) => each.key === key) ?? edit]));
     setFocused(key);
     setSearch("");
@@ -268,6 +286,7 @@ function Editor({ namespace, live, hints, state }: EditorProps): ReactNode {
                   namespace={namespace}
                   edit={edit}
                   live={live.get(edit.key)}
+                  permanent={startOf(edit.key)}
                   draft={save.isPending ? undefined : drafts.get(edit.key)}
                   openRequests={openRequests.get(edit.key)}
                   hint={hints.get(edit.key)}

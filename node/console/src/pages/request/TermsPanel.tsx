@@ -73,7 +73,7 @@ export function TermsPanel({ request }: { request: PublishRequest }): ReactNode 
             review.
           </Term>
         )}
-        {autoUndo && (
+        {autoUndo && !standby && (
           <Term icon={PulseIcon} title="Automatic undo">
             The operator undoes it if a rollout or watch of this namespace fails within that window.
           </Term>

@@ -11,6 +11,7 @@ import { Name, Visible } from "../../components/Visible";
 import { count, shortId } from "../../text";
 import { urls } from "../../urls";
 import { Decide } from "./Decide";
+import { decisionsFor, decisionsForChange } from "./decisions";
 
 type Change = Schemas["RolloutChangeView"];
 type Attempt = Schemas["AttemptView"];
@@ -56,7 +57,7 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
               <Visible text={attempt.stage == null ? "Baking" : `Stage ${attempt.stage}`} />
             </Label>
           ) : changes.length > 0 ? (
-            <Label tone={hasFailed ? "danger" : "warning"}>Held back</Label>
+            <Label tone={hasFailed ? "danger" : "warning"}>Withheld</Label>
           ) : (
             <Label tone="success">Delivered</Label>
           )}
@@ -66,7 +67,7 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
       {changes.length > 0 && (
         <ul className="list">
           {changes.map((change) => (
-            <ChangeRow key={change.index} change={change} />
+            <ChangeRow key={change.index} rollout={rollout} change={change} />
           ))}
         </ul>
       )}
@@ -98,15 +99,16 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
         {hasFailed && (
           <p>Failed changes are still published. Undo or revert their requests, publish a fix, or retry.</p>
         )}
-        <Decide rollout={rollout} />
+        <Decide rollout={rollout} decisions={decisionsFor(rollout)} />
       </div>
     </section>
   );
 }
 
-function ChangeRow({ change }: { change: Change }): ReactNode {
-  const { namespace, requestId, firstIndex, keys, state, message } = change;
+function ChangeRow({ rollout, change }: { rollout: Rollout; change: Change }): ReactNode {
+  const { namespace, requestId, firstIndex, keys, state, message, isActivation } = change;
   const [label, tone, audience] = LOOKS[state] ?? [state, "neutral", ""];
+  const isKept = isActivation && (state === "Failed" || state === "Queued");
   const name = <Visible text={nameOf(change)} />;
   return (
     <li>
@@ -116,7 +118,8 @@ function ChangeRow({ change }: { change: Change }): ReactNode {
             {requestId ? <Link href={urls.request(requestId)}>{name}</Link> : name}
             {firstIndex != null && " and earlier changes"} in <NamespaceLink path={namespace} />
           </span>
-          <span className="muted small push">{audience}</span>
+          <span className="muted small push">{isKept ? "The applications that have it keep it" : audience}</span>
+          {isActivation && <Label tone="warning">Activation</Label>}
           <Label tone={tone}>{label}</Label>
         </div>
         <div className="row wraps">
@@ -129,6 +132,7 @@ function ChangeRow({ change }: { change: Change }): ReactNode {
             <Visible text={message} />
           </p>
         )}
+        <Decide rollout={rollout} decisions={decisionsForChange(rollout, change)} subject={nameOf(change)} />
       </div>
     </li>
   );

@@ -8,6 +8,7 @@ import { ShowMore } from "../../components/ShowMore";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
+import { isRunning } from "./decisions";
 import { nameOf, RolloutPanel } from "./RolloutPanel";
 
 const ROWS = 50;
@@ -61,7 +62,7 @@ function Pods({ pods }: { pods: Schemas["RolloutPodView"][] }): ReactNode {
 function Readers({ rollout: { readers, changes } }: { rollout: Rollout }): ReactNode {
   const [shown, setShown] = useState(ROWS);
   if (readers.length === 0) return <p className="muted">No application has read in the last 24 hours.</p>;
-  const running = changes.filter(({ state }) => state === "RollingOut" || state === "Baking").map(nameOf);
+  const running = changes.filter(isRunning).map(nameOf);
   const valuesOf = ({ hasChanges, current, isSpared }: Schemas["RolloutReaderView"]): ReactNode => {
     if (hasChanges && running.length > 0) return <Visible text={running.join(", ")} />;
     if (current) return <Label>{changes.length > 0 ? "Last good values" : "Published values"}</Label>;

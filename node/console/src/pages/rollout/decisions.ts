@@ -1,11 +1,14 @@
 // What a publisher can do with a rollout in its present state.
 import type { Rollout, Schemas } from "../../api/types";
 
+type Change = Schemas["RolloutChangeView"];
+
 export interface Decision {
   label: string;
   /** What happens to applications. */
   effect: string;
-  body: Schemas["RolloutDecisionBody"];
+  /** Ending an activation is an undo, and so goes to its request instead of the rollout. */
+  body: Schemas["RolloutDecisionBody"] | { action: "end"; request: string };
   takesTwo?: boolean;
 }
 
@@ -19,8 +22,8 @@ const FULL: Decision = {
 const ABORT: Decision = {
   label: "Abort",
   effect:
-    "All applications return to the last good values. The changes stay published: undo or revert their requests, or " +
-    "publish a fix.",
+    "All applications lose the running changes, except activations. The changes stay published: undo or revert " +
+    "their requests, or publish a fix.",
   body: { action: "abort" },
 };
 
@@ -53,11 +56,47 @@ function whileRunning({ stage, hasSoaked, endsAt }: Schemas["AttemptView"], stag
   return [{ label: hasSoaked ? "Promote" : "Skip the soak", effect, body, takesTwo }, ...skips, ABORT];
 }
 
+export function isRunning({ state }: Change): boolean {
+  return state === "RollingOut" || state === "Baking";
+}
+
+/** The decisions for which the node chooses the changes. It never aborts or retries an activation that way. */
 export function decisionsFor({ attempt, changes, stages }: Rollout): Decision[] {
-  const retries = changes.some(({ state }) => state === "Failed") ? RETRIES : [];
-  if (attempt) return [...whileRunning(attempt, stages), ...retries];
+  const ordinary = changes.filter(({ isActivation }) => !isActivation);
+  const retries = ordinary.some(({ state }) => state === "Failed") ? RETRIES : [];
+  if (attempt) {
+    const moves = whileRunning(attempt, stages).filter((decision) => decision !== ABORT || ordinary.some(isRunning));
+    return [...moves, ...retries];
+  }
   // A queued change with a message waits for an ancestor's rollout.
   if (!changes.some(({ state, message }) => state === "Queued" && !message)) return retries;
   const effect = "The applications of the first stage get the queued changes.";
   return [{ label: "Promote", effect, body: { action: "promote" } }, FULL, ...retries];
+}
+
+/** The decisions that name one change. Those of `decisionsFor` are enough for an ordinary change that is alone. */
+export function decisionsForChange({ attempt, changes }: Rollout, change: Change): Decision[] {
+  const request = change.requestId ?? `write-${change.index}`;
+  const isAlone = changes.length === 1;
+  const hasFailed = change.state === "Failed";
+  const promote: Decision = {
+    label: "Promote",
+    effect: "This change moves on to its next stage.",
+    body: { action: "promote", request },
+    takesTwo: isRunning(change) && !attempt?.hasSoaked,
+  };
+  if (change.isActivation) {
+    const effect = "All applications get the values that they would have without this activation.";
+    const end: Decision = { label: "End", effect, body: { action: "end", request } };
+    return isAlone && !hasFailed ? [end] : [promote, end];
+  }
+  if (isAlone) return [];
+  if (hasFailed) {
+    const effect = "This change is rolled out again, from the first stage.";
+    return [{ label: "Retry", effect, body: { action: "retry", request } }];
+  }
+  const effect = "This change is withheld from all applications. It stays published: undo it, or publish a fix.";
+  const abort: Decision = { label: "Abort", effect, body: { action: "abort", request } };
+  // Running changes move on together, and a queued one starts only after them.
+  return attempt ? [abort] : [promote, abort];
 }

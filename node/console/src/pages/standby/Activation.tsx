@@ -56,33 +56,42 @@ export function Failure({ text }: { text: string | null | undefined }): ReactNod
   );
 }
 
-/** Nothing unless the last activation is in force. */
+/** Shows nothing unless the standby change is active, which may be through an earlier one of the same name. */
 export function ActiveUntil({ standby }: Props): ReactNode {
-  const id = standby.temporary?.activation;
-  return id ? <LastActivation standby={standby} id={id} /> : null;
+  const { activation, activates, isActive } = standby.temporary ?? {};
+  if (activates || isActive === false) return null;
+  return activation ? <LastActivation standby={standby} id={activation} /> : <Active standby={standby} />;
 }
 
 function LastActivation({ standby, id }: Props & { id: string }): ReactNode {
   const { data, error, refetch } = useRequest(id);
+  return data ? <Active standby={standby} last={data} /> : <ErrorAlert error={error} retry={refetch} />;
+}
+
+function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode {
   const [isConfirming, setConfirming] = useState(false);
   const lacksRole = useLacksRole(standby.namespace);
-  if (!data) return <ErrorAlert error={error} retry={refetch} />;
-  const end = pendingEnd(data);
-  if (!end) return null;
+  const end = last && pendingEnd(last);
+  // Nodes before 0.5 do not report `isActive`.
+  if (!(standby.temporary?.isActive ?? end)) return null;
   return (
     <>
       <div className="row">
-        <span>
-          <strong>
-            Active until <Moment at={end} />
-          </strong>
-          , <Link href={urls.request(id)}>activated</Link> by <Principal name={data.requestedBy} />
-        </span>
+        {last && end ? (
+          <span>
+            <strong>
+              Active until <Moment at={end} />
+            </strong>
+            , <Link href={urls.request(last.id)}>activated</Link> by <Principal name={last.requestedBy} />
+          </span>
+        ) : (
+          <strong>Active through an earlier activation</strong>
+        )}
         <Button variant="default" className="danger" disabled={lacksRole} onClick={() => setConfirming(true)}>
           End now
         </Button>
       </div>
-      <Failure text={data.temporary?.failure} />
+      <Failure text={last?.temporary?.failure} />
       {isConfirming && <Confirmation standby={standby} isEnd onClose={() => setConfirming(false)} />}
     </>
   );

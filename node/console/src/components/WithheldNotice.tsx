@@ -10,16 +10,16 @@ import { Notice } from "./states";
 const LISTED_KEYS = 10;
 
 /** Says that applications have other values than those on the screen. `onlyKey` narrows it to one key's changes. */
-export function HeldNotice({ namespace, onlyKey }: { namespace: string; onlyKey?: string }): ReactNode {
-  const held = useRollout(namespace).data?.changes.filter(
+export function WithheldNotice({ namespace, onlyKey }: { namespace: string; onlyKey?: string }): ReactNode {
+  const withheld = useRollout(namespace).data?.changes.filter(
     ({ state, keys }) =>
       state !== "Baking" && (onlyKey === undefined || keys.includes(onlyKey) || keys.length >= LISTED_KEYS),
   );
-  if (!held?.length) return null;
+  if (!withheld?.length) return null;
   return (
     <Notice
-      tone={held.some(({ state }) => state === "Failed") ? "warning" : "info"}
-      title={`A rollout holds back ${count(held.length, "published change")} in ${namespace}`}
+      tone={withheld.some(({ state }) => state === "Failed") ? "warning" : "info"}
+      title={`A rollout withholds ${count(withheld.length, "published change")} in ${namespace}`}
     >
       <p>
         You see the published values. Some or all applications get the last good ones.{" "}
