@@ -91,7 +91,7 @@ pub struct KeyEffect {
     key: ConfigKey,
     before: Option<EffectiveValue>,
     after: Option<EffectiveValue>,
-    /// True if the new value differs from the one beneath the key's temporary and failed changes.
+    /// True if the new value differs from one beneath the key's unsettled changes.
     differs_beneath: bool,
 }
 

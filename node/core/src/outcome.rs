@@ -98,6 +98,9 @@ pub enum Outcome {
     /// The rollout is at this revision after the command.
     RolloutMoved {
         revision: u64,
+        /// The IDs of the changes that a publisher's decision has moved. Recorded from cluster version 5 on.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        decided: Vec<String>,
     },
     /// The command started or finished a sweep, or changed this many rows for it.
     Swept {

@@ -62,6 +62,15 @@ impl Unsettled {
         }
     }
 
+    /// Returns whether this change had failed before anyone approved `request`, so that all its approvers were warned.
+    pub(crate) fn failed_before_approval_of(&self, request: &PublishRequest) -> bool {
+        let approvals = request.approvals().filter(|step| step.dismissed_at.is_none());
+        let first = approvals
+            .min_by_key(|step| step.position.index)
+            .or(request.steps.first());
+        self.change.has_failed() && self.change.failed_at < first.map(|step| step.position.index)
+    }
+
     /// Returns whether readers are not expected to keep or to get this change: it is temporary, or has failed.
     pub(crate) fn is_passing(&self) -> bool {
         self.change.is_temporary() || self.change.has_failed()

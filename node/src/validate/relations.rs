@@ -220,7 +220,7 @@ impl Relations<'_, '_, '_> {
                 .iter()
                 .map(|unsettled| &unsettled.change)
                 .chain(omitted.iter().copied());
-            let mut violations = self.violations_without(&Vec::from_iter(without))?;
+            let mut violations = self.violations_without(&without.collect::<Vec<_>>())?;
             if !violations.is_empty() {
                 self.findings.has_hidden_violation = true;
                 violations.extend(ended.iter().map(|unsettled| name_needed(unsettled)));
@@ -302,9 +302,12 @@ fn name_needed(unsettled: &Unsettled) -> Violation {
 
 fn name_conflicting(unsettled: &Unsettled) -> Violation {
     let keys = list_keys(&unsettled.change);
-    let id = unsettled.change.id();
+    let id = unsettled.change.request_id.as_ref();
+    let undo = id
+        .map(|id| format!(", or run `kubectl confman undo {id}` first"))
+        .unwrap_or_default();
     remark(format!(
-        "invalid only beside an unsettled change; replace its keys ({keys}), or run `kubectl confman undo {id}` first: {unsettled}"
+        "invalid only beside an unsettled change; replace its keys ({keys}){undo}: {unsettled}"
     ))
 }
 

@@ -138,7 +138,7 @@ impl Validator {
             // A violation of the permanent values is older than their schema, and stays in effect.
             let known = violations_without(
                 &[],
-                &Vec::from_iter(temporary.iter().map(|unsettled| &unsettled.change)),
+                &temporary.iter().map(|unsettled| &unsettled.change).collect::<Vec<_>>(),
             )?;
             for ended in std::iter::once(Vec::new()).chain(combinations(&may_end)) {
                 let ended_changes: Vec<_> = ended.iter().map(|unsettled| &unsettled.change).collect();

@@ -7,8 +7,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use confman_core::cluster::{Recovery, RecoveryCause, StampKey};
-use confman_core::ids::{ClusterId, Timestamp};
+use confman_core::ids::{ClusterId, NamespacePath, StandbyName, Timestamp};
 use confman_core::proposal::{Command, Proposal, RecoverCluster};
+use confman_core::publish_request::RequestState;
 use openraft::EntryPayload;
 use openraft::storage::RaftLogStorage as _;
 
@@ -45,6 +46,8 @@ pub struct RebuildSummary {
     pub at_index: u64,
     /// The ID of the lost cluster.
     pub lost: ClusterId,
+    /// The approved standby changes that were withdrawn with the other open requests.
+    pub withdrawn_standby: Vec<(NamespacePath, StandbyName)>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -146,6 +149,7 @@ pub async fn rebuild(
     }
     let lost = store.reader.cluster().map(|cluster| cluster.cluster_id.clone());
     let lost = lost.ok_or_else(|| RebuildError::Refused("it was never initialised".to_owned()))?;
+    let withdrawn_standby = list_standby(&store).map_err(|error| RebuildError::Refused(error.to_string()))?;
     let recovery_id = apply_recovery_entry(&store, last_kept, new_cluster)?;
     build(&store.stats.state)?;
     let node_id = store.identity.get().node_id;
@@ -157,7 +161,24 @@ pub async fn rebuild(
         kept_index,
         at_index: recovery_id.index,
         lost,
+        withdrawn_standby,
     })
+}
+
+fn list_standby(store: &Store) -> Result<Vec<(NamespacePath, StandbyName)>, crate::ReadError> {
+    let mut found = Vec::new();
+    for id in store
+        .reader
+        .read(|view| view.list_request_ids(RequestState::Approved))?
+    {
+        if let Some(request) = store.reader.get_request(&id)?
+            && let Some(name) = request.terms.standby
+        {
+            found.push((request.namespace, name));
+        }
+    }
+    found.sort();
+    Ok(found)
 }
 
 fn index_or_zero(log_id: Option<LogId>) -> u64 {

@@ -231,7 +231,7 @@ pub(super) const LIST_REQUESTS_PARAMS: &[Parameter] = &[
     parameter("namespace", "only requests in this namespace and its descendants"),
     parameter(
         "state",
-        "PendingReview, Approved, Published, Rejected, Withdrawn or Superseded, or open for the first two",
+        "PendingReview, Approved, Published, Rejected, Withdrawn or Superseded; open for the first two; active for active activations",
     ),
     parameter(
         "submitter",

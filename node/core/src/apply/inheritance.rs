@@ -26,7 +26,7 @@ pub(crate) fn effect_of_edit<V: StateView>(
     compute_effect(context, verdict, || Effect::compute(context.view, lineage, edit))
 }
 
-fn compute_effect<V: StateView>(
+pub(crate) fn compute_effect<V: StateView>(
     context: &Context<'_, V>,
     verdict: Option<&Verdict>,
     compute: impl FnOnce() -> Result<Option<Effect>, V::Error>,

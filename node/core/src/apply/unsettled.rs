@@ -208,3 +208,32 @@ pub(super) fn find_returning_key<V: StateView>(
         Ok(None)
     })
 }
+
+/// Rejects an urgent request that carries values of a change which failed after it was approved. An ordinary request would
+/// wait for a retry of that change, but an urgent one never waits.
+pub(super) fn check_urgent_carries_no_new_failure<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+) -> ApplyResult<(), V> {
+    if !request.terms.urgent || request.activates().is_some() {
+        return Ok(());
+    }
+    let refusal = search(context, &request.namespace, |history, withheld| {
+        for change in request.effective_changes() {
+            let (namespace, key) = (&request.namespace, change.key);
+            let Some(stack) = history.stack(namespace, key, withheld)? else {
+                continue;
+            };
+            for carried in history.carried_changes(namespace, key, &stack, change.value)? {
+                if carried.change.has_failed() && !carried.failed_before_approval_of(request) {
+                    let problem = format!(
+                        "{key} carries a value that has failed since the first approval, so submit the request again"
+                    );
+                    return Ok(Some(carried.refuse(problem)));
+                }
+            }
+        }
+        Ok(None)
+    })?;
+    refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
+}

@@ -38,6 +38,17 @@ impl Effect {
         lineage: &[Arc<ConfigNamespace>],
         edit: &Edit<'_>,
     ) -> Result<Option<Self>, V::Error> {
+        Self::compute_for_request(view, lineage, edit, &BTreeSet::new())
+    }
+
+    /// Like `compute`, for a request that writes a new version of each of the keys in `written`, even with the published
+    /// value. That is a change for the readers from whom the published value is withheld.
+    pub(crate) fn compute_for_request<V: StateView>(
+        view: &V,
+        lineage: &[Arc<ConfigNamespace>],
+        edit: &Edit<'_>,
+        written: &BTreeSet<&ConfigKey>,
+    ) -> Result<Option<Self>, V::Error> {
         let Some((namespace, ancestors)) = lineage.split_first() else {
             return Ok(None);
         };
@@ -46,7 +57,7 @@ impl Effect {
         if !matches!(edit, Edit::Create) {
             let mut shields = Shields::new(view, &namespace.path)?;
             if let Some(shields) = &mut shields {
-                shields.look_beneath(&mut effect)?;
+                shields.look_beneath(&mut effect, written)?;
             }
             effect.add_descendants(view, &becomes_final, shields.as_mut())?;
             effect.merged_keys = effect.find_merged_keys(view, edit)?;

@@ -82,7 +82,8 @@ impl PublishRequest {
         let Some(edit) = lineage.first().and_then(|own| self.to_edit(own)) else {
             return Ok(None);
         };
-        let mut effect = Effect::compute(view, lineage, &edit)?;
+        let written = self.effective_changes().map(|change| change.key).collect();
+        let mut effect = Effect::compute_for_request(view, lineage, &edit, &written)?;
         if let Some((effect, recorded)) = effect.as_mut().zip(self.inheritance.as_ref()) {
             effect.add_override_impact(&recorded.reach);
         }

@@ -34,18 +34,21 @@ impl<'v, V: StateView> Shields<'v, V> {
 
     /// Compares each written value with the one beneath the key's temporary and failed changes. Repeating one of those
     /// is a change, although the published value stays the same. Call it before adding descendants.
-    pub(super) fn look_beneath(&mut self, effect: &mut Effect) -> Result<(), V::Error> {
+    pub(super) fn look_beneath(&mut self, effect: &mut Effect, written: &BTreeSet<&ConfigKey>) -> Result<(), V::Error> {
         if effect.is_governance {
             return Ok(());
         }
         for key in Arc::make_mut(&mut effect.own.base_keys) {
-            let stack = self.history.stack(self.source, &key.key, &self.withheld)?;
-            let Some(stack) = stack.filter(|stack| stack.layers().next() != Some(stack.lasting())) else {
+            let Some(stack) = self.history.stack(self.source, &key.key, &self.withheld)? else {
                 continue;
             };
+            let new = key.after().filter(|after| after.is_new()).map(|after| after.digest);
+            key.differs_beneath = written.contains(&key.key) && stack.layers().any(|layer| layer.digest != new);
+            if stack.layers().next() == Some(stack.lasting()) {
+                continue;
+            }
+            key.differs_beneath |= stack.lasting().digest != new;
             let lasting = stack.lasting().origin(self.source);
-            let written = key.after().filter(|after| after.is_new());
-            key.differs_beneath = lasting.as_ref().map(|origin| origin.digest) != written.map(|origin| origin.digest);
             let is_final = key.was_final();
             effect.beneath.push(KeyEffect {
                 before: lasting.map(Arc::new).map(|origin| EffectiveValue { origin, is_final }),

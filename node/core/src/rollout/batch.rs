@@ -134,9 +134,9 @@ impl Rollout {
             other.namespace == change.namespace && other.versions.contains_key(key)
         };
         change.needs.iter().find_map(|(key, index)| {
-            let mut writers = self.changes.iter().filter(|other| writes(other, key));
-            let needed = writers.find(|other| other.overlaps(&change.namespace, *index, *index))?;
-            let is_overwritten = writers.any(|later| later.index > change.index && batch.contains(&later.index));
+            let mut same_key = self.changes.iter().filter(|other| writes(other, key));
+            let needed = same_key.find(|other| other.overlaps(&change.namespace, *index, *index))?;
+            let is_overwritten = same_key.any(|later| later.index > change.index && batch.contains(&later.index));
             (!is_overwritten && !batch.contains(&needed.index)).then_some(needed)
         })
     }

@@ -61,11 +61,17 @@ impl PublishRequest {
 impl<V: StateView> History<'_, V> {
     /// Returns the layer that comes to the top when the change that followed version `base` ends.
     pub fn restored(&mut self, namespace: &NamespacePath, key: &ConfigKey, base: u64) -> Result<Layer, V::Error> {
-        if self.view.has(Feature::UnsettledChanges)? {
-            self.at(namespace, key, base)
-        } else {
-            legacy_restored(self.view, namespace, key, base)
+        if !self.view.has(Feature::UnsettledChanges)? {
+            return legacy_restored(self.view, namespace, key, base);
         }
+        let layer = self.at(namespace, key, base)?;
+        if layer.original == base {
+            return Ok(layer);
+        }
+        // The way down may lead through an undo that a rollout has staged, which must stay a layer of its own.
+        let withheld = Withheld::around(self.view, namespace)?;
+        let entries: Vec<_> = withheld.changes().iter().map(|unsettled| &unsettled.change).collect();
+        self.layer_at(namespace, key, base, &entries)
     }
 }
 

@@ -246,7 +246,7 @@ impl<'v, V: StateView> History<'v, V> {
 
     /// Returns the newest layer among the versions up to `number`. A restored version stands for its original, unless it
     /// is one of the `entries`: before cluster version 5, a rollout could stage an undo like any other change.
-    fn layer_at(
+    pub(super) fn layer_at(
         &mut self,
         namespace: &NamespacePath,
         key: &ConfigKey,

@@ -1,5 +1,6 @@
 //! The handlers for publish requests, and the request views that they share.
 
+mod activation;
 mod attention;
 mod conflicts;
 pub mod decide;
@@ -191,7 +192,9 @@ pub(super) async fn view_with_review(
     let settings = open_change
         .zip(lineage.first())
         .map(|(change, own)| change.applied_to(&own.settings).into_owned());
+    let temporary = activation::load_temporary_view(app, &request).await?;
     let mut view = request_view(request)?;
+    view.temporary = temporary;
     if let (Some(GovernanceChange::Settings(change)), Some(settings)) = (&mut view.governance, settings) {
         // Other settings may have changed since the request was made.
         change.settings = settings;

@@ -19,10 +19,6 @@ pub(super) fn find_needs<V: StateView>(
     if request.is_urgent() || withheld.changes().is_empty() {
         return Ok(needs);
     }
-    let approvals = request.approvals().map(|step| step.position.index);
-    let approved_at = approvals
-        .min()
-        .or(request.steps.first().map(|step| step.position.index));
     for change in request.changes() {
         let Some(stack) = history.stack(&request.namespace, change.key, withheld)? else {
             continue;
@@ -33,8 +29,7 @@ pub(super) fn find_needs<V: StateView>(
             continue;
         }
         for carried in history.carried_changes(&request.namespace, change.key, &stack, change.value)? {
-            // Those who approved after the failure were warned of it.
-            let is_approved_again = carried.change.has_failed() && carried.change.failed_at < approved_at;
+            let is_approved_again = carried.failed_before_approval_of(request);
             needs.extend((!is_approved_again).then(|| (change.key.clone(), carried.change.index)));
         }
     }

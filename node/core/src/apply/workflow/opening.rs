@@ -10,7 +10,7 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_not_erased, granting_groups, invalid_field, live_digest,
     load_retained_version,
 };
-use crate::apply::inheritance::effect_of_edit;
+use crate::apply::inheritance::compute_effect;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
 use crate::apply::unsettled::{check_request_reveals_settled_values, search};
@@ -161,7 +161,9 @@ fn compare_with_unsettled_values<V: StateView>(
 ) -> ApplyResult<(), V> {
     let namespace = submission.namespace;
     // An edit of a `ConfigSet` lists all of its keys, also those that its author leaves alone.
-    let lists_all_keys = submission.object.is_some() && submission.spec.is_change_set();
+    let lists_all_keys = submission.object.is_some()
+        && submission.spec.is_change_set()
+        && keys.iter().all(|key| key.change.expected_version.is_none());
     let (mut beneath_temporary, mut withheld_values) = (BTreeSet::new(), BTreeSet::new());
     search(context, namespace, |history, withheld| {
         for (position, key) in keys.iter_mut().enumerate() {
@@ -390,7 +392,7 @@ fn check_expected_version<V: StateView>(
             Changed::No => return Ok(()),
             Changed::Temporarily(_) if proposed.state.is_unchanged => return Ok(()),
             Changed::Temporarily(later) => {
-                Err(later.refuse(format!("{key} is at version {live}, the request expects {expected}")))?
+                Err(later.refuse(format!("{key} is at version {live}, the request expects {expected}")))?;
             }
             Changed::Permanently(_) => {}
         }
@@ -415,7 +417,9 @@ fn validate_changes<V: StateView>(
     };
     check_terms(terms, submission.lineage, context.time)?;
     let edit = Edit::Values(keys.iter().map(|key| (&key.change.key, key.value())).collect());
-    let effect = effect_of_edit(context, submission.lineage, &edit, submission.verdict)?;
+    let written = changed_keys(keys).map(|key| &key.change.key).collect();
+    let compute = || Effect::compute_for_request(context.view, submission.lineage, &edit, &written);
+    let effect = compute_effect(context, submission.verdict, compute)?;
     let target = ValidationTarget {
         namespace: submission.namespace,
         lineage: submission.lineage,

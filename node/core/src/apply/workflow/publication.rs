@@ -9,7 +9,7 @@ use crate::apply::governance::change::GovernanceAudit;
 use crate::apply::governance::enact;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::new_step;
-use crate::apply::unsettled::check_request_reveals_settled_values;
+use crate::apply::unsettled::{check_request_reveals_settled_values, check_urgent_carries_no_new_failure};
 use crate::apply::validation::{
     ValidationTarget, check_governance_verdict, check_protected, check_verdict, rules_for_key,
 };
@@ -110,6 +110,7 @@ fn publish_keys<V: StateView>(
         effect,
     } = publication;
     check_replaces_nothing_unseen(context, request)?;
+    check_urgent_carries_no_new_failure(context, request)?;
     let reviewed_bases = bases_for_audit(context, request)?;
     rebase(context, request)?;
     let namespace = &request.namespace;

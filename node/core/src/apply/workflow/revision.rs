@@ -15,6 +15,7 @@ use crate::outcome::Rejection;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::stamp::RequesterStatement;
 use crate::state::{Change, StateView};
+use crate::unsettled::{Changed, History};
 
 /// Bounds a request's size, since each revision adds its contributors to those of the last.
 const MAX_CONTRIBUTORS: usize = 128;
@@ -43,7 +44,7 @@ pub(super) fn link<V: StateView>(
             return Ok(None);
         }
         check_amendable(context, caller, &earlier)?;
-        check_amendment(&earlier, request)?;
+        check_amendment(context, &earlier, request)?;
         request.resubmits = amends;
     } else if request.object.is_some() {
         // Admission names the contributors of a `ConfigSet`, and the operator withdraws its requests.
@@ -80,13 +81,30 @@ fn check_amendable<V: StateView>(
     Err(invalid_field("amends", detail))?
 }
 
-fn check_amendment(earlier: &PublishRequest, request: &PublishRequest) -> Result<(), Rejection> {
+fn check_amendment<V: StateView>(
+    context: &Context<'_, V>,
+    earlier: &PublishRequest,
+    request: &PublishRequest,
+) -> ApplyResult<(), V> {
     let id = &earlier.id;
     let bases: BTreeMap<_, _> = earlier.changes().map(|it| (it.key, it.base_version)).collect();
     let keys: BTreeSet<_> = request.keys().collect();
-    let overwritten = request.effective_changes().find(|change| {
-        change.expected_version.is_none() && bases.get(change.key).is_some_and(|base| *base != change.base_version)
-    });
+    let mut history = History::new(context.view);
+    let mut overwritten = None;
+    for change in request
+        .effective_changes()
+        .filter(|change| change.expected_version.is_none())
+    {
+        let Some(base) = bases.get(change.key).filter(|base| **base != change.base_version) else {
+            continue;
+        };
+        let changed = history
+            .changed_since(&request.namespace, change.key, *base)
+            .map_err(ApplyError::Storage)?;
+        if matches!(changed, Changed::Permanently(_)) || !context.has(Feature::UnsettledChanges) {
+            overwritten.get_or_insert(change);
+        }
+    }
     let detail = if request.resubmits.is_some() {
         "give either amends or resubmits".to_owned()
     } else if request.state.is_final() {
@@ -99,7 +117,7 @@ fn check_amendment(earlier: &PublishRequest, request: &PublishRequest) -> Result
     } else {
         return Ok(());
     };
-    Err(invalid_field("amends", detail))
+    Err(invalid_field("amends", detail))?
 }
 
 /// Records that `request` follows `earlier`, and withdraws `earlier` in the name of `caller` if it is open.

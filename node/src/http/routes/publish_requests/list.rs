@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use super::activation;
 use axum::body::Body;
 use confman_api::approval_status::ApprovalCountView;
 use confman_api::limits;
@@ -53,6 +54,8 @@ struct RequestListQuery {
     state: Option<RequestState>,
     /// `state=open`.
     is_open: bool,
+    /// `state=active`.
+    is_active: bool,
     /// The words of `q`, in lower case.
     words: Vec<String>,
     with_keys: bool,
@@ -91,9 +94,10 @@ impl RequestListQuery {
                 .map_err(|error| bad_parameter("namespace", &format!("is no namespace: {error}")))?,
         };
         let is_open = ctx.parameter("state") == Some("open");
+        let is_active = ctx.parameter("state") == Some("active");
         let state = ctx
             .parameter("state")
-            .filter(|_| !is_open)
+            .filter(|_| !is_open && !is_active)
             .map(parse_state)
             .transpose()?;
         let words = ctx.parameter("q").unwrap_or("").split_whitespace();
@@ -105,6 +109,7 @@ impl RequestListQuery {
         let submitter = submitter.map_err(|error| bad_parameter("submitter", &format!("is no principal: {error}")))?;
         let waiting_for = match ctx.parameter("waiting-for") {
             None => None,
+            Some(_) if is_active => return Err(bad_parameter("waiting-for", "does not go with state=active")),
             Some("me") => Some(Waiting::Reviewer),
             Some("author") => Some(Waiting::Author),
             Some(_) => return Err(bad_parameter("waiting-for", "must be me or author")),
@@ -114,6 +119,7 @@ impl RequestListQuery {
             subtree,
             state,
             is_open,
+            is_active,
             words,
             with_keys: ctx.bool_parameter("keys")?,
             submitter,
@@ -145,6 +151,9 @@ impl RequestListQuery {
     ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
         if self.waiting_for == Some(Waiting::Author) {
             return self.read_author_page(view, limit);
+        }
+        if self.is_active {
+            return self.read_active_page(view, limit);
         }
         let range = RequestRange {
             below: &self.subtree,
@@ -227,12 +236,29 @@ impl RequestListQuery {
                 found.extend((!item.attention.is_empty()).then_some((position, item)));
             }
         }
-        let has_more = found.len() > limit;
-        let (mut positions, items): (Vec<_>, Vec<_>) = found.into_iter().rev().take(limit).unzip();
-        Ok(confman_store::Page {
-            items,
-            next: positions.pop().filter(|_| has_more),
-        })
+        Ok(newest_page(found, limit))
+    }
+
+    fn read_active_page(
+        &self,
+        view: &SnapshotView<'_>,
+        limit: usize,
+    ) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
+        let cluster = view.cluster()?;
+        let is_listed = |request: &PublishRequest| {
+            (request.namespace == self.subtree || request.namespace.is_below(&self.subtree))
+                && self.matches(request, cluster.as_ref())
+                && may_read_request(view, &self.actor, request)
+                && self.has_words(request)
+        };
+        let mut found = BTreeMap::new();
+        for (index, request) in activation::find_active(view, is_listed)? {
+            let position = (index, request.id.clone());
+            if self.before.as_ref().is_none_or(|before| position < *before) {
+                found.insert(position, self.build_item(view, &request)?);
+            }
+        }
+        Ok(newest_page(found, limit))
     }
 
     fn build_item(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<PublishRequestItem, ReadError> {
@@ -254,6 +280,7 @@ impl RequestListQuery {
             waiting: waiting_view(view, request, effect.as_ref(), &|path| self.may_read(namespaces, path))?,
             undo_until: undoable_until(view, request, now())?,
             changed_keys: listed_changes.map(|change| change.key.clone()).collect(),
+            temporary: activation::temporary_view(view, request)?,
             ..PublishRequestItem::from_request(request)
         })
     }
@@ -299,7 +326,7 @@ fn count_under_review_rules(
 fn parse_state(text: &str) -> Result<RequestState, Problem> {
     text.parse().map_err(|_| {
         let names = RequestState::ALL.map(|state| state.to_string());
-        bad_parameter("state", "is not known").limit(format!("one of: {}, open", names.join(", ")))
+        bad_parameter("state", "is not known").limit(format!("one of: {}, open, active", names.join(", ")))
     })
 }
 
@@ -308,4 +335,16 @@ fn parse_cursor(cursor: &str) -> Result<ListPosition, Problem> {
         .split_once('.')
         .and_then(|(submitted, id)| Some((submitted.parse().ok()?, RequestId::parse(id).ok()?)));
     parsed.ok_or_else(cursor::invalid_cursor)
+}
+
+fn newest_page(
+    found: BTreeMap<ListPosition, PublishRequestItem>,
+    limit: usize,
+) -> confman_store::Page<PublishRequestItem, ListPosition> {
+    let has_more = found.len() > limit;
+    let (mut positions, items): (Vec<_>, Vec<_>) = found.into_iter().rev().take(limit).unzip();
+    confman_store::Page {
+        items,
+        next: positions.pop().filter(|_| has_more),
+    }
 }

@@ -103,6 +103,7 @@ fn abort<V: StateView>(
         .filter(|batch| batch.revision == moving.rollout.revision);
     let validated = validated.ok_or(Rejection::VerdictOutdated)?;
     let by = format!("by {}", name_in_event(moving.context, caller.principal()));
+    moving.note_decided(&changes);
     moving.end_all(&changes, RolloutResult::Aborted, &by);
     let description = moving.fail(&changes, &format!("aborted {by}{reason}"))?;
     if !moving.rollout.served().is_subset(&validated.changes) {
@@ -221,6 +222,7 @@ fn promote<V: StateView>(
         };
         promoters = format!("{} and {promoters}", name_in_event(context, &first));
     }
+    moving.note_decided(&changes);
     let moved = match chosen {
         Move::Advance(position) => moving.enter_stage(next(position)),
         Move::Resume { position, .. } if position == bake => moving.accept(&changes),

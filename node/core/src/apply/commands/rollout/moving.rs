@@ -41,6 +41,7 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     pub(super) stopped: Vec<Change>,
     /// The changes whose rollout the command ends.
     ended: Vec<RolloutOutcome>,
+    decided: Vec<String>,
 }
 
 impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
@@ -59,6 +60,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             rollout,
             stopped: Vec::new(),
             ended: Vec::new(),
+            decided: Vec::new(),
         })
     }
 
@@ -147,6 +149,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let more = indexes.len().checked_sub(MAX_NAMED_CHANGES + 1);
         let more = more.map(|more| format!("{} more", more + 1));
         names.chain(more).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Notes for the response that a publisher's decision moves the changes at `indexes`.
+    pub(super) fn note_decided(&mut self, indexes: &BTreeSet<u64>) {
+        let changes = self.rollout.entries().filter(|change| indexes.contains(&change.index));
+        self.decided = changes.map(HeldChange::id).collect();
     }
 
     /// Starts `batch` at the stage at `position`.
@@ -264,6 +272,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     pub(super) fn finish(self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
         let outcome = Outcome::RolloutMoved {
             revision: self.rollout.revision,
+            decided: self.decided,
         };
         if self.namespace.active_rollout() == Some(&self.rollout) {
             return Ok(StateUpdate::unchanged(outcome));

@@ -31,6 +31,7 @@ pub(super) fn record<V: StateView>(
     let change_id = direct_write_id(outcome.index).filter(|_| outcome.index < context.position.index);
     let change_id = change_id.ok_or_else(|| invalid_field("index", "the log has no such entry"))?;
     let moved = Outcome::RolloutMoved {
+        decided: Vec::new(),
         revision: command.revision,
     };
     // The nonce of a stamp has only hex digits, so it cannot equal this one.

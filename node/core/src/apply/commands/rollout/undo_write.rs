@@ -28,7 +28,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     let lineage = context.existing_lineage(namespace)?;
     check_is_monitored(context, &lineage, namespace)?;
     let last = load_retained_version(context, namespace, key, context.last_version(namespace, key)?)?;
-    if last.is_undo_of_direct_write() && last.number - 1 == command.version {
+    let first_undone = last.restores.map_or(last.number - 1, |restored| restored + 1);
+    if last.is_undo_of_direct_write() && (first_undone..last.number).contains(&command.version) {
         return Ok(StateUpdate::unchanged(written_outcome(&last.head())));
     }
     let window = effective_workflow(iter_lineage(&lineage)).auto_undo_window();
