@@ -194,6 +194,7 @@ fn abort_keeps_the_publishers_text_apart_and_has_an_outcome() {
         decision: RolloutDecision::Abort,
         revision: None,
         comment: Some("see: OPS-1".to_owned()),
+        request_id: None,
         batch: None,
     };
     world.apply(Command::DecideRollout(abort)).expect("an abort");
@@ -232,6 +233,7 @@ fn names_in_rollouts_and_activations_are_escaped_from_version_five() {
                 decision: if is_abort { RolloutDecision::Abort } else { promote },
                 revision: None,
                 comment: None,
+                request_id: None,
                 batch: None,
             };
             world.apply(Command::DecideRollout(command)).expect("a decision");

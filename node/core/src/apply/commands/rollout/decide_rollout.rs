@@ -96,18 +96,18 @@ fn abort<V: StateView>(
     if !changes.is_disjoint(&moving.rollout.running()) {
         moving.check_bake_is_not_over()?;
     }
-    // The other changes keep running only if the leader has found them valid without the aborted ones.
-    let validated = command
-        .batch
-        .as_ref()
-        .filter(|batch| batch.revision == moving.rollout.revision);
-    let validated = validated.ok_or(Rejection::VerdictOutdated)?;
+    let (revision, served) = (moving.rollout.revision, moving.rollout.served());
     let by = format!("by {}", name_in_event(moving.context, caller.principal()));
     moving.note_decided(&changes);
     moving.end_all(&changes, RolloutResult::Aborted, &by);
     let description = moving.fail(&changes, &format!("aborted {by}{reason}"))?;
-    if !moving.rollout.served().is_subset(&validated.changes) {
-        moving.rollout.step_back(moving.context.position.index);
+    let remaining = moving.rollout.served();
+    if !remaining.is_empty() && remaining != served {
+        // The other changes keep running only if the leader has found them valid without the aborted ones.
+        let validated = command.batch.as_ref().filter(|batch| batch.revision == revision);
+        if !remaining.is_subset(&validated.ok_or(Rejection::VerdictOutdated)?.changes) {
+            moving.rollout.step_back(moving.context.position.index);
+        }
     }
     Ok(description)
 }

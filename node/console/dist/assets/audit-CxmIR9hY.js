@@ -1,1 +1,0 @@
-import{Sn as e,bn as t,qn as n,xn as r,yn as i}from"./index-BSPvn6xi.js";async function a(e,a){let o={path:{path:n(e)},query:{...r(),...a}};return await t(i.GET(`/api/v1/audit/{path}`,{params:o}))}async function o(t,n){try{return await a(t,{...n,detail:`true`})}catch(r){if(!e(r,400))throw r;return a(t,n)}}export{o as t};
