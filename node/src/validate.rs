@@ -9,6 +9,7 @@
 
 mod active_schemas;
 pub(crate) mod baseline;
+mod deadline;
 mod gate;
 mod namespaces;
 mod plain_secrets;

@@ -7,6 +7,7 @@
 mod carried;
 mod ending;
 mod history;
+mod uncover;
 mod views;
 
 use std::collections::BTreeMap;
@@ -113,7 +114,13 @@ impl Withheld {
     /// which it has failed, or else to the first that lists it.
     pub fn by<'n>(namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>) -> Self {
         let mut found = BTreeMap::<_, (&NamespacePath, &HeldChange)>::new();
-        let rank = |change: &HeldChange| (change.has_failed(), change.keys().next().is_some());
+        let rank = |change: &HeldChange| {
+            (
+                !change.is_remainder,
+                change.has_failed(),
+                change.keys().next().is_some(),
+            )
+        };
         for namespace in namespaces {
             let Some(rollout) = namespace.active_rollout() else {
                 continue;

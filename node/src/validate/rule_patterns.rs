@@ -15,7 +15,7 @@ use confman_formats::spring::changed_property_names;
 use confman_schema::Stopwatch;
 use confman_store::SnapshotView;
 
-use super::violations::check_deadline;
+use super::deadline::check_deadline;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator};
 use crate::auth::access::lineage;
 use crate::budget::large_work;

@@ -13,8 +13,8 @@ use confman_core::value::ConfigValue;
 use confman_schema::{NamespaceDocument, SchemaSet, Stopwatch};
 use confman_store::SnapshotView;
 
+use super::deadline::check_deadline;
 use super::view_object::ViewObject;
-use super::violations::check_deadline;
 use super::{ValidationError, Validator};
 
 /// An edit that is not stored yet.

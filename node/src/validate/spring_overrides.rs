@@ -14,7 +14,7 @@ use confman_formats::spring::{ChangedProperties, FinalLocks};
 use confman_schema::Stopwatch;
 use confman_store::{LiveRange, PageBudget, ReadError, SnapshotView};
 
-use super::violations::check_deadline;
+use super::deadline::check_deadline;
 use super::{ValidationError, Validator};
 use crate::budget::large_work;
 

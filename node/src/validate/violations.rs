@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use confman_api::limits;
 use confman_core::effect::{Edit, KeyEffect, Origin, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::outcome::Rejection;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Withheld};
@@ -16,6 +14,7 @@ use confman_schema::{
 };
 use confman_store::SnapshotView;
 
+use super::deadline::check_deadline;
 use super::plain_secrets;
 use super::relations::{Intent, Relations, RolloutFindings};
 use super::served::{ServedViews, Unpublished};
@@ -353,20 +352,4 @@ fn hidden_descendant_violation() -> Violation {
                 .to_owned(),
         choices: BTreeMap::new(),
     }
-}
-
-/// Rejects a change whose validation, begun at `started`, has exceeded its time limit. Waiting for memory does not
-/// count.
-pub(super) fn check_deadline(started: Stopwatch) -> Result<(), Rejection> {
-    if started.elapsed() <= limits::VALIDATION_TIMEOUT.duration() {
-        return Ok(());
-    }
-    Err(Rejection::InvalidField {
-        field: "namespace".to_owned(),
-        detail: format!(
-            "validating the namespaces that inherit the change takes more than {}; change fewer keys at once, or set them \
-             further down",
-            limits::VALIDATION_TIMEOUT.format_value()
-        ),
-    })
 }

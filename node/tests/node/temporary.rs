@@ -50,10 +50,15 @@ async fn change_expires_during_freeze_and_leaves_republished_key_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn expiry_that_violates_schema_alerts_until_it_succeeds() {
-    let tree = Tree::parent(schema(json!({"dependentRequired": {"port": ["host"]}}))).await;
-    let body = with_terms(json!({"host": "db"}), json!({"expiresAfter": "3s"}));
-    let request = tree.publish_body(&tree.parent, body).await;
+    let tree = Tree::parent(json!({})).await;
     tree.publish(&tree.parent, json!({"port": 1})).await;
+    let body = with_terms(json!({"host": "db"}), json!({"expiresAfter": "5s"}));
+    let request = tree.publish_body(&tree.parent, body).await;
+    let rules = schema(json!({"dependentRequired": {"port": ["host"]}}));
+    tree.user("ada")
+        .put(&format!("/namespaces{}:schema", tree.parent), rules)
+        .await
+        .assert_status(200);
     let failure = wait_for(&tree, &request, "/temporary/failure").await;
     assert!(failure.to_string().contains("violates the schema"), "{failure}");
     wait_metric(tree.cluster(), 0, "confman_expiries_overdue", |count| count > 0).await;
@@ -187,16 +192,15 @@ async fn activation_ends_across_leader_change() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ending_override_reveals_no_value_that_was_written_unreviewed_meanwhile() {
+async fn active_override_lets_no_unreviewed_value_in_behind_it() {
     let tree = Tree::new(json!({}), reviewed(1)).await;
     let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
     let standby = tree.submit_and_approve(&tree.child, body).await;
-    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
-    tree.write(&tree.parent, "level", json!("unreviewed"))
-        .await
-        .assert_status(200);
-    let ended = activate(&tree, "pat", &standby, json!({"end": true})).await;
-    ended.assert_contains("would inherit another value");
+    for _ in 0..2 {
+        activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
+        let unreviewed = tree.write(&tree.parent, "level", json!("unreviewed")).await;
+        unreviewed.assert_contains("requires approval");
+    }
     tree.publish(&tree.parent, json!({"level": "info"})).await;
     activate(&tree, "pat", &standby, json!({"end": true}))
         .await
@@ -223,18 +227,4 @@ async fn standby_key_that_has_become_namespace_is_not_activated() {
     let standby = tree.submit_and_approve(&tree.parent, body).await;
     tree.create(&tree.child, json!({})).await.assert_status(200);
     activate(&tree, "pat", &standby, json!({})).await.assert_status(409);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn activating_again_does_not_launder_hidden_inherited_value() {
-    let tree = Tree::new(json!({}), reviewed(1)).await;
-    let body = with_terms(json!({"level": "debug"}), json!({"standby": "debug"}));
-    let standby = tree.submit_and_approve(&tree.child, body).await;
-    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
-    tree.write(&tree.parent, "level", json!("unreviewed"))
-        .await
-        .assert_status(200);
-    activate(&tree, "pat", &standby, json!({})).await.assert_status(200);
-    let ended = activate(&tree, "pat", &standby, json!({"end": true})).await;
-    ended.assert_contains("would inherit another value");
 }

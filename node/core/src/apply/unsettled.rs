@@ -10,6 +10,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
+use crate::rollout::HeldChange;
 use crate::state::StateView;
 use crate::unsettled::{History, Stack, Unsettled, Withheld};
 
@@ -76,20 +77,62 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
             let found = find_unsettled_inheritance(context.view, history, withheld, path, ancestors)?;
             Ok(found.map(|change| change.refuse(format!("{path} would inherit a value that is not settled"))))
         })?,
-        Edit::Final(key, true)
-            if !context
-                .non_plain_entry(path, key)?
-                .is_some_and(|entry| entry.meta.is_final) =>
+        Edit::Final(key, is_final)
+            if *is_final
+                != context
+                    .non_plain_entry(path, key)?
+                    .is_some_and(|entry| entry.meta.is_final) =>
         {
             search(context, path, |history, withheld| {
                 let stack = history.stack(path, key, withheld)?;
                 let newest = stack.as_ref().and_then(|stack| stack.changes().next());
-                Ok(newest.map(|change| change.refuse(format!("{key} cannot become final until its value is settled"))))
+                Ok(newest.map(|change| {
+                    change.refuse(format!(
+                        "final cannot be set or cleared until the value of {key} is settled"
+                    ))
+                }))
             })?
         }
-        Edit::Values(_) | Edit::Settings(_) | Edit::Final(..) | Edit::Create => None,
+        Edit::Settings(_) => search(context, path, |history, withheld| {
+            refuse_leaving_ancestors(history, withheld, path, ancestors)
+        })?,
+        Edit::Values(_) | Edit::Final(..) | Edit::Create => None,
     };
     refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
+}
+
+/// Without inheritance, the ancestors' rollouts no longer withhold anything from `path`, and its readers lose the keys
+/// that the ancestors have deleted only for now.
+fn refuse_leaving_ancestors<V: StateView>(
+    history: &mut History<'_, V>,
+    withheld: &Withheld,
+    path: &NamespacePath,
+    ancestors: &Lineage,
+) -> Result<Option<Rejection>, V::Error> {
+    let above = Withheld::by(ancestors.iter().rev());
+    let can_be_served = |change: &HeldChange| change.keys().next().is_some() || !change.hidden_by.is_empty();
+    let is_own = |change: &HeldChange| change.namespace == *path || change.namespace.is_below(path);
+    if let Some(own) = above
+        .changes()
+        .iter()
+        .find(|unsettled| is_own(&unsettled.change) && can_be_served(&unsettled.change))
+    {
+        return Ok(Some(own.refuse(format!(
+            "{path} would leave a rollout that withholds one of its changes"
+        ))));
+    }
+    for ancestor in inheritance_chain(iter_lineage(ancestors)) {
+        for key in history.keys_ever_written(&ancestor.path)? {
+            if let Some(deletion) = history.unsettled_deletion(&ancestor.path, &key, withheld)?
+                && !history.is_sure_to_have_value(path, &key, withheld)?
+            {
+                return Ok(Some(
+                    deletion.refuse(format!("{path} would lose {key}, whose deletion is not settled")),
+                ));
+            }
+        }
+    }
+    Ok(None)
 }
 
 fn find_unsettled_inheritance<V: StateView>(

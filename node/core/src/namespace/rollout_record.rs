@@ -70,6 +70,9 @@ pub struct HeldChange {
     /// Log indexes of the temporary changes that hide some of its values, which a stage would therefore not test.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub hidden_by: BTreeSet<u64>,
+    /// True if the change has been accepted, except for the keys in `bases`, whose values no stage could vouch for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_remainder: bool,
     /// Log index of its last failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<u64>,

@@ -32,7 +32,7 @@ pub struct Choice<'a> {
 impl Choice<'_> {
     fn allows(self, change: &HeldChange) -> bool {
         // An activation that has failed goes on from the stage that it has reached, and only by name.
-        let is_waiting = change.is_queued() || (change.has_failed() && !change.is_activation());
+        let is_waiting = change.is_queued() || (change.has_failed() && change.kept_by.is_none());
         let is_testable = change.hidden_by.is_empty() || change.is_urgent;
         is_waiting && (is_testable || self.is_manual) && self.named.is_none_or(|id| change.has_id(id))
     }
@@ -48,13 +48,18 @@ pub fn waits_for_ancestor<'a>(
     let mut chain = inheritance_chain(lineage);
     let own = &chain.next()?.path;
     chain.find_map(|ancestor| {
-        let rollout = ancestor.active_rollout()?;
+        // A rollout that has been removed still remembers its failures.
+        let rollout = ancestor.rollout.as_deref()?;
         let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.selects_namespace(own));
         let is_released = |change: &HeldChange| {
             let is_kept = change.kept_by.as_ref().is_some_and(|kept| kept.selects_namespace(own));
             is_kept || change.is_paused() || (is_selected && change.is_running())
         };
-        let mut entries = rollout.entries();
+        let covered = rollout
+            .covered
+            .iter()
+            .filter(|change| !change.is_remainder || change.has_failed());
+        let mut entries = rollout.changes.iter().chain(covered);
         let held = entries.find(|change| change.overlaps(source, first, last) && !is_released(change))?;
         Some((&ancestor.path, held))
     })

@@ -24,6 +24,7 @@ impl HeldChange {
             bases: BTreeMap::new(),
             needs: BTreeSet::new(),
             hidden_by: BTreeSet::new(),
+            is_remainder: false,
             failed_at: None,
             kept_by: None,
         }

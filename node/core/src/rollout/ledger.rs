@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 
 use super::{HeldChange, HeldState, Rollout};
 use crate::ids::{ConfigKey, RequestId};
-use crate::state::StateView;
-use crate::unsettled::History;
 
 const MAX_COVERED_CHANGES: usize = 128;
 
@@ -108,31 +106,6 @@ impl Rollout {
         self.mark_switched(index);
     }
 
-    /// Queues an inherited `change` again, even if this rollout had accepted it, because it has failed in an ancestor's.
-    /// One retry there then releases it everywhere.
-    pub(crate) fn give_up<V: StateView>(
-        &mut self,
-        history: &mut History<'_, V>,
-        change: &HeldChange,
-        index: u64,
-    ) -> Result<(), V::Error> {
-        let is_same = |own: &HeldChange| change.overlaps(&own.namespace, own.first_index, own.index);
-        if !self.entries().any(is_same) {
-            self.changes.push(HeldChange {
-                state: HeldState::Queued,
-                ..change.clone()
-            });
-            self.uncover(history, change)?;
-            self.mark_switched(index);
-        } else if !self.served().is_disjoint(&self.indexes(is_same)) {
-            self.step_back(index);
-        }
-        for own in self.entries_mut().filter(|own| is_same(own)) {
-            own.state = HeldState::Queued;
-        }
-        Ok(())
-    }
-
     /// Returns every served change to the queue, except activations.
     pub(crate) fn step_back(&mut self, index: u64) {
         self.withdraw(&self.served(), &HeldState::Queued, index);
@@ -152,6 +125,9 @@ impl Rollout {
         let finished = self
             .attempt
             .take_if(|attempt| is_whole_attempt && attempt.is_for_everyone);
+        let accepted = self.changes.iter().filter(|change| batch.contains(&change.index));
+        let remainders: Vec<_> = accepted.filter_map(|change| self.remainder(change, batch)).collect();
+        self.covered.extend(remainders);
         for change in std::mem::take(&mut self.changes) {
             if !batch.contains(&change.index) {
                 self.changes.push(change);
@@ -177,39 +153,46 @@ impl Rollout {
         }
     }
 
-    /// Computes again what readers get for the keys of `change`, after it has ended or has lost its acceptance. Returns a
-    /// key for which they would need a value that is no longer stored.
-    pub(crate) fn uncover<V: StateView>(
-        &mut self,
-        history: &mut History<'_, V>,
-        change: &HeldChange,
-    ) -> Result<Option<ConfigKey>, V::Error> {
-        let namespace = &change.namespace;
-        let mut lost = None;
-        if self.entries().all(|entry| entry.namespace != *namespace) {
-            return Ok(None);
-        }
-        for key in change.versions.keys() {
-            let entries: Vec<_> = self.entries().collect();
-            let uncovered = history.leave_out(namespace, key, &entries)?;
-            let last_good = match uncovered.last() {
-                Some((_, layer)) => layer.clone(),
-                None => history.top(namespace, key)?,
-            };
-            lost = lost.or_else(|| uncovered.iter().find(|(_, layer)| layer.is_lost).map(|_| key.clone()));
-            for entry in self.entries_mut().filter(|entry| entry.namespace == *namespace) {
-                entry.versions.remove(key);
-                if let Some((_, beneath)) = uncovered.iter().find(|(index, _)| *index == entry.index) {
-                    entry
-                        .versions
-                        .insert(key.clone(), beneath.digest.map_or(0, |_| beneath.number));
-                } else if last_good.temporary.is_some() && entry.bases.contains_key(key) {
-                    entry.hidden_by.insert(last_good.index);
-                }
-            }
-        }
-        self.sort_entries();
-        Ok(lost)
+    /// Returns the part of `change` that stays in the ledger when `batch` is accepted, so that the end of a later change
+    /// does not give it to every reader. That is all of it if no reader has had any of its values. Otherwise it is only
+    /// those hidden values that carry a change which is still withheld, since a request is served whole where it can be.
+    fn remainder(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<HeldChange> {
+        let is_later = |other: &&HeldChange| other.index > change.index && batch.contains(&other.index);
+        let later: Vec<_> = self
+            .changes
+            .iter()
+            .filter(is_later)
+            .filter(|other| other.shares_key_with(change))
+            .collect();
+        // An urgent change joins others after their stages, and an accepted direct write never ends.
+        let hides = |other: &HeldChange, key| {
+            other.versions.contains_key(key) && !other.is_urgent && other.request_id.is_some()
+        };
+        let is_untested = !change.is_temporary()
+            && change.finals.is_empty()
+            && change
+                .versions
+                .keys()
+                .all(|key| later.iter().any(|other| hides(other, key)));
+        let is_withheld = |index| {
+            let mut others = self.entries().filter(|other| !batch.contains(&other.index));
+            others.any(|other| other.overlaps(&change.namespace, index, index))
+        };
+        let is_suspect = |key: &ConfigKey| {
+            let is_hidden =
+                !change.versions.contains_key(key) || later.iter().any(|other| other.versions.contains_key(key));
+            is_hidden
+                && change
+                    .needs
+                    .iter()
+                    .any(|(needed, index)| needed == key && is_withheld(*index))
+        };
+        let mut remainder = change.clone();
+        remainder.bases.retain(|key, _| is_untested || is_suspect(key));
+        remainder.versions.clear();
+        remainder.finals.clear();
+        remainder.is_remainder = true;
+        (!remainder.bases.is_empty()).then_some(remainder)
     }
 
     /// Moves each entry to `changes` or to `covered`, depending on whether it has a key left.

@@ -98,11 +98,11 @@ impl Rollout {
         self.mark_moved(index);
     }
 
-    /// Lets the activation at log index `activation` go on alone, from the stage that it has reached.
-    pub(crate) fn resume_activation(&mut self, activation: u64, index: u64) {
-        self.begin(&BTreeSet::from([activation]), index);
+    /// Lets `activations` go on by themselves, from the stage that they have reached.
+    pub(crate) fn resume_activations(&mut self, activations: &BTreeSet<u64>, index: u64) {
+        self.begin(activations, index);
         for change in self.changes.iter_mut().filter(|change| change.is_running()) {
-            if change.index != activation {
+            if !activations.contains(&change.index) {
                 change.state = HeldState::Queued;
             } else if let Some(reached) = &change.kept_by {
                 self.attempt = Some(Attempt {
@@ -159,5 +159,8 @@ impl Rollout {
 
 /// A temporary change must stay by itself to end by itself. In a partly covered one, `bases` would skip an accepted change.
 fn can_merge(change: &HeldChange) -> bool {
-    !change.is_running() && !change.is_temporary() && change.bases.len() <= change.versions.len()
+    !change.is_running()
+        && !change.is_temporary()
+        && !change.is_remainder
+        && change.bases.len() <= change.versions.len()
 }

@@ -1,5 +1,6 @@
 //! Finds what the undo or expiry of a request restores.
 
+use super::history::legacy_restored;
 use super::{History, Layer, Withheld};
 use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -73,19 +74,4 @@ impl<V: StateView> History<'_, V> {
         let entries: Vec<_> = withheld.changes().iter().map(|unsettled| &unsettled.change).collect();
         self.layer_at(namespace, key, base, &entries)
     }
-}
-
-/// Before cluster version 5, a temporary value never returns. Only the layer's `number` is known.
-pub(super) fn legacy_restored<V: StateView>(
-    view: &V,
-    namespace: &NamespacePath,
-    key: &ConfigKey,
-    base: u64,
-) -> Result<Layer, V::Error> {
-    let replaced = view.version(namespace, key, base)?;
-    let returns_to = replaced.map(|replaced| view.returns_to(&replaced)).transpose()?;
-    Ok(Layer {
-        number: returns_to.flatten().unwrap_or(base),
-        ..Layer::default()
-    })
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::ending::legacy_restored;
 use super::{Unsettled, Withheld};
 use crate::digest::Digest;
 use crate::entry::{Origin, Version};
@@ -333,7 +332,8 @@ fn version_beneath(change: &HeldChange, namespace: &NamespacePath, key: &ConfigK
     if change.is_merged() {
         return change.bases.get(key).copied().filter(|base| *base < layer.original);
     }
-    layer.original.checked_sub(1)
+    let is_accepted = change.is_remainder && !change.bases.contains_key(key);
+    layer.original.checked_sub(1).filter(|_| !is_accepted)
 }
 
 /// Before cluster version 5, an undo did not record what it restored. It always came directly after what it undid.
@@ -349,4 +349,19 @@ fn legacy_restores<V: StateView>(view: &V, version: &Version) -> Result<Option<u
         return Ok(None);
     }
     Ok(Some(legacy_restored(view, namespace, key, version.number - 2)?.number))
+}
+
+/// Before cluster version 5, a temporary value never returns. Only the layer's `number` is known.
+pub(super) fn legacy_restored<V: StateView>(
+    view: &V,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    base: u64,
+) -> Result<Layer, V::Error> {
+    let replaced = view.version(namespace, key, base)?;
+    let returns_to = replaced.map(|replaced| view.returns_to(&replaced)).transpose()?;
+    Ok(Layer {
+        number: returns_to.flatten().unwrap_or(base),
+        ..Layer::default()
+    })
 }

@@ -31,10 +31,10 @@ enum Reach {
 
 #[derive(Debug)]
 struct Publish {
-    /// Null for an undo.
     request: Value,
     index: u64,
     is_in_child: bool,
+    is_urgent: bool,
     values: BTreeMap<String, Option<u64>>,
     reach: Reach,
 }
@@ -152,6 +152,7 @@ impl History {
             request,
             index: approved.index(),
             is_in_child,
+            is_urgent,
             values,
             reach: if is_listed { Reach::Nobody } else { Reach::Good },
         });
@@ -165,48 +166,36 @@ impl History {
     async fn undo(&mut self) {
         let back = 1 + self.pick(3);
         let at = self.publishes.len().checked_sub(back);
-        let Some(at) = at.filter(|at| !self.publishes[*at].request.is_null()) else {
+        let Some(at) = at else {
             return;
         };
         let response = self.staged.tree.undo(&self.publishes[at].request).await;
         self.log
             .push(format!("undo {:?}: {}", self.publishes[at].values, response.status));
-        if response.status != 200 {
-            return;
-        }
-        let is_listed = self.is_listed(&response).await;
-        let (is_in_child, undone) = (self.publishes[at].is_in_child, &self.publishes[at]);
-        if undone.reach < Reach::Good && !is_listed {
+        if response.status == 200 {
             self.publishes.remove(at);
-            return;
         }
-        let before = stored(&self.publishes[..at], is_in_child, Reach::Nobody);
-        let values = undone.values.keys().map(|key| (key.clone(), before.get(key).copied()));
-        let values = values.collect();
-        self.publishes[at].request = Value::Null;
-        self.publishes.push(Publish {
-            request: Value::Null,
-            index: response.index(),
-            is_in_child,
-            values,
-            reach: if is_listed { Reach::Nobody } else { Reach::Good },
-        });
     }
 
     async fn move_rollout(&mut self, step: RolloutStep) {
-        let before = self.staged.state().await.view;
         let result = self.staged.try_step_in(&self.staged.path, step.clone()).await;
         self.log.push(format!("{step:?}: {}", result.is_ok()));
         if result.is_err() {
             return;
         }
         let after = self.staged.state().await.view;
-        let has_left = |it: &Publish| [&before, &after].map(|view| view.changes.iter().any(|c| c.index == it.index));
-        for publish in &mut self.publishes {
-            let is_baked = step == RolloutStep::Advance && publish.reach == Reach::Baking && after.attempt.is_none();
-            let is_started_undo = step == RolloutStep::Start && publish.request.is_null();
-            if is_baked || (is_started_undo && has_left(publish) == [true, false]) {
-                publish.reach = Reach::Good;
+        if step == RolloutStep::Advance && after.attempt.is_none() {
+            // A change that no reader has had, because others in its batch overwrite it, is not good.
+            for position in 0..self.publishes.len() {
+                let (publish, later) = self.publishes[position..].split_first_mut().expect("a publish");
+                let hides = |other: &&Publish| {
+                    other.is_in_child == publish.is_in_child
+                        && (other.reach == Reach::Good || (other.reach == Reach::Baking && !other.is_urgent))
+                };
+                let is_hidden = |key| later.iter().filter(hides).any(|other| other.values.contains_key(key));
+                if publish.reach == Reach::Baking && !publish.values.keys().all(is_hidden) {
+                    publish.reach = Reach::Good;
+                }
             }
         }
         if step == RolloutStep::Advance {

@@ -3,7 +3,7 @@
 use confman_api::rollout::RolloutStep;
 use serde_json::json;
 
-use super::site::{PARENT, PROD, Site, assert_warns, refused_for, urgent};
+use super::site::{PARENT, PROD, Site, assert_warns, refused_for, temporary, urgent};
 use crate::inheritance::tree::{changes, schema, warnings};
 use crate::temporary::{wait_for, with_terms};
 
@@ -104,4 +104,107 @@ async fn urgent_fix_that_needs_failed_change_is_told_which_keys_to_include() {
         .await;
     assert_eq!(site.served("host").await, ["db", "db"]);
     assert_eq!(site.served("port").await, [2, 2]);
+}
+
+/// Lets the operator deliver everything that it can start in the parent.
+async fn deliver_all(site: &Site) {
+    while site.operate(PARENT, RolloutStep::Advance).await.is_ok()
+        || site.operate(PARENT, RolloutStep::Start).await.is_ok()
+    {}
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn end_of_fix_does_not_deliver_edit_that_carries_aborted_line() {
+    let file = |mode: &str, pool: u32| format!("mode={mode}\npool={pool}\n");
+    for (has_second_key, is_urgent) in [(false, false), (true, false), (true, true)] {
+        let site = Site::staged(json!({"app.conf": file("good", 1)}), json!({})).await;
+        let bad = site.publish(PARENT, json!({"app.conf": file("bad", 1)})).await;
+        let mut values = json!({"app.conf": file("bad", 2)});
+        if has_second_key {
+            values["port"] = json!(2);
+        }
+        let carrying = site.publish(PARENT, values).await;
+        site.decide(PARENT, "abort", &bad).await;
+        let terms = json!({"expiresAfter": "1h", "urgent": is_urgent});
+        let fix = site
+            .publish_body(PARENT, with_terms(json!({"app.conf": file("fix", 1)}), terms))
+            .await;
+        deliver_all(&site).await;
+        if is_urgent {
+            site.deliver(PARENT, &carrying).await;
+        }
+        site.undo(&fix).await;
+        deliver_all(&site).await;
+        assert_eq!(site.served("app.conf").await, [file("good", 1), file("good", 1)]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn value_that_its_own_batch_overwrote_passes_the_stages_later() {
+    let site = Site::staged(json!({"mode": "good"}), json!({})).await;
+    site.publish(PARENT, json!({"mode": "untested"})).await;
+    let later = site.publish_body(PARENT, temporary(json!({"mode": "later"}))).await;
+    deliver_all(&site).await;
+    site.undo(&later).await;
+    assert_eq!(site.served("mode").await, ["good", "good"]);
+    deliver_all(&site).await;
+    assert_eq!(site.served("mode").await, ["untested", "untested"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn abort_of_temporary_value_also_stops_its_permanent_copy() {
+    let site = Site::staged(json!({"mode": "good"}), json!({})).await;
+    let bad = site.publish_body(PARENT, temporary(json!({"mode": "bad"}))).await;
+    site.decide(PARENT, "promote", &bad).await;
+    site.publish(PARENT, json!({"mode": "bad"})).await;
+    site.decide(PARENT, "abort", &bad).await;
+    site.undo(&bad).await;
+    deliver_all(&site).await;
+    assert_eq!(site.served("mode").await, ["good", "good"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn direct_write_that_carries_line_waits_once_that_line_is_aborted() {
+    let file = |mode: &str, pool: u32| json!(format!("mode={mode}\npool={pool}\n"));
+    let site = Site::staged(
+        json!({"app.conf": file("good", 1)}),
+        json!({"workflow": {"requireApproval": false}}),
+    )
+    .await;
+    let write = async |value| site.tree.write(&site.paths[PARENT], "app.conf", value).await;
+    write(file("bad", 1)).await.assert_status(200);
+    site.operate(PARENT, RolloutStep::Start).await.expect("it starts");
+    write(file("bad", 2)).await.assert_status(200);
+    site.operate(PARENT, crate::rollouts::fail()).await.expect("it fails");
+    deliver_all(&site).await;
+    assert_eq!(site.served("app.conf").await[1], file("good", 1));
+    write(file("good", 2)).await.assert_status(200);
+    deliver_all(&site).await;
+    assert_eq!(site.served("app.conf").await[1], file("good", 2));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn removing_parents_rollout_does_not_release_its_replaced_failure_to_child() {
+    let site = Site::staged(json!({"mode": "good"}), json!({})).await;
+    site.add_rollout(PROD).await;
+    let bad = site.publish_and_abort(PARENT, json!({"mode": "bad"})).await;
+    let fix = site.publish_and_deliver(PARENT, changes(json!({"mode": "fix"}))).await;
+    site.decide(PROD, "abort", &fix).await;
+    site.set_rollout(PARENT, false).await.expect("the rollout is removed");
+    site.follow(&refused_for(site.try_decide(PROD, "promote", &bad).await, &fix))
+        .await;
+    assert_eq!(site.served("mode").await, ["fix", "fix"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn child_cannot_stop_inheriting_while_its_change_has_failed_in_parents_rollout() {
+    let site = Site::staged(json!({"mode": "good"}), schema(json!({"required": ["mode"]}))).await;
+    site.publish(PARENT, json!({"port": 1})).await;
+    let bad = site.publish(PROD, json!({"mode": "bad"})).await;
+    site.decide(PARENT, "abort", &bad).await;
+    refused_for(site.govern(PROD, json!({"inherit": false})).await, &bad);
+    site.undo(&bad).await;
+    site.govern(PROD, json!({"inherit": false}))
+        .await
+        .expect("it stops inheriting");
 }

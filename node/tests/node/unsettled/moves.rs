@@ -39,16 +39,15 @@ async fn retry_passes_freeze_that_its_request_passed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn revoked_publisher_does_not_count_towards_skipping_stages() {
     let site = Site::staged(json!({"mode": "old"}), json!({})).await;
-    let request = site.publish(PARENT, json!({"mode": "new"})).await;
-    site.decide(PARENT, "promote", &request).await;
+    site.publish(PARENT, json!({"mode": "new"})).await;
     let skip = json!({"action": "promote", "full": true});
     site.post_decision("pat", PARENT, &skip).await.expect("Pat asks");
     let mut without_pat = roles();
     without_pat["roles"]["publisher"] = users(&["pam", "pia"]);
     site.govern(PARENT, without_pat).await.expect("the role is revoked");
 
-    for (name, other) in [("pam", "old"), ("pia", "new")] {
+    for (name, value) in [("pam", "old"), ("pia", "new")] {
         site.post_decision(name, PARENT, &skip).await.expect("a publisher asks");
-        assert_eq!(site.served("mode").await, ["new", other], "after {name}");
+        assert_eq!(site.served("mode").await, [value, value], "after {name}");
     }
 }

@@ -141,3 +141,13 @@ async fn baking_change_steps_back_from_switch_that_is_invalid_beside_it() {
     assert_eq!(site.served("payments").await, [true, true]);
     assert_eq!(site.served("mode").await, ["new", "new"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn extension_of_switch_moves_with_the_activation_that_is_named() {
+    let (site, standby) = with_switch(json!({})).await;
+    let first = site.activate(&standby).await;
+    site.activate(&standby).await;
+    site.deliver(PARENT, &first).await;
+    site.undo(&first).await;
+    assert_eq!(site.served("payments").await, [false, false]);
+}

@@ -2,11 +2,14 @@
 //! and it must not bring back their values after they have failed.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use crate::entry::Version;
 use crate::ids::ConfigKey;
 use crate::publish_request::PublishRequest;
+use crate::rollout::HeldChange;
 use crate::state::StateView;
-use crate::unsettled::{History, Withheld};
+use crate::unsettled::{History, Stack, Withheld};
 
 /// Lists the keys of `request`, each with the log index of a withheld change whose value it lists or carries.
 pub(super) fn find_needs<V: StateView>(
@@ -34,4 +37,35 @@ pub(super) fn find_needs<V: StateView>(
         }
     }
     Ok(needs)
+}
+
+/// Like [`find_needs`], for a direct write. Those can be frequent, so it is compared only with what is being served: it
+/// starts together with the queued changes, and its writer is warned of the failed ones.
+pub(super) fn find_need_of_write<V: StateView>(
+    history: &mut History<'_, V>,
+    withheld: &Withheld,
+    written: &Version,
+) -> Result<Option<(ConfigKey, u64)>, V::Error> {
+    let (namespace, key) = (&written.namespace, &written.key);
+    let is_served = |change: &HeldChange| {
+        (change.is_running() || change.is_paused())
+            && change.namespace == *namespace
+            && change.versions.contains_key(key)
+    };
+    let mut served = withheld
+        .changes()
+        .iter()
+        .filter(|unsettled| is_served(&unsettled.change));
+    let Some(oldest) = served.next() else { return Ok(None) };
+    let newest = served.next_back().unwrap_or(oldest);
+    let base = |change: &HeldChange| change.bases.get(key).copied().unwrap_or(0);
+    let stack = Stack {
+        unsettled: vec![(
+            history.at(namespace, key, base(&newest.change) + 1)?,
+            Arc::clone(newest),
+        )],
+        settled: history.at(namespace, key, base(&oldest.change))?,
+    };
+    let carried = history.carried_changes(namespace, key, &stack, written.value.as_ref())?;
+    Ok(carried.first().map(|unsettled| (key.clone(), unsettled.change.index)))
 }

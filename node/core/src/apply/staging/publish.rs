@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::needs::find_needs;
+use super::needs::{find_need_of_write, find_needs};
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::effect::spring_may_merge;
 use crate::entry::Version;
@@ -58,6 +58,10 @@ impl<'a> Publish<'a> {
                 publish
                     .add_version(context.view, history, version)
                     .map_err(ApplyError::Storage)?;
+                if version.is_direct_write() {
+                    let need = find_need_of_write(history, withheld, version).map_err(ApplyError::Storage)?;
+                    publish.change.needs.extend(need);
+                }
             } else if let Change::PutEntry(entry) = row {
                 let before = context.non_plain_entry(source, &entry.key)?;
                 if before.is_some_and(|before| before.meta.is_final) != entry.meta.is_final {
@@ -144,7 +148,6 @@ impl<'a> Publish<'a> {
             if (entry.is_running() || entry.is_paused()) && (entry.is_urgent || !change.is_urgent) {
                 change.state = entry.state.clone();
                 change.kept_by = entry.kept_by.clone().filter(|_| change.is_activation());
-                change.needs.clear();
                 rollout.enqueue(change);
                 rollout.mark_switched(index);
                 return Ok(());

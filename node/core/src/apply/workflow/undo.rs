@@ -189,7 +189,14 @@ pub(crate) fn check_undo_effect<V: StateView>(
             ))?;
         }
     }
-    final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
+    // While the deletion of a final key is unsettled, no descendant can add an override of it.
+    let is_withheld = lineage
+        .iter()
+        .filter_map(|namespace| namespace.active_rollout())
+        .any(|rollout| rollout.find(&request.id).is_some());
+    if !(has_layers && (request.awaits_expiry() || is_withheld)) {
+        final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
+    }
     if request.awaits_expiry() {
         // Nobody has approved the temporary values for longer, whatever rules have come since.
         return Ok(Some(effect));
@@ -246,9 +253,8 @@ fn is_inherited_value_approved<V: StateView>(
     effect: &Effect,
     key: &ConfigKey,
 ) -> ApplyResult<bool, V> {
-    let Some((_, ancestors)) = lineage.split_first().filter(|(own, _)| own.settings.governance.inherit) else {
-        return Ok(request.awaits_expiry() || !request.inherits_other_value(key, effect));
-    };
+    let inheriting = lineage.split_first().filter(|(own, _)| own.settings.governance.inherit);
+    let ancestors = inheriting.map(|(_, ancestors)| ancestors).unwrap_or_default();
     let published = request.published_index().unwrap_or(0);
     let (is_approved, later) = search(context, &request.namespace, |history, withheld| {
         // An unsettled override has shielded nothing, so the ancestors' changes have met this namespace's rules.

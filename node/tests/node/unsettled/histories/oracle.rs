@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use super::command::{Action, Cases, Command, Edit, FILE, FORBIDDEN, GUARDED, KEYS, Kind, SECRET, SECRET_PREFIX};
 use super::generator::Generator;
 use super::world::{Change, Listed, World, approvals};
-use crate::inheritance::tree::field_values;
+use crate::inheritance::tree::{field_values, warnings};
 use crate::unsettled::site::{
     Answer, LEVELS, PARENT, PROD, REGION, Values, assert_warns, diff_replaces, is_released, items, named_command,
 };
@@ -170,8 +170,10 @@ impl Oracle<'_> {
             let Some(old) = permanent.and_then(|other| other.value(key)).map(Value::from) else {
                 continue;
             };
+            // A file that carries failed lines is compared with the one before them, so that they show.
+            let shows_failed_lines = key == FILE && warnings(shown).contains(&"FailedBefore");
             assert!(
-                key == SECRET || diff_replaces(shown, &old),
+                key == SECRET || shows_failed_lines || diff_replaces(shown, &old),
                 "law 4: the diff is not against {old}: {shown}"
             );
             if self.before[edit.level].iter().any(|view| view.get(key) != Some(&old)) {

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::command::{Action, Command, Edit, FILE, GUARDED, Kind, SECRET};
 use crate::inheritance::tree::{encrypted, frozen, merged, reviewed, schema, undoable, unfrozen};
-use crate::rollouts::fail;
+use crate::rollouts::{fail, roles};
 use crate::temporary::with_terms;
 use crate::unsettled::site::{Answer, LEVELS, PARENT, PROD, REGION, Site, Values, items, temporary, urgent, with_dba};
 
@@ -53,7 +53,10 @@ impl World {
             rules["dependentRequired"] = json!({"port": ["host"]});
         }
         let site = Site::new(encrypted(SECRET), merged(reviewed(2), schema(rules))).await;
-        site.govern(REGION, with_dba()).await.expect("the rule applies");
+        // The region needs roles of its own for the times when it inherits none.
+        site.govern(REGION, merged(roles(), with_dba()))
+            .await
+            .expect("the rule applies");
         let mut world = Self {
             site,
             changes: BTreeMap::new(),

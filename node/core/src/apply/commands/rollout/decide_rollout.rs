@@ -118,7 +118,7 @@ enum Move {
     Advance(usize),
     /// An activation leaves the stage at `position` alone, because it has failed or shares its attempt.
     Resume {
-        activation: u64,
+        activations: BTreeSet<u64>,
         position: usize,
         has_soaked: bool,
     },
@@ -133,11 +133,15 @@ fn choose_move<V: StateView>(
 ) -> ApplyResult<Move, V> {
     let (rollout, path) = (&moving.rollout, &command.namespace);
     let named = find_named(moving, command)?;
+    // Activating a standby change again adds an activation of the same keys.
+    let with_extensions = |named: &HeldChange| {
+        rollout.indexes(|other| other.is_activation() && other.state == named.state && other.shares_key_with(named))
+    };
     if let Some(change) = named.filter(|change| change.has_failed()) {
         if let Some(reached) = &change.kept_by {
             let position = moving.rules.position(reached.stage.as_deref()).unwrap_or(0);
             return Ok(Move::Resume {
-                activation: change.index,
+                activations: with_extensions(change),
                 position,
                 has_soaked: true,
             });
@@ -151,9 +155,9 @@ fn choose_move<V: StateView>(
         .filter(|_| !is_retry && named.is_none_or(HeldChange::is_running))
     {
         return Ok(
-            match named.filter(|change| change.is_activation() && rollout.running().len() > 1) {
+            match named.filter(|change| change.is_activation() && rollout.running() != with_extensions(change)) {
                 Some(change) => Move::Resume {
-                    activation: change.index,
+                    activations: with_extensions(change),
                     position,
                     has_soaked: moving.has_soaked(),
                 },
@@ -195,13 +199,10 @@ fn promote<V: StateView>(
             !moving.has_soaked() || next(*position) > position + 1,
         ),
         Move::Resume {
-            activation,
+            activations,
             position,
             has_soaked,
-        } => (
-            BTreeSet::from([*activation]),
-            !has_soaked || next(*position) > position + 1,
-        ),
+        } => (activations.clone(), !has_soaked || next(*position) > position + 1),
         Move::Start(changes) => (changes.clone(), is_full),
     };
     let mut promoters = name_in_event(context, caller.principal());
@@ -226,10 +227,8 @@ fn promote<V: StateView>(
     let moved = match chosen {
         Move::Advance(position) => moving.enter_stage(next(position)),
         Move::Resume { position, .. } if position == bake => moving.accept(&changes),
-        Move::Resume {
-            activation, position, ..
-        } => {
-            moving.rollout.resume_activation(activation, context.position.index);
+        Move::Resume { position, .. } => {
+            moving.rollout.resume_activations(&changes, context.position.index);
             moving.enter_stage(next(position))
         }
         // A bake would only fail again, so two people's override of a failure has none.

@@ -121,6 +121,13 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         self.rollout.changes.iter().filter(is_chosen).find_map(|change| {
             let range = (change.first_index, change.index);
             if let Some((path, entry)) = waits_for_ancestor(iter_lineage(&self.lineage), &change.namespace, range) {
+                let is_replacement = |later: &&HeldChange| later.index > change.index && later.shares_key_with(change);
+                if entry.keys().next().is_none()
+                    && let Some(replacement) = self.rollout.changes.iter().rfind(is_replacement)
+                {
+                    let problem = format!("{} was replaced before it passed the rollout of {path}", change.name());
+                    return Some(Unsettled::in_rollout(&self.namespace.path, replacement).refuse(problem));
+                }
                 return Some(
                     Unsettled::in_rollout(path, entry).refuse("the changes wait for the rollout of an ancestor"),
                 );
