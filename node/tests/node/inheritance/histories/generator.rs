@@ -59,10 +59,10 @@ impl Drop for Generator {
 impl Generator {
     pub(super) fn run(seed: u64) -> Counts {
         let is_upgraded = seed % 4 == 3;
-        let version = if seed.is_multiple_of(3) {
-            3
-        } else {
-            SUPPORTED_CLUSTER_VERSION
+        let version = match seed % 3 {
+            0 => 3,
+            1 => 4,
+            _ => SUPPORTED_CLUSTER_VERSION,
         };
         let replica = Replica::start(&json!({"requireApproval": seed % 10 == 9}), version, is_upgraded);
         let mut generator = Self {

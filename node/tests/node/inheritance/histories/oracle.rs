@@ -10,6 +10,7 @@ use confman_core::state::Change;
 
 pub(super) use self::schemas::check_proposal;
 use self::schemas::{check_schemas, check_stored_secrets};
+use self::standing::StandingChange;
 use super::action::{Action, Basis, DEFAULT_ACTOR, Edit, MACHINE, Person, Submission, Terms};
 use super::model::{EffectiveValue, KEYS, Key, PATHS, Path, Seconds, State, is_within};
 
@@ -27,6 +28,7 @@ macro_rules! ensure {
 
 // Declared after the macro so that the modules can use it.
 mod schemas;
+mod standing;
 mod temporary;
 
 #[derive(Clone)]
@@ -75,6 +77,8 @@ pub(super) struct Publication {
     pub(super) after: Rc<State>,
     /// For each key that had a temporary value, the last state in which it had none.
     permanent: BTreeMap<Key, Rc<State>>,
+    /// From cluster version 5, `before` without its temporary values.
+    lasting: State,
 }
 
 /// How a version came about.
@@ -146,6 +150,8 @@ pub(super) struct Oracle {
     writes: Writes,
     /// For each temporary value in effect, its request and the last state in which the key had none.
     temporary: BTreeMap<(Path, Key), (String, Rc<State>)>,
+    /// From cluster version 5, the standing changes of each key, oldest first.
+    standing: BTreeMap<(Path, Key), Vec<StandingChange>>,
 }
 
 impl Oracle {
@@ -178,19 +184,25 @@ impl Oracle {
         };
         let mut cases = BTreeSet::new();
         for difference in differences(step) {
-            check_difference(step, authority, &difference, &self.writes, &mut cases)
+            check_difference(step, authority, &difference, self, &mut cases)
                 .map_err(|error| format!("{error}: {difference:?}"))?;
+        }
+        if step.before.is_version_5 {
+            self.check_unshielded(step, authority, &mut cases)?;
         }
         check_schemas(step, authority, &mut cases)?;
         check_stored_secrets(step, &mut cases)?;
         if let Authority::Request(request) = authority {
-            check_basis(step, request, &self.writes)?;
+            check_basis(step, request, self)?;
         }
         for case in cases {
             self.count(case);
         }
         self.record_result(step);
         self.record_writes(step);
+        if step.before.is_version_5 {
+            self.record_standing(step)?;
+        }
         self.check_expiry(step)
     }
 
@@ -213,6 +225,7 @@ impl Oracle {
             self.drafts.insert((path, key), *value);
         }
         let Some(id) = request_id(step.outcome) else { return };
+        let lasting = self.without_temporary(step.before);
         if let Some(request) = self.requests.get_mut(&id) {
             request.is_undone |= matches!(step.action, Action::Undo(_));
             if request.published.is_none() && has_state(step.outcome, RequestState::Published) {
@@ -226,6 +239,7 @@ impl Oracle {
                     before: Rc::clone(step.before),
                     after: Rc::clone(step.after),
                     permanent,
+                    lasting,
                 });
             }
         } else if let Some((namespace, requester, subject)) = self.request_for_action(step.action) {
@@ -323,7 +337,7 @@ fn check_difference(
     step: &Step<'_>,
     authority: Authority<'_>,
     difference: &Difference,
-    writes: &Writes,
+    oracle: &Oracle,
     cases: &mut BTreeSet<String>,
 ) -> CheckResult {
     let (kind, namespace) = match authority {
@@ -405,14 +419,7 @@ fn check_difference(
             }
             let longest = if is_bound { policy.max_undo_window } else { Seconds::MAX };
             let needed = if needs_review { policy.min_approvers } else { 0 };
-            let is_approved = difference.after.is_none_or(|it| {
-                let version = step.before.entry(it.origin, difference.key).version;
-                writes
-                    .get(&(it.origin, difference.key, version))
-                    .map_or(0, |write| write.approvals)
-                    >= needed
-            });
-            check_undo(step, request, difference, longest, is_approved)?;
+            check_undo(step, request, difference, longest, needed, oracle)?;
         }
     }
     Ok(())
@@ -508,7 +515,8 @@ fn check_undo(
     request: &TrackedRequest,
     difference: &Difference,
     longest_window: Seconds,
-    is_new_value_approved: bool,
+    needed_approvals: usize,
+    oracle: &Oracle,
 ) -> CheckResult {
     let (RequestContent::Values(submission, values), Some(published)) = (&request.subject, &request.published) else {
         return Err("the request has published no value".to_owned());
@@ -527,6 +535,9 @@ fn check_undo(
         created_at(earlier) == created_at(step.before),
         "the namespace was deleted since"
     );
+    if step.before.is_version_5 {
+        return oracle.check_ending(step, namespace, published, difference);
+    }
     let version = |state: &State| state.entry(namespace, difference.key).version;
     ensure!(
         version(&published.after) == version(step.before),
@@ -538,6 +549,11 @@ fn check_undo(
     let own = earlier.entry(namespace, difference.key).value;
     // An ancestor's value may change while a temporary one hides it. It then needs the view's approvals itself.
     let was_hidden = own.is_none() && !difference.comes_from(namespace) && (is_temporary || permanent.is_some());
+    let is_new_value_approved = difference.after.is_none_or(|revealed| {
+        let version = step.before.entry(revealed.origin, difference.key).version;
+        let write = oracle.writes.get(&(revealed.origin, difference.key, version));
+        write.map_or(0, |write| write.approvals) >= needed_approvals
+    });
     if was_hidden && is_new_value_approved {
         return Ok(());
     }
@@ -547,8 +563,8 @@ fn check_undo(
 }
 
 /// Checks that a revert or restore is published only on top of the state that it was computed from. Temporary
-/// changes may have come between.
-fn check_basis(step: &Step<'_>, request: &TrackedRequest, writes: &Writes) -> CheckResult {
+/// changes may have come between and, from cluster version 5, undone ones.
+fn check_basis(step: &Step<'_>, request: &TrackedRequest, oracle: &Oracle) -> CheckResult {
     let RequestContent::Values(submission, _) = &request.subject else {
         return Ok(());
     };
@@ -561,11 +577,17 @@ fn check_basis(step: &Step<'_>, request: &TrackedRequest, writes: &Writes) -> Ch
             for (key, version) in versions {
                 let last = step.before.entry(request.namespace, key).version;
                 let is_temporary = |number: u64| {
-                    let write = writes.get(&(request.namespace, *key, number));
+                    let write = oracle.writes.get(&(request.namespace, *key, number));
                     write.is_some_and(|it| it.is_by_temporary_request)
                 };
+                let is_current = if step.before.is_version_5 {
+                    let permanent = oracle.permanent_entry(request.namespace, key).version;
+                    permanent == *version || (permanent < *version && is_temporary(*version))
+                } else {
+                    (*version + 1..=last).all(is_temporary)
+                };
                 ensure!(
-                    last >= *version && (*version + 1..=last).all(is_temporary),
+                    last >= *version && is_current,
                     "a revert of version {version} of {key} replaced {last}"
                 );
             }
@@ -573,7 +595,15 @@ fn check_basis(step: &Step<'_>, request: &TrackedRequest, writes: &Writes) -> Ch
         Basis::Restore(values, _) => {
             for (key, value) in values {
                 let own = step.after.entry(request.namespace, key).value;
-                ensure!(own == *value, "a restore of {key} to {value:?} left {own:?}");
+                // A key that has the value beneath a temporary change is left alone.
+                let version = |state: &State| state.entry(request.namespace, key).version;
+                let is_beneath = step.before.is_version_5
+                    && version(step.before) == version(step.after)
+                    && oracle.permanent_entry(request.namespace, key).value == *value;
+                ensure!(
+                    own == *value || is_beneath,
+                    "a restore of {key} to {value:?} left {own:?}"
+                );
             }
         }
     }

@@ -123,6 +123,7 @@ impl Replica {
         let mut state = State {
             protects_by_default: !self.is_upgraded,
             is_version_4: self.store.reader.cluster_version() >= 4,
+            is_version_5: self.store.reader.cluster_version() >= 5,
             ..State::default()
         };
         for path in PATHS {

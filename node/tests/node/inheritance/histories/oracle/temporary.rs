@@ -10,9 +10,11 @@ use super::super::model::{KEYS, PATHS};
 use super::{CheckResult, Oracle, RequestContent, Step, Write, request_id};
 
 impl Oracle {
-    /// Returns the requests that have a temporary value in effect.
+    /// Returns the requests that have a temporary value in effect or, from cluster version 5, beneath a later change.
     pub(in super::super) fn temporary_requests(&self) -> Vec<String> {
-        let ids: BTreeSet<_> = self.temporary.values().map(|(id, _)| id).collect();
+        let mut ids: BTreeSet<_> = self.temporary.values().map(|(id, _)| id).collect();
+        let standing = self.standing.values().flatten().filter(|change| change.is_temporary());
+        ids.extend(standing.map(|change| &change.request));
         ids.into_iter().cloned().collect()
     }
 
@@ -40,7 +42,7 @@ impl Oracle {
         Ok(())
     }
 
-    /// Records how each new version was approved, and which values are temporary now.
+    /// Records how each new version was approved and, before cluster version 5, which values are temporary now.
     pub(super) fn record_writes(&mut self, step: &Step<'_>) {
         let id = request_id(step.outcome).unwrap_or_default();
         let request = self.requests.get(&id);
@@ -56,6 +58,9 @@ impl Oracle {
                 continue;
             }
             self.writes.insert((path, key, version), write);
+            if step.before.is_version_5 {
+                continue;
+            }
             let replaced = self.temporary.remove(&(path, key));
             if is_publication && write.is_by_temporary_request {
                 let permanent = replaced.map_or_else(|| Rc::clone(step.before), |(_, state)| state);
