@@ -43,6 +43,9 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
         0,
         &["is active in /teams/payments until", "payments-off --end"],
     );
+    let until = active.0.lines().find(|line| line.contains("is active in"));
+    let shorter = run("activate payments-off --for 10m --context cleo");
+    assert_shows(&shorter, 0, &[until.expect("it names the end")]);
     assert_shows(&run("get payments/enabled"), 0, &["false", "expires at"]);
     assert_shows(&run("history payments/enabled --context bob"), 0, &["EXPIRES"]);
     assert_shows(&run("activate --in payments"), 0, &["payments-off", "enabled", "2h"]);

@@ -36,11 +36,28 @@ async fn publishers_abort_retry_and_promote_rollout() {
     let by_object = format!("review namespace/payments --no-kubernetes --api-key {OPS_API_KEY}");
     assert_shows(&run(&by_object), 2, &["lists the IDs"]);
 
+    let import =
+        r"printf 'colour: red\npool: 2\n' | kubectl confman import payments --from-file - --format yaml --dry-run";
+    assert_shows(
+        &terminal.capture(import),
+        0,
+        &["1 added, 0 changed, 0 deleted, 1 unchanged"],
+    );
     let aborted = run("rollout abort payments -m 'errors rise' --context bob");
     assert_shows(
         &aborted,
         0,
         &["Failed", "aborted by user:bob: errors rise", "rollout retry payments"],
+    );
+    assert_shows(
+        &terminal.capture(import),
+        0,
+        &[
+            "@ pool",
+            "@ colour",
+            "published again",
+            "1 added, 1 changed, 0 deleted, 0 unchanged",
+        ],
     );
     let name = aborted
         .0

@@ -73,9 +73,16 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         };
         format!("{name} has ended in {namespace}; {again}.\n")
     } else {
+        // From cluster version 5, an earlier activation can outlast this one. A failed read must not hide the success.
+        let current = Box::pin(standby::list(&nodes, Some(namespace.clone())))
+            .await
+            .unwrap_or_default();
+        let listed = current.iter().find(|standby| standby.id == *id);
+        let own_end = activation.temporary.as_ref().and_then(|temporary| temporary.expires_at);
+        let end = own_end.max(listed.and_then(|standby| standby.active_until));
         format!(
             "{name} is active in {namespace} until {}.\nTo end it early: {KUBECTL_CONFMAN} activate {} --end --in {}\n",
-            comma_separated(activation.temporary.as_ref().and_then(|it| it.expires_at)),
+            comma_separated(end),
             shell_quote(wanted),
             shell_quote(args.within.as_deref().unwrap_or(namespace.as_str()))
         )

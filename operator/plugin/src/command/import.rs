@@ -6,6 +6,7 @@ use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::RequestSpec;
+use confman_api::rollout::RolloutChangeState;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::write::to_flat_text;
 use confman_formats::{Entry, ImportResult, find_credential};
@@ -26,6 +27,7 @@ use crate::text::sanitize;
 
 /// A rollout names at most this many keys of a change, which may then have any other too.
 const MAX_ROLLOUT_KEYS: usize = 10;
+const REPUBLISHED_NOTE: &str = " published again, although a rollout withholds this value\n";
 
 /// Arguments of `import`.
 #[derive(Clone, Debug, clap::Args)]
@@ -188,7 +190,7 @@ async fn plan_changes(
             changes.insert(key.clone(), Some(same.unwrap_or_else(|| entry.value.clone())));
         }
     }
-    let unchanged = imported.entries.len() - changes.len();
+    let mut unchanged = imported.entries.len() - changes.len();
     if args.prune {
         let own = view.own_values().map(|live| &live.key);
         let gone = own.filter(|key| !imported.entries.contains_key(*key) && !imported.skipped.contains(*key));
@@ -226,7 +228,13 @@ async fn plan_changes(
     }
     let mut listed = changes.clone();
     if !changes.is_empty() {
-        Box::pin(add_withheld_values(view, imported, &mut listed)).await?;
+        let is_urgent = args.change_set.terms.urgent;
+        for key in Box::pin(add_withheld_values(view, imported, is_urgent, &mut listed)).await? {
+            let lines = changes::render_between(None, live(key)?.as_ref());
+            diff.extend(["@ ", key.as_str(), "\n", REPUBLISHED_NOTE, &lines]);
+            keys.entry("changed").or_default().push(key);
+            unchanged -= 1;
+        }
     }
     let is_submitted = !args.dry_run && !changes.is_empty();
     // Preview the inherited values only in a dry run; a submitted request reports them itself.
@@ -254,33 +262,42 @@ async fn plan_changes(
 }
 
 /// Adds the unchanged keys of the import that a rollout has not finished with. Readers could otherwise get a mix of the
-/// imported values and older ones.
-async fn add_withheld_values(
-    view: &EffectiveView,
+/// imported values and older ones. Returns those that the request writes again: the failed ones, or all if it is urgent.
+async fn add_withheld_values<'v>(
+    view: &'v EffectiveView,
     imported: &ImportResult,
+    is_urgent: bool,
     changes: &mut Changes,
-) -> Result<(), Failure> {
+) -> Result<Vec<&'v ConfigKey>, Failure> {
     let rollout = match view.nodes.client.rollout(&view.path).await {
         Ok(rollout) => rollout,
-        Err(error) if error.problem().is_some_and(|problem| problem.status < 500) => return Ok(()),
+        Err(error) if error.problem().is_some_and(|problem| problem.status < 500) => return Ok(Vec::new()),
         Err(error) => {
             return Err(view
                 .nodes
                 .to_failure(&format!("read the rollout of {}", view.path), &error));
         }
     };
+    let mut republished = Vec::new();
     for own in view.own_values() {
         let key = &own.key;
         let mut unfinished = rollout.changes.iter().filter(|change| change.namespace == view.path);
-        if unfinished.any(|change| change.keys.contains(key) || change.keys.len() >= MAX_ROLLOUT_KEYS)
+        if let Some(newest) =
+            unfinished.rfind(|change| change.keys.contains(key) || change.keys.len() >= MAX_ROLLOUT_KEYS)
             && imported.entries.contains_key(key)
+            && !changes.contains_key(key)
             && !is_sensitive_or_credential(view, imported, key)
         {
             let value = parse_live_value(own)?;
-            changes.entry(key.clone()).or_insert(Some(value));
+            changes.insert(key.clone(), Some(value));
+            // A value beneath a temporary change is only listed.
+            let is_live = own.version == view.own_version(key);
+            if is_live && (is_urgent || newest.state == RolloutChangeState::Failed) {
+                republished.push(key);
+            }
         }
     }
-    Ok(())
+    Ok(republished)
 }
 
 fn parse_live_value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {

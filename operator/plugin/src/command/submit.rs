@@ -49,7 +49,7 @@ pub(crate) struct ChangeSetArgs {
     #[arg(short, long)]
     reason: Option<String>,
     #[command(flatten)]
-    terms: TermOptions,
+    pub(super) terms: TermOptions,
     #[command(flatten)]
     pub(crate) wait: WaitArgs,
 }
