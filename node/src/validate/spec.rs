@@ -37,7 +37,12 @@ impl Validator {
             (change.key, given.or(stored.as_ref()))
         });
         let values: Vec<_> = values.collect();
-        let listed = if spec.is_change_set() { values.as_slice() } else { &[] };
+        // Only the change set of a Kubernetes object leaves temporary values alone.
+        let listed = if spec.is_change_set() && actor.is_none() {
+            values.as_slice()
+        } else {
+            &[]
+        };
         let intent = Intent {
             delivery: delivery_of(spec.terms),
             unchanged: &keys_beneath_temporary_values(view, namespace, listed)?,

@@ -79,7 +79,7 @@ async fn reviewer_sees_what_becomes_of_active_switch() {
     assert_warns(&ended, "ReplacesActivation", "ends a temporary value");
     let beside = plan(&tree, changes(json!({"auth": true, "pool": 2}))).await;
     assert_eq!(diff(&beside), json!([["/pool", 1, 2]]));
-    assert!(warnings(&beside).is_empty(), "{beside}");
+    assert_warns(&beside, "ReplacesActivation", "ends a temporary value");
     assert!(beside["review"]["unsettled"].to_string().contains("true → false"));
 
     let below = tree.open(&tree.child, changes(json!({"auth": false}))).await;

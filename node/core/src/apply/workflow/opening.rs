@@ -164,7 +164,7 @@ fn compare_with_unsettled_values<V: StateView>(
     let lists_all_keys = submission.object.is_some()
         && submission.spec.is_change_set()
         && keys.iter().all(|key| key.change.expected_version.is_none());
-    let (mut beneath_temporary, mut withheld_values) = (BTreeSet::new(), BTreeSet::new());
+    let mut withheld_values = BTreeSet::new();
     search(context, namespace, |history, withheld| {
         for (position, key) in keys.iter_mut().enumerate() {
             let Some(stack) = history.stack(namespace, &key.change.key, withheld)? else {
@@ -176,25 +176,18 @@ fn compare_with_unsettled_values<V: StateView>(
             if top.temporary.is_some() {
                 let permanent = stack.layers().find(|layer| layer.temporary.is_none());
                 let is_permanent = permanent.and_then(|layer| layer.digest) == key.value().map(ConfigValue::digest);
-                key.state.is_unchanged = is_permanent && submission.spec.is_change_set();
-                beneath_temporary.insert(position);
+                key.state.is_unchanged = is_permanent && lists_all_keys;
             } else if newest.change.has_failed() || (submission.spec.terms.urgent && !lists_all_keys) {
                 withheld_values.insert(position);
             }
         }
         Ok(())
     })?;
-    let written = if changed_keys(keys).next().is_some() {
-        // A request is served whole, so it writes the listed values that readers would not get with it.
-        withheld_values
-    } else if lists_all_keys {
-        BTreeSet::new()
-    } else {
-        // A request for nothing but the permanent values is meant to end the temporary ones.
-        beneath_temporary
-    };
-    for (position, key) in keys.iter_mut().enumerate() {
-        key.state.is_unchanged &= !written.contains(&position);
+    // A request is served whole, so it writes the listed values that readers would not get with it.
+    if changed_keys(keys).next().is_some() {
+        for (position, key) in keys.iter_mut().enumerate() {
+            key.state.is_unchanged &= !withheld_values.contains(&position);
+        }
     }
     Ok(())
 }

@@ -190,6 +190,14 @@ impl Twins<'_> {
             !self.probe().has_ended,
             "law 2: the ended probe causes a refusal: {refusal}"
         );
+        // An admin can block an ending by making its key final, which is one of the exceptions in SECURITY.md.
+        let is_final = |key| self.with.finals.contains_key(key);
+        if matches!(command, Command::Undo(_))
+            && self.probe().edit.level > PARENT
+            && self.probe().edit.values.keys().any(is_final)
+        {
+            return false;
+        }
         let request = self.probe().request.clone();
         // To wait for a freeze is no refusal, and an undo is refused beneath any permanent change.
         let is_beneath_permanent = matches!(command, Command::Undo(_)) && !self.probe().edit.kind.expires();

@@ -53,8 +53,8 @@ impl World {
             rules["dependentRequired"] = json!({"port": ["host"]});
         }
         let site = Site::new(encrypted(SECRET), merged(reviewed(2), schema(rules))).await;
-        // The region needs roles of its own for the times when it inherits none.
-        site.govern(REGION, merged(roles(), with_dba()))
+        // The region needs roles and secrets of its own for the times when it inherits none.
+        site.govern(REGION, merged(merged(roles(), with_dba()), encrypted(SECRET)))
             .await
             .expect("the rule applies");
         let mut world = Self {
