@@ -4,6 +4,8 @@
 //! [`MEMBERS`] says which release added a member to an object, and [`PLACES`] where responses have that object. The
 //! router hides newer members in responses, and `write::begin` puts their stored values back into updates.
 
+use std::sync::LazyLock;
+
 use axum::body::{Body, to_bytes};
 use bytes::Bytes;
 use confman_api::problem::{Problem, ProblemType};
@@ -83,6 +85,15 @@ const PLACES: &[(&[RouteId], Object, &[&str])] = &[
     ),
 ];
 
+/// By route, whether it is among the [`PLACES`]. Reads of values are not, and must not pay for this layer.
+static HAS_MEMBERS: LazyLock<[bool; 256]> = LazyLock::new(|| {
+    let mut has_members = [false; 256];
+    for route in PLACES.iter().flat_map(|(routes, ..)| *routes) {
+        has_members[usize::from(*route as u8)] = true;
+    }
+    has_members
+});
+
 impl Release {
     /// The release of the client that sent `headers`.
     pub(super) fn of(headers: &HeaderMap) -> Self {
@@ -102,6 +113,9 @@ impl Release {
     /// The release in whose form to respond. Settings that are read during an upgrade may be written back through a
     /// node of release 0.4, which is as strict as its clients.
     pub(super) fn for_response(app: &App, ctx: &RequestContext) -> Self {
+        if !HAS_MEMBERS[usize::from(ctx.route.id as u8)] {
+            return Self::Current;
+        }
         let client = Self::of(ctx.headers());
         let is_settings = ctx.route.id == RouteId::ReadNamespace;
         if is_settings && app.reader.state().cluster_version() < Feature::RolloutSettings.version() {

@@ -7,6 +7,7 @@
 mod histories;
 mod shop;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use reqwest::Method;
@@ -49,10 +50,26 @@ impl ToolRun {
         objections
     }
 
+    /// Counts the events to which the independent verifier has no objection. The same commands can write more events
+    /// than on the baseline, such as one ending for each activation, which verifiers before 0.4.0 never understood.
+    fn accepted_events(&self) -> usize {
+        let total = self
+            .screen
+            .lines()
+            .find_map(|line| line.strip_prefix("events: ")?.split(',').next()?.parse().ok());
+        let objected: BTreeSet<_> = self
+            .screen
+            .lines()
+            .filter_map(|line| line.strip_prefix("line ")?.split(':').next())
+            .collect();
+        total.unwrap_or(objected.len()).saturating_sub(objected.len())
+    }
+
     fn is_no_worse_than(&self, baseline: &Self) -> bool {
         let known = baseline.objections();
         let found = self.objections();
-        let are_known = found.len() <= known.len() && found.iter().all(|objection| known.contains(objection));
+        let are_known = self.accepted_events() >= baseline.accepted_events()
+            && found.iter().all(|objection| known.contains(objection));
         self.code == Some(0) || (self.code == baseline.code && are_known)
     }
 }
