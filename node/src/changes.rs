@@ -4,6 +4,7 @@
 use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
 use confman_api::publish_request::UnsettledView;
 use confman_core::effect::{Effect, KeyEffect, Origin};
+use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::state::StateView as _;
@@ -198,12 +199,22 @@ pub(crate) fn diff_for_effect<'r>(
 
 fn load_value(gate: &Gate<'_, '_>, key: &ConfigKey, origin: &Origin) -> Result<EffectiveValue, ReadError> {
     let version = gate.view.version(&origin.namespace, key, origin.version)?;
-    Ok(EffectiveValue {
-        namespace: origin.namespace.clone(),
-        version: Some(origin.version),
+    Ok(stored_value(gate, &origin.namespace, origin.version, version))
+}
+
+/// `version` is `None` if retention has dropped version `number`.
+fn stored_value(
+    gate: &Gate<'_, '_>,
+    namespace: &NamespacePath,
+    number: u64,
+    version: Option<Version>,
+) -> EffectiveValue {
+    EffectiveValue {
+        namespace: namespace.clone(),
+        version: Some(number),
         is_secret: gate.has_secrets(&version),
         value: version.and_then(|version| version.value),
-    })
+    }
 }
 
 /// Returns `None` if the key has no value in `layer`.
@@ -215,12 +226,7 @@ fn load_layer(
 ) -> Result<Option<EffectiveValue>, ReadError> {
     let version = gate.view.version(namespace, key, layer.number)?;
     let has_value = layer.number > 0 && version.as_ref().is_none_or(|version| version.value.is_some());
-    Ok(has_value.then(|| EffectiveValue {
-        namespace: namespace.clone(),
-        version: Some(layer.number),
-        is_secret: gate.has_secrets(&version),
-        value: version.and_then(|version| version.value),
-    }))
+    Ok(has_value.then(|| stored_value(gate, namespace, layer.number, version)))
 }
 
 /// Loads the inherited value that `request` has recorded for `key` or, if that was temporary, the one beneath it.

@@ -1,5 +1,6 @@
 //! Enters a published change into the ledger of each rollout whose readers it can reach.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use super::needs::{find_need_of_write, find_needs};
@@ -186,13 +187,15 @@ impl<'a> Publish<'a> {
         }
         // If the change can still fail above, this ledger must have it in case an override goes away.
         reach.is_reached = self.governor.is_some() || !self.change.finals.is_empty();
+        // Most descendants override none of the keys, and then their ledgers are not needed.
+        let withheld = LazyCell::new(|| Withheld::by(lineage.iter().rev()));
         for key in self.change.versions.keys() {
             let mut is_shielded = false;
             for nearer in lineage.iter().take_while(|nearer| nearer.path.is_below(source)) {
                 if context.live_head(&nearer.path, key)?.is_none() {
                     continue;
                 }
-                let stack = history.stack(&nearer.path, key, &Withheld::by(lineage.iter().rev()));
+                let stack = history.stack(&nearer.path, key, &withheld);
                 match stack.map_err(ApplyError::Storage)?.filter(Stack::may_lack_value) {
                     None => is_shielded = true,
                     Some(stack) => {
