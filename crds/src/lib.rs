@@ -86,7 +86,7 @@ pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
 pub use rollout_status::{
     CheckState, CheckStatus, Delivery, DeliveryState, FailedChange, GoodContent, PendingOutcome, ProjectionProblem,
-    ReadyPods, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus,
+    ReadyPods, RestartStatus, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus,
 };
 pub use terms::Terms;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};

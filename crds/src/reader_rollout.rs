@@ -1,4 +1,4 @@
-//! The settings and the progress of a rollout to applications that read over HTTP.
+//! The settings and the progress of a rollout.
 
 use garde::Validate;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::rollout::{Check, WorkloadRef};
 
-/// Delivers each change in stages to applications that read over HTTP; see `docs/guides/rollouts.md`.
+/// Delivers each change to applications in stages; see `docs/guides/rollouts.md`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct ReaderRollout {
     /// The stages, in order: 1 to 8. Each adds to the readers of those before it. After the last, every reader gets the
@@ -29,7 +29,7 @@ pub struct ReaderStage {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 63))]
     pub name: String,
-    /// The workloads whose pods must stay healthy: at most 16. Nothing is restarted.
+    /// The workloads whose pods must stay healthy: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), dive)]
     pub workloads: Vec<WorkloadRef>,
@@ -39,6 +39,16 @@ pub struct ReaderStage {
     #[garde(skip)]
     #[schemars(schema_with = "crate::schema::number_or_percentage")]
     pub pods: Option<IntOrString>,
+    /// Whether `pods` counts for each workload, so that each has its own canary. Default: false, which counts them
+    /// together.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[garde(skip)]
+    pub per_workload: bool,
+    /// Whether `workloads` read only at start-up, over HTTP or from a projected `ConfigMap`. The stage then evicts its
+    /// number of pods, and the others get a rolling restart at the end. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[garde(skip)]
+    pub restart: bool,
     /// The subjects that get the change, such as `key:canary`: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 320)))]
@@ -86,9 +96,10 @@ pub enum PromoteMode {
     Manual,
 }
 
-/// What the operator has observed of `spec.rollout`. The nodes decide which reader gets what.
+/// What the operator has observed of the rollout. The nodes decide which reader gets what.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct ReaderProgress {
     /// Log index of the rollout's last move.
     pub revision: i64,
@@ -123,6 +134,40 @@ pub struct ReaderProgress {
     /// The last value of the annotation `confman.io/retry-rollout` that was acted on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_annotation: Option<String>,
+    /// Whether this progress covers the projections and the watch too, so that `status.rollouts` only mirrors it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub covers_all: bool,
+    /// The workloads that do not exist, such as `Deployment shop`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+    /// Whether the missing workloads block ordinary changes, because the namespace has readers.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub missing_blocks: bool,
+    /// Whether pods were already failing when the running urgent change began.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub began_in_outage: bool,
+    /// Whether a stage of the latest changes ran no pod.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub untested: bool,
+    /// Why changes that were not to blame for a failure were queued again. They start once the workloads are healthy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outage: Option<String>,
+    /// Log index of the newest change at the time when the running ones were last queued again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requeued_at: Option<i64>,
+    /// Log indexes of the changes that ran last.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub latest: Vec<i64>,
+    /// Log indexes of the most recent changes that reached no pod, since their keys are secrets and pods read
+    /// `ConfigMap`s.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub secret: Vec<i64>,
+    /// Like `secret`, for changes that have other keys too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub partly_secret: Vec<i64>,
+    /// Log indexes of the most recent changes that altered nothing that the workloads read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unprojected: Vec<i64>,
 }
 
 /// A change that has not finished its bake.

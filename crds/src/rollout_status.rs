@@ -250,6 +250,47 @@ pub struct WorkloadStatus {
     /// Why the API server denies the restart of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub denial: Option<String>,
+    /// Name of the first stage that lists the workload, or `watch`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stage: Option<String>,
+    /// Which values its pods have started with, if it reads only at start-up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restart: Option<RestartStatus>,
+}
+
+/// Which values the pods of a workload have started with, and which pods must still be replaced.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RestartStatus {
+    /// The `ConfigMap`s that hold the values; none if they come over HTTP.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub config_maps: Vec<String>,
+    /// Identifies the values that all pods have, or are being restarted for.
+    pub values: String,
+    /// Identifies the values that a stage tries on some of the pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub canary_values: Option<String>,
+    /// Time since which a starting container can get the newest of these values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<String>,
+    /// The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub annotation: Option<String>,
+    /// The value of that annotation when the pods last had only good values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub good_annotation: Option<String>,
+    /// Beginnings of the UIDs of the pods that have started with `canaryValues`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub exposed: Vec<String>,
+    /// Beginnings of the UIDs of the pods to evict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub evicting: Vec<String>,
+    /// Whether pods are being replaced to take a change from them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub returning: bool,
+    /// How many times in a row pods were replaced without one of them getting `canaryValues`.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub tries: i32,
 }
 
 /// Known-good content that a `ConfigMap` can be rolled back to.
@@ -335,7 +376,7 @@ pub enum CheckState {
     Error,
 }
 
-/// The progress of `spec.watch` or `spec.rollout`.
+/// The progress of the namespace's rollout or watch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WatchProgress {

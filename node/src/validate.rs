@@ -39,7 +39,9 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Actor;
-use confman_core::proposal::{Command, DeclareNamespace, Proposal, PutNamespace, RolloutStep, UpdateEntryMetadata};
+use confman_core::proposal::{
+    Command, DeclareNamespace, MoveRollout, Proposal, PutNamespace, RolloutStep, UpdateEntryMetadata,
+};
 use confman_core::rollout::Choice;
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
@@ -263,6 +265,12 @@ impl Validator {
             Command::MoveRollout(step) if step.step == RolloutStep::Start => {
                 step.batch = self.choose_batch(view, &step.namespace, Choice::default())?;
             }
+            Command::MoveRollout(MoveRollout {
+                namespace,
+                step: RolloutStep::Blame { changes, .. },
+                batch,
+                ..
+            }) => *batch = self.validate_withdrawal(view, namespace, changes)?,
             Command::DecideRollout(decide) => decide.batch = self.validate_decision(view, decide)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;

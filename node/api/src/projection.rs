@@ -73,7 +73,7 @@ impl ProjectionFormat {
 /// cannot render.
 pub const fn formats_label(effective: bool) -> &'static str {
     if effective {
-        "confman.io/effective-projections"
+        confman_core::rollout::EFFECTIVE_PROJECTIONS_LABEL
     } else {
         "confman.io/projections"
     }

@@ -1,5 +1,8 @@
-//! Bodies of `/api/v1/rollouts`, and of the internal routes through which the operator moves a rollout to HTTP readers.
+//! Bodies of `/api/v1/rollouts`, and of the internal routes through which the operator moves a rollout.
 
+mod observation;
+
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use confman_core::digest::Digest;
@@ -9,6 +12,8 @@ pub use confman_core::rollout::{SelectedPod, direct_write_index};
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+pub use self::observation::{ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
 
 /// The header that says which values a response has: `live`, `canary` or `held`. Send it as `live` to get the published
 /// values, as people do.
@@ -50,6 +55,18 @@ pub struct RolloutView {
     pub is_promoted_fully: bool,
     /// Who has read the namespace in the last 24 hours, most recent first.
     pub readers: Vec<RolloutReaderView>,
+    /// Who gets each change when it is published, and keeps it after a failure, such as `HTTP readers`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unstaged: Vec<String>,
+    /// True if the namespace has only `spec.watch`, so that nothing can be withheld or aborted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_watch: bool,
+    /// True if it needs the operator, but its `ConfigNamespace` has been deleted. Only publishers can move it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_orphaned: bool,
+    /// What the operator last saw of the workloads and checks; absent if it has not reported recently.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub observed: Option<RolloutObservation>,
 }
 
 /// A published change that has not finished its bake.
@@ -74,6 +91,9 @@ pub struct RolloutChangeView {
     /// True if it activates a standby change. No abort or failure takes it from the applications that have it.
     #[serde(default)]
     pub is_activation: bool,
+    /// True if it goes ahead of other changes, as an activation does too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_urgent: bool,
     /// Name of the standby change that it activates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -115,6 +135,7 @@ pub enum RolloutChangeState {
 /// The running stage or bake.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct AttemptView {
     /// Log index at which the first stage began.
     pub id: u64,
@@ -142,6 +163,9 @@ pub struct AttemptView {
     pub namespaces: Vec<NamespacePath>,
     /// The selected pods.
     pub pods: Vec<RolloutPodView>,
+    /// True while the stage waits for a pod that is yet to start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_pods: bool,
 }
 
 /// A pod that gets the changes before others.
@@ -152,6 +176,10 @@ pub struct RolloutPodView {
     pub name: String,
     /// UID of the pod.
     pub uid: String,
+    /// The addresses by which the nodes know it without a token.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub addresses: Vec<IpAddr>,
     /// True if it has read since it was selected.
     pub has_fetched: bool,
 }
@@ -165,6 +193,9 @@ pub struct RolloutReaderView {
     /// The pod's name, if the token or the selection tells it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<String>,
+    /// The pod's UID, if the token tells it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod_uid: Option<String>,
     /// The address that the nodes saw, unless the token names the pod.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
@@ -236,6 +267,23 @@ pub struct RolloutState {
     pub starts_activation: bool,
     /// How to undo the running changes that allow an automatic undo, newest first.
     pub undos: Vec<AutomaticUndo>,
+    /// True if what [`RolloutStep::Start`] would start is urgent, or an activation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub starts_urgent: bool,
+    /// If the rollout restarts pods: what each stage gets, then what the bake gets, and last what no running change has
+    /// reached.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stage_views: Vec<StageView>,
+}
+
+/// The values that the applications of one stage get.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StageView {
+    /// Log indexes of the changes that it has beyond the last good view.
+    pub changes: BTreeSet<u64>,
+    /// Equal for two views that serve the same versions over HTTP. Empty unless a stage has `restart`.
+    pub fingerprint: String,
 }
 
 /// A change that the operator may undo after a failure.

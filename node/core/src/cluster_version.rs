@@ -42,6 +42,8 @@ pub enum Feature {
     /// Rules consider every view that can be served while changes are temporary or in a rollout, and a change that has
     /// ended leaves no trace.
     UnsettledChanges,
+    /// One ledger runs all rollouts of a namespace, and a stage can restart pods.
+    OneRollout,
 }
 
 impl Feature {
@@ -59,7 +61,7 @@ impl Feature {
             | Self::Contribution
             | Self::Revisions
             | Self::NestedKeys => 4,
-            Self::EventDetails | Self::RolloutSettings | Self::UnsettledChanges => 5,
+            Self::EventDetails | Self::RolloutSettings | Self::UnsettledChanges | Self::OneRollout => 5,
         }
     }
 

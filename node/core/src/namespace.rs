@@ -437,7 +437,7 @@ impl NamespaceSettings {
         let mut events = self.webhooks.iter().flat_map(|target| &target.events);
         let has_comments = events.any(|event| *event == WebhookEvent::Commented);
         let features = [
-            self.safeguards().rollout.map(|_| Feature::StagedReads.version()),
+            self.safeguards().rollout.map(|rules| rules.min_cluster_version()),
             has_values.then_some(Feature::EffectiveViews.version()),
             has_comments.then_some(Feature::Collaboration.version()),
         ];

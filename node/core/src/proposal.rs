@@ -208,7 +208,8 @@ impl Command {
             | Self::FinishSweep(_) => Feature::Sweeps.version(),
             Self::DismissApproval(_) => Feature::CurrentRules.version(),
             Self::RecoverAdmins(_) => Feature::ComposableSettings.version(),
-            Self::MoveRollout(_) | Self::DecideRollout(_) | Self::UndoWrite(_) => Feature::StagedReads.version(),
+            Self::MoveRollout(command) => command.step.feature().version(),
+            Self::DecideRollout(_) | Self::UndoWrite(_) => Feature::StagedReads.version(),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => 6,
         }
@@ -259,7 +260,10 @@ impl Command {
             | Self::StartReencryption(_)
             | Self::RecoverCluster(_) => true,
             Self::FinishSweep(command) => !matches!(command.sweep, Sweep::Retention),
-            Self::MoveRollout(command) => !matches!(command.step, RolloutStep::Report { .. }),
+            Self::MoveRollout(command) => !matches!(
+                command.step,
+                RolloutStep::Report { .. } | RolloutStep::AwaitPods { .. } | RolloutStep::Adopt { .. }
+            ),
             #[cfg(feature = "next-version")]
             Self::NextPutEntry(_) => true,
             Self::RecordDelivery(_)

@@ -1,4 +1,4 @@
-//! Staged delivery to HTTP readers: which published changes each application gets.
+//! Staged delivery: which published changes each application gets.
 //!
 //! Publishing stays atomic. A namespace with a rollout lists the changes that have not finished their bake, each with
 //! what it replaced. An application is served the live state without the changes that it may not have yet, so its view
@@ -21,14 +21,20 @@ pub use crate::namespace::rollout_record::{
 };
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::Terms;
-use crate::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK, ReaderRules, ReaderStageRules};
+use crate::safeguards::{DEFAULT_SOAK, ReaderRules, RolloutPlan, RolloutScope};
 
-/// Finds the rollout that decides what applications read in the first namespace of `lineage`: its own, or the nearest
+/// The namespace label that lists the formats of the projections with inherited values.
+pub const EFFECTIVE_PROJECTIONS_LABEL: &str = "confman.io/effective-projections";
+
+/// Finds the rollout that decides what HTTP readers get in the first namespace of `lineage`: its own, or the nearest
 /// among the namespaces that it inherits from.
 pub fn governing_rollout<'a>(
     lineage: impl IntoIterator<Item = &'a ConfigNamespace>,
 ) -> Option<(&'a ConfigNamespace, &'a Rollout)> {
-    inheritance_chain(lineage).find_map(|namespace| Some((namespace, namespace.active_rollout()?)))
+    inheritance_chain(lineage).find_map(|namespace| {
+        let rollout = namespace.active_rollout()?;
+        rollout.scope.has_readers().then_some((namespace, rollout))
+    })
 }
 
 /// The ID that stands for the direct write at log `index` where a request's ID is expected.
@@ -42,26 +48,48 @@ pub fn direct_write_index(id: &RequestId) -> Option<u64> {
 }
 
 impl ConfigNamespace {
+    /// The namespace's own ledger, if it withholds changes from anyone.
     pub fn active_rollout(&self) -> Option<&Rollout> {
+        self.rollout_or_watch()
+            .filter(|rollout| rollout.scope != RolloutScope::Watch)
+    }
+
+    /// The namespace's own ledger, even if it only watches.
+    pub fn rollout_or_watch(&self) -> Option<&Rollout> {
         self.rollout.as_deref().filter(|rollout| rollout.enabled_at.is_some())
+    }
+
+    /// The stages of the namespace's own ledger.
+    pub fn rollout_plan(&self) -> Option<RolloutPlan> {
+        Some(self.settings.safeguards().into_plan(self.rollout_or_watch()?.scope))
+    }
+
+    /// Whether inherited values can reach the applications of a ledger with this `scope`.
+    pub(crate) fn rolls_out_inherited(&self, scope: RolloutScope) -> bool {
+        scope != RolloutScope::ConfigMaps
+            || self.settings.labels.contains_key(EFFECTIVE_PROJECTIONS_LABEL)
+            || self.settings.safeguards().watch.is_some()
     }
 }
 
 impl Attempt {
+    /// Like [`Self::planned_end`], for a namespace that has only `spec.rollout`.
+    pub fn timed_end(&self, rules: &ReaderRules) -> Option<Timestamp> {
+        self.planned_end(&rules.clone().into())
+    }
+
     /// When the soak or bake ends by the nodes' own clock, after which one publisher can promote. `None` if only the
     /// operator can tell, because there is health to observe.
-    pub fn timed_end(&self, rules: &ReaderRules) -> Option<Timestamp> {
+    pub fn planned_end(&self, plan: &RolloutPlan) -> Option<Timestamp> {
         if self.is_urgent && self.stage.is_some() {
             return Some(Terms::URGENT_SOAK.end_from(self.since));
         }
-        let position = rules.position(self.stage.as_deref())?;
-        let period = match rules.stages.get(position) {
+        let position = plan.position(self.stage.as_deref())?;
+        let period = match plan.reader_stage(position) {
             Some(stage) => stage.soak.unwrap_or(DEFAULT_SOAK),
-            None => rules.bake.unwrap_or(DEFAULT_BAKE),
+            None => plan.bake,
         };
-        // The workloads and checks of earlier stages still count.
-        let mut stages = rules.stages.iter().take(position + 1);
-        (!stages.any(ReaderStageRules::needs_operator)).then(|| period.end_from(self.since))
+        (!plan.needs_operator(position)).then(|| period.end_from(self.since))
     }
 
     /// Whether all readers of `namespace` get the running changes.

@@ -4,6 +4,7 @@
 //! loosening. The copy is stored as JSON in a label, and `SettingsDocument` shows it as fields of the settings.
 
 mod cache;
+mod plan;
 mod readers;
 mod validate;
 
@@ -13,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Number;
 
 pub use self::cache::SafeguardsCache;
+pub use self::plan::{PlannedStage, RolloutPlan, RolloutScope};
 pub use self::readers::{PodCount, ReaderRules, ReaderStageRules};
 pub use self::validate::InvalidSafeguards;
 pub(crate) use self::validate::{UncheckedSafeguards, validate_label};

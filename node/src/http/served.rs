@@ -123,7 +123,7 @@ impl Served {
             if application.is_some() {
                 served.switched_at = served.switched_at.max(rollout.switched_at);
             }
-            if rollout.enabled_at.is_none() {
+            if rollout.enabled_at.is_none() || !rollout.scope.has_readers() {
                 continue;
             }
             let attempt = rollout.attempt.as_ref();
@@ -163,7 +163,7 @@ impl Served {
     pub(crate) fn for_projection(namespaces: &Namespaces, namespace: &NamespacePath) -> Self {
         let mut ancestors = inheritance_chain(iter_ancestry(namespaces, namespace)).skip(1);
         let found = ancestors.find_map(|owner| {
-            let rollout = owner.active_rollout()?;
+            let rollout = owner.active_rollout().filter(|found| found.scope.has_readers())?;
             let attempt = rollout.attempt.as_ref();
             let is_kept = |change: &&HeldChange| {
                 change

@@ -84,9 +84,14 @@ impl Relations<'_, '_, '_> {
         let effect = self.effect;
         let may_end = self.changes_that_may_end()?;
         let withheld = Withheld::by(effect.lineage().iter().rev());
-        let rollout =
-            governing_rollout(iter_lineage(effect.lineage())).filter(|(_, rollout)| rollout.entries().next().is_some());
-        if may_end.is_empty() && rollout.is_none() {
+        // The stages of a namespace's `ConfigMap`s follow its own ledger, even where an ancestor's serves its HTTP readers.
+        let own = iter_lineage(effect.lineage())
+            .next()
+            .and_then(|own| Some((own, own.active_rollout()?)));
+        let mut ledgers = Vec::from_iter(own.filter(|(_, rollout)| !rollout.scope.has_readers()));
+        ledgers.extend(governing_rollout(iter_lineage(effect.lineage())));
+        ledgers.retain(|(_, rollout)| rollout.entries().next().is_some());
+        if may_end.is_empty() && ledgers.is_empty() {
             return Ok(None);
         }
         let mut published = self.violations_without(&[])?;
@@ -95,27 +100,28 @@ impl Relations<'_, '_, '_> {
         } else {
             published.extend(self.blame(&[], may_end.iter().chain(withheld.changes()))?);
         }
-        let Some((owner, rollout)) = rollout else {
-            return Ok(Some(published));
-        };
-        // A descendant's rollout validates an inherited change when it starts, and its failures refuse nothing above it.
-        let is_own = !owner.path.is_below(self.source);
-        Ok(Some(match self.delivery {
-            Delivery::Urgent if is_own && published.is_empty() => self.check_urgent(&owner.path, rollout, &withheld)?,
-            // Only people read the published view, unless it is projected to `ConfigMap`s.
-            Delivery::Activation
-                if published.is_empty() || !effect.lineage().first().is_some_and(|own| own.is_projected()) =>
-            {
-                let last_good = self.check_at_once(&owner.path, rollout, &may_end)?;
-                if is_own || !published.is_empty() {
-                    last_good
-                } else {
-                    Vec::new()
+        let mut found = published;
+        for (owner, rollout) in ledgers {
+            // A descendant's rollout validates an inherited change when it starts, and its failures refuse nothing above it.
+            let is_own = !owner.path.is_below(self.source);
+            found = match self.delivery {
+                Delivery::Urgent if is_own && found.is_empty() => self.check_urgent(&owner.path, rollout, &withheld)?,
+                // Only people read the published view, unless it is projected to `ConfigMap`s.
+                Delivery::Activation
+                    if found.is_empty() || !effect.lineage().first().is_some_and(|own| own.is_projected()) =>
+                {
+                    let last_good = self.check_at_once(&owner.path, rollout, &may_end)?;
+                    if is_own || !found.is_empty() {
+                        last_good
+                    } else {
+                        Vec::new()
+                    }
                 }
-            }
-            Delivery::Ending(_) if published.is_empty() => self.check_at_once(&owner.path, rollout, &may_end)?,
-            Delivery::Ordinary | Delivery::Urgent | Delivery::Activation | Delivery::Ending(_) => published,
-        }))
+                Delivery::Ending(_) if found.is_empty() => self.check_at_once(&owner.path, rollout, &may_end)?,
+                Delivery::Ordinary | Delivery::Urgent | Delivery::Activation | Delivery::Ending(_) => found,
+            };
+        }
+        Ok(Some(found))
     }
 
     /// Lists the temporary changes of this view, and the unsettled overrides that keep the edit from it for now.

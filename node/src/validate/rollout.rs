@@ -10,6 +10,7 @@ use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{DecideRollout, RolloutDecision, UndoWrite};
 use confman_core::rollout::{Batch, Choice, HeldChange, HeldValues, Rollout, governing_rollout};
+use confman_core::safeguards::RolloutScope;
 use confman_core::schema::Violation;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Unsettled, View, Withheld, combinations};
@@ -49,22 +50,33 @@ impl Validator {
                     },
                 ),
             RolloutDecision::Promote { .. } => Ok(None),
-            RolloutDecision::Abort => {
-                let next = rollout.after_aborting(&rollout.changes_to_abort(named));
-                let mut changes = next.served();
-                let is_unaffected = changes.is_empty() || changes == rollout.served();
-                // Nothing may stop an abort, so what cannot be validated counts as invalid.
-                match (!is_unaffected).then(|| self.find_invalid_view(view, path, &next)) {
-                    None | Some(Ok(None)) => {}
-                    Some(Err(error @ (ValidationError::TakesLong | ValidationError::State(_)))) => return Err(error),
-                    Some(Ok(Some(_)) | Err(_)) => changes.clear(),
-                }
-                Ok(Some(Batch {
-                    revision: rollout.revision,
-                    changes,
-                }))
-            }
+            RolloutDecision::Abort => self.validate_withdrawal(view, path, &rollout.changes_to_abort(named)),
         }
+    }
+
+    /// Returns the changes that may keep running once `withdrawn` have failed.
+    pub(super) fn validate_withdrawal(
+        &self,
+        view: &SnapshotView<'_>,
+        path: &NamespacePath,
+        withdrawn: &BTreeSet<u64>,
+    ) -> Result<Option<Batch>, ValidationError> {
+        let Some(rollout) = view.stored_rollout(path)? else {
+            return Ok(None);
+        };
+        let next = rollout.after_aborting(withdrawn);
+        let mut changes = next.served();
+        let is_unaffected = changes.is_empty() || changes == rollout.served();
+        // Nothing may stop an abort or a failure, so what cannot be validated counts as invalid.
+        match (!is_unaffected).then(|| self.find_invalid_view(view, path, &next)) {
+            None | Some(Ok(None)) => {}
+            Some(Err(error @ (ValidationError::TakesLong | ValidationError::State(_)))) => return Err(error),
+            Some(Ok(Some(_)) | Err(_)) => changes.clear(),
+        }
+        Ok(Some(Batch {
+            revision: rollout.revision,
+            changes,
+        }))
     }
 
     /// Chooses the first batch that could start in the rollout of `path` and leaves every served view valid. Returns
@@ -107,6 +119,9 @@ impl Validator {
         path: &NamespacePath,
         next: &Rollout,
     ) -> Result<Option<String>, ValidationError> {
+        if next.scope == RolloutScope::Watch {
+            return Ok(None);
+        }
         let mut views = ServedViews::new(self, state);
         for namespace in governed_namespaces(state, path)? {
             let schemas = &self.active_schemas(state, &namespace)?.schema_set;

@@ -44,6 +44,8 @@ pub fn convert(given: &ReaderRollout, path: &str) -> Result<ReaderRules, FieldEr
         stages.push(ReaderStageRules {
             name: stage.name.clone(),
             pods: pods.transpose()?,
+            per_workload: stage.per_workload,
+            restart: stage.restart,
             readers: parse_subjects(&format!("{field}.readers"), &stage.readers)?
                 .into_iter()
                 .collect(),

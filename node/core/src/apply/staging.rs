@@ -16,6 +16,7 @@ pub(super) use self::legacy::upgrade_ledgers;
 use self::publish::Publish;
 pub(super) use self::rows::put_rollout;
 use self::rows::{retain_held_versions, written_namespace};
+pub(super) use self::settings::with_scope;
 use super::context::{ApplyError, ApplyResult, Context};
 use crate::cluster_version::Feature;
 use crate::proposal::Command;

@@ -11,6 +11,7 @@ use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
 use crate::rollout::HeldChange;
+use crate::safeguards::RolloutScope;
 use crate::state::StateView;
 use crate::unsettled::{History, Stack, Unsettled, Withheld};
 
@@ -210,11 +211,16 @@ pub(super) fn check_replaces_no_activation<V: StateView>(
     }
 }
 
-/// Rejects removing the rollout of `namespace` while that would release a failed change, now or at an expiry.
-pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace) -> Result<(), Rejection> {
+/// Rejects narrowing the rollout of `namespace` to the scope `next` while that would release a failed change, now or at
+/// an expiry.
+pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace, next: Option<RolloutScope>) -> Result<(), Rejection> {
     let Some(rollout) = namespace.active_rollout() else {
         return Ok(());
     };
+    // A team that moves from a projection's rollout to `spec.rollout` must settle its failures first, too.
+    if next == Some(rollout.scope) || next == Some(RolloutScope::ReadersAndConfigMaps) {
+        return Ok(());
+    }
     let returning = rollout.covered.iter().filter(|change| !change.hidden_by.is_empty());
     match rollout
         .changes

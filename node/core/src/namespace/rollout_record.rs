@@ -1,4 +1,4 @@
-//! The record of a rollout to HTTP readers, which is stored with its namespace.
+//! The record of a rollout, which is stored with its namespace.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
+use crate::safeguards::RolloutScope;
 
 /// The replicated progress of a namespace's rollout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +35,8 @@ pub struct Rollout {
     /// return to `changes` if those end.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub covered: Vec<HeldChange>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub scope: RolloutScope,
 }
 
 /// A published change that some applications do not get yet, or that can still fail.
@@ -103,6 +106,7 @@ pub enum HeldState {
 /// One pass of a batch of changes through the stages and the bake.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Attempt {
     /// Log index at which it began.
     pub id: u64,
@@ -122,6 +126,12 @@ pub struct Attempt {
     pub readers: BTreeSet<Principal>,
     pub namespaces: BTreeSet<NamespacePath>,
     pub pods: Vec<SelectedPod>,
+    /// True while the operator is about to select a pod that has not started yet. A first read then waits briefly.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub awaits_pods: bool,
+    /// How many stages it has entered. Only rollouts that restart pods count them.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub stages_entered: usize,
 }
 
 /// A pod that gets the running changes.
@@ -145,4 +155,8 @@ pub struct Promotion {
     pub is_full: bool,
     /// Log indexes of the changes that the person agreed to.
     pub changes: BTreeSet<u64>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }

@@ -1,7 +1,10 @@
-//! The commands that move a rollout to HTTP readers, or react to its failure.
+//! The commands that move a rollout, or react to its failure.
+
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::Actor;
 use crate::rollout::{Batch, SelectedPod};
@@ -15,7 +18,8 @@ pub struct MoveRollout {
     /// The revision of the rollout that the operator saw.
     pub revision: u64,
     pub step: RolloutStep,
-    /// For [`RolloutStep::Start`], the changes that the leader has chosen and validated.
+    /// For [`RolloutStep::Start`], the changes that the leader has chosen and validated. For [`RolloutStep::Blame`],
+    /// those that may keep running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<Batch>,
 }
@@ -42,6 +46,36 @@ pub enum RolloutStep {
     /// Audits the end of a projection's rollout or of a watch, which the operator runs by itself. It moves nothing, and
     /// ignores the revision.
     Record(RolloutOutcome),
+    /// Fails the changes at these log indexes. The others go on, if they are valid by themselves.
+    Blame { changes: BTreeSet<u64>, cause: String },
+    /// Takes the running changes from their readers and queues them again, since they are not to blame.
+    Requeue { cause: String },
+    /// Tells whether a stage waits for a pod that is yet to start. Not audited.
+    AwaitPods { is_waiting: bool },
+    /// Ends the bake like [`Self::Advance`], and names the changes that did not simply succeed.
+    Finish { results: Vec<(u64, RolloutResult)> },
+    /// Lets the ledger take over the projections' rollouts and the watch, which the operator has run by itself so far.
+    /// They have finished with every change up to this log index. It ignores the revision.
+    Adopt { up_to: u64 },
+}
+
+impl RolloutStep {
+    pub(crate) const fn feature(&self) -> Feature {
+        match self {
+            Self::Start
+            | Self::Select { .. }
+            | Self::Advance
+            | Self::Fail { .. }
+            | Self::Retry
+            | Self::Report { .. }
+            | Self::Record(_) => Feature::StagedReads,
+            Self::Blame { .. }
+            | Self::Requeue { .. }
+            | Self::AwaitPods { .. }
+            | Self::Finish { .. }
+            | Self::Adopt { .. } => Feature::OneRollout,
+        }
+    }
 }
 
 /// How the rollout of one change has ended.

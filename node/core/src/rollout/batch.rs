@@ -49,7 +49,7 @@ pub fn waits_for_ancestor<'a>(
     let own = &chain.next()?.path;
     chain.find_map(|ancestor| {
         // A rollout that has been removed still remembers its failures.
-        let rollout = ancestor.rollout.as_deref()?;
+        let rollout = ancestor.rollout.as_deref().filter(|found| found.scope.has_readers())?;
         let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.selects_namespace(own));
         let is_released = |change: &HeldChange| {
             let is_kept = change.kept_by.as_ref().is_some_and(|kept| kept.selects_namespace(own));

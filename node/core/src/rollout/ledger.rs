@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{HeldChange, HeldState, Rollout};
 use crate::ids::{ConfigKey, RequestId};
+use crate::safeguards::RolloutPlan;
 
 const MAX_COVERED_CHANGES: usize = 128;
 
@@ -43,6 +44,20 @@ impl Rollout {
                 .collect()
         };
         included.into_iter().map(others).collect()
+    }
+
+    /// Lists the changes that the applications of the stage at `position` get, beyond the last good view. The bake follows
+    /// the last stage, and no running change reaches a position after that.
+    pub fn changes_at(&self, plan: &RolloutPlan, position: usize) -> BTreeSet<u64> {
+        let reached = self.attempt.as_ref().and_then(|attempt| {
+            let stage = attempt.stage.as_deref().filter(|_| !attempt.is_for_everyone);
+            plan.position(stage)
+        });
+        self.indexes(|change| {
+            let kept_by = change.kept_by.as_deref();
+            let is_kept = kept_by.is_some_and(|kept| kept.is_for_everyone || position < kept.stages_entered);
+            is_kept || change.is_paused() || (change.is_running() && Some(position) <= reached)
+        })
     }
 
     /// The changes that an abort stops: the one that it names, or else those that have come furthest. It never stops an

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Attempt, HeldChange, HeldState, Rollout};
 use crate::ids::Timestamp;
-use crate::safeguards::ReaderRules;
+use crate::safeguards::RolloutPlan;
 
 /// Beyond this many changes, neighbours are merged, so that frequent writes cannot grow the record without bound.
 const MAX_CHANGES: usize = 64;
@@ -79,18 +79,22 @@ impl Rollout {
     }
 
     /// Moves the attempt to the stage at `position`, or past the last one to the bake. Earlier selections stay.
-    pub(crate) fn enter_stage(&mut self, rules: &ReaderRules, position: usize, index: u64, now: Timestamp) {
+    pub(crate) fn enter_stage(&mut self, plan: &RolloutPlan, position: usize, index: u64, now: Timestamp) {
         let Some(attempt) = &mut self.attempt else { return };
-        let stage = rules.stages.get(position);
+        let stage = plan.stages.get(position);
         attempt.stage = stage.map(|stage| stage.name.clone());
         (attempt.since, attempt.ends_at, attempt.has_soaked) = (now, None, false);
-        if let Some(stage) = stage {
+        if let Some(stage) = plan.reader_stage(position) {
             attempt.readers.extend(stage.readers.iter().cloned());
             attempt.namespaces.extend(stage.namespaces.iter().cloned());
         }
         if !attempt.is_for_everyone {
             attempt.selected_at = index;
-            attempt.is_for_everyone = rules.is_for_everyone(position);
+            attempt.is_for_everyone = plan.is_for_everyone(position);
+        }
+        attempt.awaits_pods = false;
+        if plan.restarts_pods() {
+            attempt.stages_entered = position + 1;
         }
         if stage.is_none() {
             self.resume_paused();
@@ -122,6 +126,7 @@ impl Rollout {
         for change in running.filter(|change| change.is_activation()) {
             let kept = change.kept_by.get_or_insert_default();
             kept.stage.clone_from(&attempt.stage);
+            kept.stages_entered = kept.stages_entered.max(attempt.stages_entered);
             kept.is_for_everyone |= attempt.is_for_everyone;
             kept.readers.extend(attempt.readers.iter().cloned());
             kept.namespaces.extend(attempt.namespaces.iter().cloned());

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{HealthRules, RolloutRules, StageRules};
+use crate::cluster_version::Feature;
 use crate::ids::{NamespacePath, Period};
 use crate::loosening::Loosening;
 use crate::principal::Principal;
@@ -22,11 +23,18 @@ pub struct ReaderRules {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 pub struct ReaderStageRules {
     pub name: String,
     /// How many pods of the stage's workloads get the change. Default: all, unless the stage selects in another way.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pods: Option<PodCount>,
+    /// Whether `pods` counts for each workload, rather than for all of them together.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub per_workload: bool,
+    /// Whether the stage's workloads read only at start-up, so that their pods must be replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restart: bool,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub readers: BTreeSet<Principal>,
     /// Descendants that get the change.
@@ -89,11 +97,21 @@ impl ReaderStageRules {
         };
         let has_more_workloads = self.pod_count().is_some_and(|it| !it.is_at_most(PodCount::Number(1)))
             && !self.health.workloads.is_subset(&before.health.workloads);
-        has_more_pods || has_more_workloads || !self.readers.is_subset(&before.readers)
+        let is_multiplied =
+            self.per_workload && !before.per_workload && matches!(self.pods, Some(PodCount::Number(2..)));
+        has_more_pods || has_more_workloads || is_multiplied || !self.readers.is_subset(&before.readers)
     }
 }
 
 impl ReaderRules {
+    pub(crate) fn min_cluster_version(&self) -> u16 {
+        if self.stages.iter().any(|stage| stage.restart || stage.per_workload) {
+            Feature::OneRollout.version()
+        } else {
+            Feature::StagedReads.version()
+        }
+    }
+
     /// Whether every reader gets a change at the stage at `position`: the bake, or a last stage that selects nothing.
     pub fn is_for_everyone(&self, position: usize) -> bool {
         self.stages.get(position).is_none_or(|stage| {
@@ -133,6 +151,8 @@ impl ReaderRules {
                 Some(before) if after.namespaces != before.namespaces => "has other namespaces",
                 Some(before) if before.is_manual && !after.is_manual => "no longer waits for promote",
                 Some(before) if before.accepts_checks && !after.accepts_checks => "no longer accepts checks",
+                Some(before) if before.restart && !after.restart => "no longer restarts pods",
+                Some(before) if before.per_workload && !after.per_workload => "no longer tries each workload",
                 Some(_) | None => continue,
             };
             let what = format!("stage {} of the rollout {what}", after.name);

@@ -47,6 +47,8 @@ const HEALTH: Shape = Shape::Object(&[
 const READER_STAGE: Shape = Shape::Object(&[
     ("name", Shape::Any),
     ("pods", Shape::Any),
+    ("perWorkload", Shape::Any),
+    ("restart", Shape::Any),
     ("readers", Shape::Any),
     ("namespaces", Shape::Any),
     ("acceptsChecks", Shape::Any),

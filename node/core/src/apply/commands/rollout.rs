@@ -1,5 +1,6 @@
 //! Handlers for the commands that move a rollout to HTTP readers, or react to its failure.
 
+mod adopt;
 pub(super) mod decide_rollout;
 mod legacy;
 pub(super) mod move_rollout;

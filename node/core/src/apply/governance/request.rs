@@ -52,9 +52,8 @@ pub(crate) fn open_governance_request_with_verdict<V: StateView>(
     if let GovernanceChange::Settings(change) = &change
         && context.has(Feature::UnsettledChanges)
         && change.scope != SettingsScope::Deletion
-        && change.applied_to(&current.settings).safeguards().rollout.is_none()
     {
-        check_rollout_can_go(current)?;
+        check_rollout_can_go(current, change.applied_to(&current.settings).safeguards().scope())?;
     }
     let id = new_request_id(context)?;
     let identity = &context.cluster()?.identity;

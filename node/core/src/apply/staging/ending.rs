@@ -6,6 +6,7 @@ use crate::apply::workflow::undo::undo_unavailable;
 use crate::namespace::ConfigNamespace;
 use crate::proposal::Command;
 use crate::rollout::{HeldChange, HeldState, Rollout};
+use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::unsettled::History;
 
@@ -57,7 +58,7 @@ impl Ending<'_> {
         let before = rollout.changes.clone();
         let reveals_untested = self.forget(rollout, index);
         let lost = rollout.uncover(history, self.ended).map_err(ApplyError::Storage)?;
-        if let Some(key) = lost.filter(|_| !self.ended.is_temporary()) {
+        if let Some(key) = lost.filter(|_| !self.ended.is_temporary() && rollout.scope != RolloutScope::Watch) {
             Err(undo_unavailable(format!(
                 "the earlier value of {key} never finished a rollout, and the last good one is no longer stored; {WAY_OUT}"
             )))?;

@@ -314,7 +314,7 @@ impl Publish {
             .filter(|_| is_valid && !is_gated)
         {
             rollout.begin(&BTreeSet::from([index]), index);
-            rollout.enter_stage(&rules, 0, index, context.time);
+            rollout.enter_stage(&rules.into(), 0, index, context.time);
         }
         Ok(())
     }

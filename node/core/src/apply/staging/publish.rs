@@ -11,6 +11,7 @@ use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::Command;
 use crate::rollout::{HeldChange, Rollout, governing_rollout};
+use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, Stack, Withheld};
 use crate::verdict::ValidatedViews;
@@ -134,6 +135,11 @@ impl<'a> Publish<'a> {
             hidden_by: reach.hidden_by,
             ..self.change.clone()
         };
+        // Watched applications have the change already, so it has nothing to wait for.
+        if rollout.scope == RolloutScope::Watch {
+            change.needs.clear();
+            change.hidden_by.clear();
+        }
         if !reach.is_reached {
             if rollout.changes.iter().any(|earlier| earlier.shares_key_with(&change)) {
                 accept_at_once(rollout, change);
@@ -182,7 +188,9 @@ impl<'a> Publish<'a> {
             return Ok(reach);
         }
         let lineage = context.lineage(&owner.path)?;
-        if inheritance_chain(iter_lineage(&lineage)).all(|provider| provider.path != *source) {
+        if !owner.rolls_out_inherited(rollout.scope)
+            || inheritance_chain(iter_lineage(&lineage)).all(|provider| provider.path != *source)
+        {
             return Ok(reach);
         }
         // If the change can still fail above, this ledger must have it in case an override goes away.
@@ -240,10 +248,10 @@ impl<'a> Publish<'a> {
         if self.change.is_urgent
             && is_valid
             && owner.path == *namespace
-            && let Some(rules) = owner.settings.safeguards().rollout
+            && let Some(plan) = owner.rollout_plan()
         {
             rollout.begin(&BTreeSet::from([*index]), *index);
-            rollout.enter_stage(&rules, 0, *index, context.time);
+            rollout.enter_stage(&plan, 0, *index, context.time);
         }
     }
 }

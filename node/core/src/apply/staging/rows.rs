@@ -8,7 +8,11 @@ use crate::namespace::ConfigNamespace;
 use crate::rollout::Rollout;
 use crate::state::Change;
 
-pub(in crate::apply) fn put_rollout(namespace: &ConfigNamespace, rollout: Rollout) -> Change {
+pub(in crate::apply) fn put_rollout(namespace: &ConfigNamespace, mut rollout: Rollout) -> Change {
+    // HTTP readers see this index, and must not be woken by a rollout that does not concern them.
+    if !rollout.scope.has_readers() {
+        rollout.switched_at = namespace.rollout.as_ref().map_or(0, |stored| stored.switched_at);
+    }
     Change::PutNamespace(Box::new(ConfigNamespace {
         rollout: Some(Arc::new(rollout)),
         ..namespace.clone()

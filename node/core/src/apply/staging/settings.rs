@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use crate::apply::context::{ApplyResult, Context};
+use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::unsettled::check_rollout_can_go;
 use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
+use crate::safeguards::RolloutScope;
 use crate::state::StateView;
 
 /// Makes the rollout of `namespace` match its settings, and restarts an attempt whose stage is gone.
@@ -13,38 +14,79 @@ pub(super) fn follow_settings<V: StateView>(
     context: &Context<'_, V>,
     namespace: &mut ConfigNamespace,
 ) -> ApplyResult<(), V> {
-    let index = context.position.index;
-    let mut rollout = match (namespace.settings.safeguards().rollout, namespace.active_rollout()) {
-        (None, None) => return Ok(()),
+    let scope = wanted_scope(context, namespace)?;
+    if scope != namespace.rollout_or_watch().map(|rollout| rollout.scope) {
+        namespace.rollout = Some(Arc::new(with_scope(context, namespace, scope)?));
+    }
+    if let Some(plan) = namespace.rollout_plan()
+        && let Some(rollout) = &mut namespace.rollout
+        && let Some(attempt) = &rollout.attempt
+        && plan.position(attempt.stage.as_deref()).is_none()
+    {
+        Arc::make_mut(rollout).stop(&HeldState::Queued, context.position.index);
+    }
+    Ok(())
+}
+
+/// Decides which settings the ledger runs. Projections and the watch need an operator, and those from before cluster
+/// version 5 stay with it until it has finished their running changes and hands them over.
+fn wanted_scope<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &ConfigNamespace,
+) -> ApplyResult<Option<RolloutScope>, V> {
+    let scope_of = |found: &ConfigNamespace| found.rollout_or_watch().map(|rollout| rollout.scope);
+    let safeguards = namespace.settings.safeguards();
+    let full = safeguards.scope();
+    if full == scope_of(namespace) || scope_of(namespace).is_some_and(|scope| scope != RolloutScope::Readers) {
+        return Ok(full);
+    }
+    let stored = context.view.namespace(&namespace.path).map_err(ApplyError::Storage)?;
+    let awaits_handover = stored.is_some_and(|stored| stored.settings.safeguards().scope() != scope_of(&stored));
+    if awaits_handover || namespace.claim.is_none() {
+        return Ok(safeguards.rollout.map(|_| RolloutScope::Readers));
+    }
+    Ok(full)
+}
+
+/// Returns the ledger of `namespace` once it has this `scope`, or once it is removed.
+pub(in crate::apply) fn with_scope<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &ConfigNamespace,
+    scope: Option<RolloutScope>,
+) -> ApplyResult<Rollout, V> {
+    check_rollout_can_go(namespace, scope)?;
+    let mut rollout = match (scope, namespace.active_rollout()) {
+        (Some(scope), Some(rollout)) => Rollout {
+            scope,
+            ..rollout.clone()
+        },
+        (Some(scope), None) => new_rollout(context, namespace, scope)?,
         (None, Some(removed)) => {
-            check_rollout_can_go(namespace)?;
             // An undo must not bring back a failed change, even without the rollout.
             let failed = removed.covered.iter().filter(|change| change.has_failed());
             Rollout {
                 covered: failed.cloned().collect(),
+                scope: removed.scope,
                 ..Rollout::default()
             }
         }
-        (Some(_), None) => new_rollout(context, namespace)?,
-        (Some(rules), Some(rollout)) => {
-            let attempt = rollout.attempt.as_ref();
-            if attempt.is_none_or(|attempt| rules.position(attempt.stage.as_deref()).is_some()) {
-                return Ok(());
-            }
-            rollout.clone()
-        }
+        (None, None) => Rollout::default(),
     };
-    rollout.stop(&HeldState::Queued, index);
-    namespace.rollout = Some(Arc::new(rollout));
-    Ok(())
+    rollout.mark_switched(context.position.index);
+    Ok(rollout)
 }
 
 /// Builds a rollout that withholds what an ancestor's has so far withheld from the readers of `namespace`.
-fn new_rollout<V: StateView>(context: &Context<'_, V>, namespace: &ConfigNamespace) -> ApplyResult<Rollout, V> {
+fn new_rollout<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &ConfigNamespace,
+    scope: RolloutScope,
+) -> ApplyResult<Rollout, V> {
     let path = &namespace.path;
     let index = context.position.index;
     let mut rollout = Rollout {
         enabled_at: Some(index),
+        scope,
         covered: namespace
             .rollout
             .iter()
@@ -67,7 +109,9 @@ fn new_rollout<V: StateView>(context: &Context<'_, V>, namespace: &ConfigNamespa
     governing.accept(&served, index);
     for change in governing.entries() {
         let is_known = rollout.covered.iter().any(|known| known.index == change.index);
-        if !is_known && (change.namespace == *path || path.is_below(&change.namespace)) {
+        if !is_known
+            && (change.namespace == *path || (path.is_below(&change.namespace) && namespace.rolls_out_inherited(scope)))
+        {
             rollout.changes.push(HeldChange {
                 state: HeldState::Queued,
                 ..change.clone()

@@ -17,6 +17,7 @@ use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
 use crate::rollout::{Choice, HeldChange, Promotion};
+use crate::safeguards::RolloutScope;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 use crate::unsettled::Unsettled;
@@ -93,23 +94,21 @@ fn abort<V: StateView>(
             None => format!("no change is being rolled out; {WAY_OUT}"),
         }))?;
     }
+    if moving.rollout.scope == RolloutScope::Watch {
+        Err(refuse(format!(
+            "{} has only a watch, which cannot withhold {}; {WAY_OUT}",
+            command.namespace,
+            moving.describe(&changes)
+        )))?;
+    }
     if !changes.is_disjoint(&moving.rollout.running()) {
         moving.check_bake_is_not_over()?;
     }
-    let (revision, served) = (moving.rollout.revision, moving.rollout.served());
+
     let by = format!("by {}", name_in_event(moving.context, caller.principal()));
     moving.note_decided(&changes);
     moving.end_all(&changes, RolloutResult::Aborted, &by);
-    let description = moving.fail(&changes, &format!("aborted {by}{reason}"))?;
-    let remaining = moving.rollout.served();
-    if !remaining.is_empty() && remaining != served {
-        // The other changes keep running only if the leader has found them valid without the aborted ones.
-        let validated = command.batch.as_ref().filter(|batch| batch.revision == revision);
-        if !remaining.is_subset(&validated.ok_or(Rejection::VerdictOutdated)?.changes) {
-            moving.rollout.step_back(moving.context.position.index);
-        }
-    }
-    Ok(description)
+    moving.fail_some(&changes, &format!("aborted {by}{reason}"), command.batch.as_ref())
 }
 
 /// What a promotion moves.
@@ -139,7 +138,7 @@ fn choose_move<V: StateView>(
     };
     if let Some(change) = named.filter(|change| change.has_failed()) {
         if let Some(reached) = &change.kept_by {
-            let position = moving.rules.position(reached.stage.as_deref()).unwrap_or(0);
+            let position = moving.plan.position(reached.stage.as_deref()).unwrap_or(0);
             return Ok(Move::Resume {
                 activations: with_extensions(change),
                 position,
@@ -190,7 +189,7 @@ fn promote<V: StateView>(
     caller: &Caller,
     (is_full, is_retry): (bool, bool),
 ) -> ApplyResult<String, V> {
-    let (context, bake) = (moving.context, moving.rules.stages.len());
+    let (context, bake) = (moving.context, moving.plan.stages.len());
     let chosen = choose_move(moving, command, is_retry)?;
     let next = |position: usize| if is_full { bake.max(position + 1) } else { position + 1 };
     let (changes, skips_soak) = match &chosen {

@@ -37,7 +37,7 @@ pub(super) fn promote<V: StateView>(
     caller: &Caller,
     (is_full, is_retry): (bool, bool),
 ) -> Result<String, Rejection> {
-    let (position, bake) = (moving.position(), moving.rules.stages.len());
+    let (position, bake) = (moving.position(), moving.plan.stages.len());
     let (changes, skips_soak) = match position {
         Some(_) if is_retry => return Err(refuse("another change is being rolled out; promote or abort it first")),
         Some(at) => (

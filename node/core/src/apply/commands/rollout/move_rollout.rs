@@ -1,6 +1,9 @@
 //! Moves a rollout for the operator. It can only choose who gets published changes first, and never passes a stage that
 //! waits for a publisher.
 
+use std::collections::BTreeSet;
+
+use super::adopt::adopt;
 use super::moving::{MovingRollout, refuse};
 use super::outcome;
 use super::retry::check_not_frozen;
@@ -12,7 +15,7 @@ use crate::cluster_version::Feature;
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::proposal::{MoveRollout, RolloutResult, RolloutStep};
-use crate::rollout::{Choice, HeldState, Rollout, SelectedPod};
+use crate::rollout::{Batch, Choice, HeldState, Rollout, SelectedPod};
 use crate::safeguards::{PodCount, ReaderStageRules};
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
@@ -25,6 +28,9 @@ const MAX_POD_ADDRESSES: usize = 2;
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollout) -> ApplyResult<StateUpdate, V> {
     if let RolloutStep::Record(ended) = &command.step {
         return outcome::record(context, command, ended);
+    }
+    if let RolloutStep::Adopt { up_to } = command.step {
+        return adopt(context, &command.namespace, up_to);
     }
     let mut moving = MovingRollout::load(context, &command.namespace)?;
     moving.check_revision(command.revision)?;
@@ -42,11 +48,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             moving.start(&batch, 0)
         }
         RolloutStep::Select { pods } => {
-            let stages = moving.rules.stages.iter().take(position? + 1);
-            let limit = stages.filter_map(ReaderStageRules::pod_count).map(|count| match count {
-                PodCount::Number(number) => number.into(),
-                PodCount::Percent(_) => MAX_SELECTED_PODS,
-            });
+            let limit = moving.plan.reader_stages(position?).map(max_pods);
             let limit = limit.sum::<usize>().min(MAX_SELECTED_PODS);
             select(&mut moving.rollout, pods, limit, index)?
         }
@@ -54,9 +56,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             let position = position?;
             let is_urgent = moving.rollout.attempt.as_ref().is_some_and(|it| it.is_urgent);
             if let Some(stage) = moving
-                .rules
-                .stages
-                .get(position)
+                .plan
+                .reader_stage(position)
                 .filter(|stage| stage.is_manual && !is_urgent)
             {
                 Err(refuse(format!(
@@ -71,22 +72,30 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             position?;
             fail(&mut moving, cause)?
         }
-        RolloutStep::Retry => {
-            let failed = moving
-                .rollout
-                .indexes(|change| change.has_failed() && !change.is_activation());
-            if context.has(Feature::UnsettledChanges) {
-                check_not_frozen(&moving, &failed)?;
+        RolloutStep::Finish { results } => {
+            if position? < moving.plan.stages.len() {
+                Err(refuse("the bake has not begun"))?;
             }
-            for change in moving
-                .rollout
-                .changes
-                .iter_mut()
-                .filter(|change| failed.contains(&change.index))
-            {
-                change.state = HeldState::Queued;
+            let description = moving.accept(&moving.rollout.running());
+            for (index, result) in results {
+                moving.qualify_outcome(*index, *result);
             }
-            "the failed changes are queued again".to_owned()
+            description
+        }
+        RolloutStep::Blame { changes, cause } => blame(&mut moving, changes, cause, command.batch.as_ref())?,
+        RolloutStep::Requeue { cause } => {
+            check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+            position?;
+            let changes = moving.describe(&moving.rollout.served());
+            moving.rollout.step_back(index);
+            format!("queued {changes} again: {cause}")
+        }
+        RolloutStep::Retry => retry(&mut moving)?,
+        RolloutStep::AwaitPods { is_waiting } => {
+            if let Some(attempt) = &mut moving.rollout.attempt {
+                attempt.awaits_pods = *is_waiting;
+            }
+            return moving.finish(None);
         }
         RolloutStep::Report {
             ends_at,
@@ -100,7 +109,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             }
             return moving.finish(None);
         }
-        RolloutStep::Record(_) => return moving.finish(None),
+        RolloutStep::Record(_) | RolloutStep::Adopt { .. } => return moving.finish(None),
     };
     let event = AuditEventBuilder::new(
         AuditAction::NamespaceUpdated,
@@ -125,6 +134,51 @@ fn fail<V: StateView>(moving: &mut MovingRollout<'_, '_, V>, cause: &str) -> App
         moving.fail(&blamed, cause)
     } else {
         moving.legacy_fail(cause)
+    }
+}
+
+fn blame<V: StateView>(
+    moving: &mut MovingRollout<'_, '_, V>,
+    changes: &BTreeSet<u64>,
+    cause: &str,
+    validated: Option<&Batch>,
+) -> ApplyResult<String, V> {
+    check_length("cause", Some(cause), ReviewStatement::MAX_COMMENT_BYTES)?;
+    let blamed = moving
+        .rollout
+        .indexes(|change| changes.contains(&change.index) && !change.has_failed());
+    if blamed.is_empty() {
+        Err(refuse("none of these changes is being rolled out"))?;
+    }
+    moving.end_all(&blamed, RolloutResult::Failed, cause);
+    moving.fail_some(&blamed, cause, validated)
+}
+
+fn retry<V: StateView>(moving: &mut MovingRollout<'_, '_, V>) -> ApplyResult<String, V> {
+    let failed = moving
+        .rollout
+        .indexes(|change| change.has_failed() && !change.is_activation());
+    if moving.context.has(Feature::UnsettledChanges) {
+        check_not_frozen(moving, &failed)?;
+    }
+    for change in moving
+        .rollout
+        .changes
+        .iter_mut()
+        .filter(|change| failed.contains(&change.index))
+    {
+        change.state = HeldState::Queued;
+    }
+    Ok("the failed changes are queued again".to_owned())
+}
+
+/// The most pods that `stage` can select.
+fn max_pods(stage: &ReaderStageRules) -> usize {
+    match stage.pod_count() {
+        None => 0,
+        Some(PodCount::Number(number)) if stage.per_workload => usize::from(number) * stage.health.workloads.len(),
+        Some(PodCount::Number(number)) => number.into(),
+        Some(PodCount::Percent(_)) => MAX_SELECTED_PODS,
     }
 }
 

@@ -16,7 +16,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
 use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, waits_for_ancestor};
-use crate::safeguards::{DEFAULT_BAKE, ReaderRules};
+use crate::safeguards::RolloutPlan;
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, Unsettled};
 
@@ -35,7 +35,7 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     pub(super) context: &'a Context<'v, V>,
     pub(super) lineage: Vec<Arc<ConfigNamespace>>,
     pub(super) namespace: Arc<ConfigNamespace>,
-    pub(super) rules: ReaderRules,
+    pub(super) plan: RolloutPlan,
     pub(super) rollout: Rollout,
     /// The descendants whose own rollouts the command stops.
     pub(super) stopped: Vec<Change>,
@@ -47,16 +47,15 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
 impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     pub(super) fn load(context: &'a Context<'v, V>, path: &NamespacePath) -> ApplyResult<Self, V> {
         let lineage = context.existing_lineage(path)?;
-        let found = lineage.first().and_then(|own| {
-            let (rules, rollout) = (own.settings.safeguards().rollout?, own.active_rollout()?);
-            Some((Arc::clone(own), rules, rollout.clone()))
-        });
-        let (namespace, rules, rollout) = found.ok_or_else(|| refuse(format!("{path} has no rollout")))?;
+        let found = lineage
+            .first()
+            .and_then(|own| Some((Arc::clone(own), own.rollout_plan()?, own.rollout_or_watch()?.clone())));
+        let (namespace, plan, rollout) = found.ok_or_else(|| refuse(format!("{path} has no rollout")))?;
         Ok(Self {
             context,
             lineage,
             namespace,
-            rules,
+            plan,
             rollout,
             stopped: Vec::new(),
             ended: Vec::new(),
@@ -73,7 +72,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// The position of the running stage, past the last one during the bake; `None` if nothing is running.
     pub(super) fn position(&self) -> Option<usize> {
-        self.rules.position(self.rollout.attempt.as_ref()?.stage.as_deref())
+        self.plan.position(self.rollout.attempt.as_ref()?.stage.as_deref())
     }
 
     /// Whether the running stage has had its soak. The nodes can tell that themselves if there is no health to observe.
@@ -82,7 +81,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             return false;
         };
         let is_urgent_stage = attempt.is_urgent && attempt.stage.is_some();
-        let end = attempt.timed_end(&self.rules);
+        let end = attempt.planned_end(&self.plan);
         (attempt.has_soaked && !is_urgent_stage) || end.is_some_and(|end| self.context.time >= end)
     }
 
@@ -91,7 +90,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let Some(bake) = self.rollout.attempt.as_ref().filter(|attempt| attempt.stage.is_none()) else {
             return Ok(());
         };
-        let end = self.rules.bake.unwrap_or(DEFAULT_BAKE).end_from(bake.since);
+        // A bake does not run out while it is blocked, or while pods are still being replaced.
+        let is_waiting = self.rollout.blocked.is_some() || (self.plan.restarts_pods() && bake.ends_at.is_none());
+        if is_waiting && self.context.has(Feature::OneRollout) {
+            return Ok(());
+        }
+        let end = self.plan.bake.end_from(bake.since);
         // The operator begins the bake anew when pods turn unhealthy.
         let end = end.max(bake.ends_at.unwrap_or(end));
         if self.context.time >= end {
@@ -176,12 +180,12 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     /// Moves to the stage at `position`, which the bake follows. After the bake, the changes become good.
     pub(super) fn enter_stage(&mut self, position: usize) -> String {
         let running = self.rollout.running();
-        if position > self.rules.stages.len() {
+        if position > self.plan.stages.len() {
             return self.accept(&running);
         }
         let Context { position: at, time, .. } = self.context;
-        self.rollout.enter_stage(&self.rules, position, at.index, *time);
-        match self.rules.stages.get(position) {
+        self.rollout.enter_stage(&self.plan, position, at.index, *time);
+        match self.plan.stages.get(position) {
             Some(stage) => format!(
                 "stage {} gets {}",
                 name_in_event(self.context, &stage.name),
@@ -234,7 +238,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         self.ended.push(RolloutOutcome {
             index: change.index,
             request_id: change.request_id.clone(),
-            target: "HTTP readers".to_owned(),
+            target: self.plan.target(self.rollout.scope),
             result,
             detail: detail.to_owned(),
             ended_at: self.context.time,
@@ -250,22 +254,26 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             .changes
             .iter()
             .filter(|change| changes.contains(&change.index));
-        let failing: Vec<_> = listed.filter(|change| !change.is_activation()).collect();
+        let stops_descendants = self.rollout.scope.has_readers();
+        let failing: Vec<_> = listed
+            .filter(|change| stops_descendants && !change.is_activation())
+            .collect();
         let mut history = History::new(self.context.view);
         let descendants = inheriting_descendants(self.context.view, &self.namespace.path);
         for descendant in descendants.map_err(ApplyError::Storage)? {
-            let Some(mut rollout) = descendant.active_rollout().cloned() else {
+            let Some(mut rollout) = descendant.rollout_or_watch().cloned() else {
                 continue;
             };
+            let inherits = descendant.rolls_out_inherited(rollout.scope);
             let is_inherited = |change: &&&HeldChange| {
-                descendant.path == change.namespace || descendant.path.is_below(&change.namespace)
+                descendant.path == change.namespace || (inherits && descendant.path.is_below(&change.namespace))
             };
             for change in failing.iter().filter(is_inherited) {
                 rollout
                     .give_up(&mut history, change, index)
                     .map_err(ApplyError::Storage)?;
             }
-            if descendant.active_rollout() != Some(&rollout) {
+            if descendant.rollout_or_watch() != Some(&rollout) {
                 self.stopped.push(put_rollout(&descendant, rollout));
             }
         }
@@ -275,13 +283,45 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         Ok(description)
     }
 
+    /// Like [`Self::fail`]. The other changes keep running only if the leader has `validated` them without the failed ones.
+    pub(super) fn fail_some(
+        &mut self,
+        changes: &BTreeSet<u64>,
+        cause: &str,
+        validated: Option<&Batch>,
+    ) -> ApplyResult<String, V> {
+        let validated = validated.filter(|batch| batch.revision == self.rollout.revision);
+        let served = self.rollout.served();
+        let description = self.fail(changes, cause)?;
+        let remaining = self.rollout.served();
+        let is_new_view = !remaining.is_empty() && remaining != served;
+        if is_new_view && !remaining.is_subset(&validated.ok_or(Rejection::VerdictOutdated)?.changes) {
+            self.rollout.step_back(self.context.position.index);
+        }
+        Ok(description)
+    }
+
+    /// Corrects the outcome of an accepted change with what only the operator knows.
+    pub(super) fn qualify_outcome(&mut self, index: u64, result: RolloutResult) {
+        let detail = match result {
+            RolloutResult::Untested => "a stage ran no pod",
+            RolloutResult::Replaced => "a later change has replaced its keys",
+            RolloutResult::Skipped => "its keys are secrets, which no ConfigMap holds",
+            RolloutResult::Succeeded | RolloutResult::Failed | RolloutResult::Aborted => return,
+        };
+        for outcome in self.ended.iter_mut().filter(|outcome| outcome.index == index) {
+            outcome.result = result;
+            detail.clone_into(&mut outcome.detail);
+        }
+    }
+
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
     pub(super) fn finish(self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
         let outcome = Outcome::RolloutMoved {
             revision: self.rollout.revision,
             decided: self.decided,
         };
-        if self.namespace.active_rollout() == Some(&self.rollout) {
+        if self.namespace.rollout_or_watch() == Some(&self.rollout) {
             return Ok(StateUpdate::unchanged(outcome));
         }
         let mut journal = Journal::new(self.context);

@@ -1,0 +1,104 @@
+//! What the operator has seen of a rollout's pods and checks. The nodes keep it in memory, outside the Raft log, and only
+//! show it: no decision depends on it.
+
+use std::net::IpAddr;
+
+use confman_core::ids::Timestamp;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// The workloads and checks of a rollout at one moment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutObservation {
+    /// When the operator looked.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+    /// The `revision` of the rollout at that time.
+    pub revision: u64,
+    /// What the running stage waits for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// The workloads of all stages.
+    pub workloads: Vec<ObservedWorkload>,
+    /// The checks that are being evaluated.
+    pub checks: Vec<ObservedCheck>,
+}
+
+/// A Deployment, `StatefulSet` or `DaemonSet` of a rollout.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ObservedWorkload {
+    /// Its kind and name, such as `Deployment shop`.
+    pub name: String,
+    /// The `ConfigMap`s from which it gets the values; none if it reads over HTTP.
+    pub config_maps: Vec<String>,
+    /// True if it does not exist.
+    pub is_missing: bool,
+    /// True while its pods are being replaced to take a change from them.
+    pub is_returning: bool,
+    /// How many pods it should have.
+    pub desired: u32,
+    /// How many pods have the running changes.
+    pub updated: u32,
+    /// Which pod is stuck and why, or what blocks the workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
+    /// Its pods: at most 200, those with the running changes first.
+    pub pods: Vec<ObservedPod>,
+}
+
+impl ObservedWorkload {
+    /// The limit on `pods`.
+    pub const MAX_PODS: usize = 200;
+}
+
+/// A pod of a workload.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ObservedPod {
+    /// Name of the pod.
+    pub name: String,
+    /// UID of the pod.
+    pub uid: String,
+    /// The addresses that only this pod has.
+    #[schema(value_type = Vec<String>)]
+    pub addresses: Vec<IpAddr>,
+    /// True if it has the running changes.
+    pub has_changes: bool,
+    /// How it is doing.
+    pub health: PodHealth,
+}
+
+/// How a pod is doing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub enum PodHealth {
+    /// It has not been ready yet.
+    Starting,
+    /// It is ready.
+    Ready,
+    /// It has lost readiness.
+    Unready,
+    /// A container keeps exiting.
+    Crashing,
+    /// It is being stopped.
+    Terminating,
+    /// A value from a newer node. Only clients produce it.
+    Unknown,
+}
+
+/// The last result of a metric check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ObservedCheck {
+    /// Name of the check.
+    pub name: String,
+    /// Its threshold, such as `max 0.05`.
+    pub threshold: String,
+    /// The worst value of the result; absent without data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub value: Option<String>,
+    /// When it was evaluated.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+}
