@@ -6519,6 +6519,22 @@ rules:
     verbs: [list]
 ---
 # Source: confman/templates/operator-rbac.yaml
+# What a team binds to the operator where a rollout stage has `restart`. An Eviction carries only the pod's name, so no policy can
+# limit this to the workloads that have opted in. Disruption budgets apply.
+#   kubectl -n NAMESPACE create rolebinding confman-evict --clusterrole=confman-evict \
+#     --serviceaccount=confman-system:confman-operator
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-evict
+  labels:
+    app.kubernetes.io/part-of: confman
+rules:
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+---
+# Source: confman/templates/operator-rbac.yaml
 # What a team binds to the operator where its webhooks have their Secrets. Only those labelled confman.io/use=webhook are used; a
 # team that wants it narrower binds a Role of its own with resourceNames:
 #   kubectl -n NAMESPACE create rolebinding confman-secret-reader --clusterrole=confman-secret-reader \

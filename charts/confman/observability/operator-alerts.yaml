@@ -52,6 +52,14 @@ groups:
         annotations:
           summary: A rollout or watch is blocked in {{ $value }} ConfigNamespace(s). Their Delivered condition names the cause.
           description: See docs/operations/monitoring.md#confmanrolloutblocked for the runbook.
+      # A first installation creates its workloads well within this time.
+      - alert: ConfmanWorkloadMissing
+        expr: sum(confman_operator_missing_workloads) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A rollout or watch lists a workload that does not exist, so it cannot test changes. The ConfigNamespace's Ready condition names it.
+          description: See docs/operations/monitoring.md#confmanworkloadmissing for the runbook.
       - alert: ConfmanAdmissionCertificateEnds
         expr: min(confman_admission_certificate_end_timestamp_seconds) - time() < 30 * 86400
         for: 1h

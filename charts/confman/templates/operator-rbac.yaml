@@ -162,6 +162,21 @@ rules:
     resources: [events]
     verbs: [list]
 ---
+# What a team binds to the operator where a rollout stage has `restart`. An Eviction carries only the pod's name, so no policy can
+# limit this to the workloads that have opted in. Disruption budgets apply.
+#   kubectl -n NAMESPACE create rolebinding confman-evict --clusterrole=confman-evict \
+#     --serviceaccount={{ .Release.Namespace }}:confman-operator
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-evict
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
+---
 # What a team binds to the operator where its webhooks have their Secrets. Only those labelled confman.io/use=webhook are used; a
 # team that wants it narrower binds a Role of its own with resourceNames:
 #   kubectl -n NAMESPACE create rolebinding confman-secret-reader --clusterrole=confman-secret-reader \

@@ -17,6 +17,8 @@ const HOST_ROLE: &str = "confman-cluster-host";
 pub(crate) const SECRET_READER_ROLE: &str = "confman-secret-reader";
 /// The role that lets the operator restart a team's workloads. The policy that limits it has the same name.
 pub(crate) const ROLLOUT_ROLE: &str = "confman-rollout";
+/// The role that lets the operator evict a team's pods.
+pub(crate) const EVICT_ROLE: &str = "confman-evict";
 const INSTALL_NAMESPACE: &str = "confman-system";
 
 /// The JSON of each object in the manifest, except for the CRDs, which are large and not needed here.
@@ -34,7 +36,8 @@ static INSTALLED_OBJECTS: LazyLock<Vec<String>> = LazyLock::new(|| {
 pub(crate) async fn install(client: &Client, namespace: &str) {
     apply(client, namespace, |object, types| {
         let is_rbac = types.api_version.starts_with("rbac.") || types.kind == "ServiceAccount";
-        is_rbac && [OPERATOR, HOST_ROLE, SECRET_READER_ROLE, ROLLOUT_ROLE].contains(&object.name_any().as_str())
+        is_rbac
+            && [OPERATOR, HOST_ROLE, SECRET_READER_ROLE, ROLLOUT_ROLE, EVICT_ROLE].contains(&object.name_any().as_str())
     })
     .await;
 }
@@ -131,6 +134,7 @@ fn rbac_rules_match_snapshot() {
             HOST_ROLE,
             SECRET_READER_ROLE,
             ROLLOUT_ROLE,
+            EVICT_ROLE,
             "confman-projector",
             "confman-admission",
         ]
