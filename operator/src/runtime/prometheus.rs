@@ -15,7 +15,7 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Secret;
 use kube::{Api, ResourceExt as _};
 use reqwest::Url;
-use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderValue};
+use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderValue};
 use rustls::{ClientConfig, RootCertStore};
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
@@ -49,6 +49,12 @@ const VENDOR_PARAMETERS: [(&str, &str); 3] = [
 ];
 /// Part of the error with which Google's managed Prometheus refuses a parameter that it does not know.
 const UNKNOWN_PARAMETER_ERROR: &str = "Cannot bind query parameter";
+/// The answers of a server or proxy that accepts only GET. One that authorizes by method, like kube-rbac-proxy, says 403.
+const POST_REFUSALS: [http::StatusCode; 3] = [
+    http::StatusCode::FORBIDDEN,
+    http::StatusCode::METHOD_NOT_ALLOWED,
+    http::StatusCode::NOT_IMPLEMENTED,
+];
 /// Marks the warnings that comment on the query. Any other warning means that data is missing from the result.
 const ANNOTATION_MARKERS: [&str; 3] = ["PromQL info: ", "PromQL warning: ", " annotations omitted"];
 
@@ -232,7 +238,7 @@ impl Client {
         // Omit the URL from errors: it contains the query's time range, so the status would change with every attempt.
         let unreachable =
             |error: reqwest::Error| format!("Prometheus is unreachable: {}", with_causes(&error.without_url()));
-        let mut response = self.http.get(url).send().await.map_err(unreachable)?;
+        let mut response = self.post_or_get(url).await.map_err(unreachable)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(unreachable)? {
             body.extend_from_slice(&chunk);
@@ -244,6 +250,22 @@ impl Client {
             }
         }
         Ok((response.status(), body))
+    }
+
+    /// Sends the parameters of `url` as a form, since a query that names many pods exceeds the URL limit of most proxies.
+    async fn post_or_get(&self, url: Url) -> reqwest::Result<reqwest::Response> {
+        let mut endpoint = url.clone();
+        endpoint.set_query(None);
+        let form = url.query().unwrap_or_default().to_owned();
+        let post = self
+            .http
+            .post(endpoint)
+            .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
+        let response = post.body(form).send().await?;
+        if POST_REFUSALS.contains(&response.status()) {
+            return self.http.get(url).send().await;
+        }
+        Ok(response)
     }
 }
 
@@ -297,7 +319,7 @@ fn without_query(error: &str) -> &str {
 mod tests {
     use axum::extract::RawQuery;
     use axum::response::Redirect;
-    use axum::routing::get;
+    use axum::routing::{get, post};
     use serde_json::json;
 
     use super::*;
@@ -361,8 +383,8 @@ mod tests {
 
     #[tokio::test]
     async fn server_that_refuses_vendor_parameters_is_asked_without_them() {
-        let strict = async |RawQuery(query): RawQuery| {
-            if query.unwrap_or_default().contains("partial_response") {
+        let strict = async |form: String| {
+            if form.contains("partial_response") {
                 let message = "Unknown name \"partial_response\": Cannot bind query parameter.";
                 let body = json!({"error": {"code": 400, "message": message}});
                 return (http::StatusCode::BAD_REQUEST, body.to_string());
@@ -372,7 +394,7 @@ mod tests {
         };
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let url = format!("http://{}", listener.local_addr().expect("an address"));
-        let routes = axum::Router::new().route("/api/v1/query", get(strict));
+        let routes = axum::Router::new().route("/api/v1/query", post(strict));
         tokio::spawn(axum::serve(listener, routes).into_future());
         let query = Query {
             promql: "1".to_owned(),
@@ -384,17 +406,45 @@ mod tests {
         assert!(client.refuses_vendor_parameters.load(Ordering::Relaxed));
     }
 
+    #[tokio::test]
+    async fn query_falls_back_to_get_only_if_post_is_refused() {
+        let query = Query {
+            promql: "up".to_owned(),
+            start: Timestamp::UNIX_EPOCH,
+            end: Timestamp::UNIX_EPOCH,
+        };
+        for (code, expected) in [
+            (403, "query=up&"),
+            (405, "query=up&"),
+            (501, "query=up&"),
+            (503, "status 503"),
+        ] {
+            let status = http::StatusCode::from_u16(code).expect("a status");
+            let echo = async |RawQuery(parameters): RawQuery| json!({"error": parameters}).to_string();
+            let methods = get(echo).post(move |_form: String| std::future::ready(status));
+            let routes = axum::Router::new().route("/api/v1/query", methods);
+            let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
+            let url = format!("http://{}", listener.local_addr().expect("an address"));
+            tokio::spawn(axum::serve(listener, routes).into_future());
+            let client = Client::new(&url, None, None, None).expect("a client");
+            let error = client.query(&query).await.expect_err("the mock has no result");
+            assert!(error.contains(expected), "{code}: {error}");
+        }
+    }
+
     /// Uses a mock, since Prometheus sends neither redirects nor oversized bodies.
     #[tokio::test]
     async fn client_sends_headers_and_rejects_redirects_and_large_bodies() {
-        let echo = async |headers: HeaderMap, RawQuery(query): RawQuery| {
+        let echo = async |headers: HeaderMap, RawQuery(query): RawQuery, form: String| {
+            assert_eq!(query, None);
+            assert_eq!(headers[CONTENT_TYPE], "application/x-www-form-urlencoded");
             let (token, tenant) = (&headers[AUTHORIZATION], &headers[TENANT_HEADER]);
-            let error = format!("{token:?} {tenant:?} {}", query.unwrap_or_default());
+            let error = format!("{token:?} {tenant:?} {form}");
             json!({"error": error}).to_string()
         };
         let routes = axum::Router::new()
-            .route("/echo/api/v1/query", get(echo))
-            .route("/large/api/v1/query", get(async || " ".repeat(MAX_RESPONSE_BYTES + 1)))
+            .route("/echo/api/v1/query", post(echo))
+            .route("/large/api/v1/query", post(async || " ".repeat(MAX_RESPONSE_BYTES + 1)))
             .fallback(async || Redirect::temporary("/echo/api/v1/query"));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
