@@ -19,6 +19,12 @@ const BACKOFF_RESET_UPTIME: SignedDuration = SignedDuration::from_mins(10);
 const MIN_RECOVERY_UPTIME: SignedDuration = SignedDuration::from_mins(1);
 /// Exit reasons for which the container is not at fault, such as a reboot of its node.
 const NODE_FAULT_REASONS: [&str; 2] = ["Unknown", "ContainerStatusUnknown"];
+/// Parts of the kubelet's messages when it evicts a pod for the limit of a volume, a container or the whole pod.
+const STORAGE_LIMIT_MESSAGES: [&str; 3] = [
+    "exceeds the limit",
+    "ephemeral storage limit",
+    "exceeds the total limit",
+];
 /// The exit codes of a container that obeys `SIGTERM`.
 const GRACEFUL_EXIT_CODES: [i32; 2] = [0, 143];
 /// How long a pod may take to become ready after an in-place resize has restarted one of its containers.
@@ -41,9 +47,7 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
     let mut status = with_sidecars_as_containers(pod);
     let resized_at = remove_resize_exits(pod, &mut status);
     let deleted = deleted_at(pod);
-    let is_storage_limit_eviction =
-        |message: &&str| status.reason.as_deref() == Some("Evicted") && message.contains(" limit");
-    let eviction = status.message.as_deref().filter(is_storage_limit_eviction);
+    let eviction = storage_limit_eviction(&status);
     let has_terminated =
         matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none() && eviction.is_none();
     if has_terminated || !owners.any(|owner| owner.kind == kind && owner.name == name) {
@@ -76,6 +80,7 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
         message,
         is_ready: is_true(ready),
         created_at,
+        started_at: latest_start(pod, created_at),
         changed_at: deleted
             .filter(|_| eviction.is_none())
             .or(change_times.max())
@@ -85,6 +90,30 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
             message: format!("container {} exited ({})", container.name, describe_exit(exit)),
         }),
     })
+}
+
+/// Returns the kubelet's message if it has evicted the pod for the pod's own storage limit.
+fn storage_limit_eviction(status: &PodStatus) -> Option<&str> {
+    let message = status.message.as_deref()?;
+    let is_for_limit = STORAGE_LIMIT_MESSAGES.iter().any(|part| message.contains(*part));
+    (is_for_limit && status.reason.as_deref() == Some("Evicted")).then_some(message)
+}
+
+/// Returns when a container last got its configuration. A start that failed counts too, since a value can be the cause.
+/// The kubelet reports no time for a missing key, so the pod's creation stands in for it.
+fn latest_start(pod: &KubernetesPod, created_at: Timestamp) -> Option<Timestamp> {
+    let mut latest = None;
+    for container in containers(pod.status.as_ref()?) {
+        latest = latest.max(running_since(container));
+        let states = container.state.iter().chain(&container.last_state);
+        for exit in states.filter_map(|state| state.terminated.as_ref()) {
+            latest = latest.max(run_started_at(exit).or_else(|| run_finished_at(exit)));
+        }
+        if missing_key_message(container).is_some() {
+            latest = latest.max(Some(created_at));
+        }
+    }
+    latest
 }
 
 fn own_addresses(pod: &KubernetesPod, status: &PodStatus) -> Vec<IpAddr> {
@@ -153,6 +182,7 @@ fn excuse_disruption(classified: (PodState, String), status: &PodStatus, is_resi
             let message = with_detail("Kubernetes is stopping it", cause.reason.as_deref());
             (PodState::Terminating, message)
         }
+        (_, None) if is_stopped_by_kubelet(status) => (PodState::Terminating, "its node is stopping it".to_owned()),
         (PodState::Starting | PodState::LostReadiness, None) if is_resizing => {
             (PodState::Waiting, "it is restarting after a resize".to_owned())
         }
@@ -160,7 +190,14 @@ fn excuse_disruption(classified: (PodState, String), status: &PodStatus, is_resi
     }
 }
 
-/// Returns the condition that announces a preemption, an eviction or the shutdown of the node. It can outlast the
+/// Whether the kubelet is stopping the pod, as for a node shutdown or node pressure. It holds back the phase `Failed`,
+/// its reason and `DisruptionTarget` until all containers have ended (`mergePodStatus`). But when a readiness probe fails
+/// meanwhile, it derives the reason of `ContainersReady` from the phase that it holds back.
+fn is_stopped_by_kubelet(status: &PodStatus) -> bool {
+    condition(status, "ContainersReady").is_some_and(|ready| ready.reason.as_deref() == Some("PodFailed"))
+}
+
+/// Returns the condition with which the control plane announces a preemption or an eviction. It can outlast the
 /// disruption, so it no longer applies once a container has started after it.
 fn disruption(status: &PodStatus) -> Option<&PodCondition> {
     let target = condition(status, "DisruptionTarget").filter(|it| it.status == "True")?;
@@ -230,9 +267,7 @@ fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp
     let (name, state) = (&container.name, container.state.as_ref()?);
     let reason = state.waiting.as_ref().and_then(|waiting| waiting.reason.as_deref());
     if reason == Some("CreateContainerConfigError") {
-        // Check the message: the kubelet gives the same reason while its cache is cold or a Secret is missing.
-        let message = state.waiting.as_ref()?.message.as_deref();
-        let message = message.filter(|it| it.contains("couldn't find key") && it.contains("in ConfigMap"))?;
+        let message = missing_key_message(container)?;
         let summary = format!("container {name} is in CreateContainerConfigError");
         return Some(with_detail(&summary, Some(message)));
     }
@@ -248,6 +283,15 @@ fn crash_message(container: &ContainerStatus, status: &PodStatus, now: Timestamp
     let is_looping = exit_count >= 2 && last_run_duration < BACKOFF_RESET_UPTIME && !has_recovered;
     let is_backing_off = reason == Some("CrashLoopBackOff") && container.restart_count > 0;
     (is_looping || is_backing_off).then(|| format!("container {name} is crash-looping ({})", describe_exit(exit)))
+}
+
+/// Returns the kubelet's message if `container` cannot start for lack of a `ConfigMap` key. The reason alone does not
+/// tell, since it is the same while the kubelet's cache is cold or a Secret is missing.
+fn missing_key_message(container: &ContainerStatus) -> Option<&str> {
+    let waiting = container.state.as_ref()?.waiting.as_ref()?;
+    let message = waiting.message.as_deref()?;
+    let lacks_key = message.contains("couldn't find key") && message.contains("in ConfigMap");
+    (lacks_key && waiting.reason.as_deref() == Some("CreateContainerConfigError")).then_some(message)
 }
 
 /// Returns the last exit of `container`, ignoring a completed init container and exits caused by the node.
@@ -437,11 +481,58 @@ mod tests {
             ("False", "False", 0, &running(100), LostReadiness),
             ("True", "False", 2, &terminated(9, 8, "Error"), Crashing),
         ] {
-            let target = json!({"type": "DisruptionTarget", "status": is_target, "reason": "TerminationByKubelet",
+            let target = json!({"type": "DisruptionTarget", "status": is_target, "reason": "PreemptionByScheduler",
                 "lastTransitionTime": ago(20)});
             let status = json!({"conditions": [ready(is_ready, 10), target],
                 "containerStatuses": [container("app", restarts, state, &earlier)]});
             assert_eq!(pod(&status).state, expected, "{status}");
+        }
+    }
+
+    #[test]
+    fn pod_that_the_kubelet_stops_is_excused_while_it_drains() {
+        for (reason, expected) in [("PodFailed", Terminating), ("ContainersNotReady", LostReadiness)] {
+            let unready =
+                |name| json!({"type": name, "status": "False", "reason": reason, "lastTransitionTime": ago(5)});
+            let status = json!({"phase": "Running", "conditions": [unready("Ready"), unready("ContainersReady")],
+                "containerStatuses": [container("app", 0, &running(100), &json!({}))]});
+            assert_eq!(pod(&status).state, expected, "{reason}");
+        }
+    }
+
+    #[test]
+    fn pod_that_the_kubelet_has_stopped_is_left_out() {
+        let target = json!({"type": "DisruptionTarget", "status": "True", "reason": "TerminationByKubelet"});
+        for (phase, reason, exit) in [
+            ("Failed", Some("Terminated"), "Error"),
+            ("Succeeded", None, "Completed"),
+        ] {
+            let status = json!({"phase": phase, "reason": reason, "conditions": [target, ready("False", 5)],
+                "containerStatuses": [container("app", 0, &terminated(100, 1, exit), &json!({}))]});
+            assert!(pod_of("shop", manifest(&status)).is_none(), "{phase}");
+        }
+    }
+
+    #[test]
+    fn start_time_is_the_latest_attempt_to_run_a_container() {
+        let none = json!({});
+        let config = |message| waiting("CreateContainerConfigError", message);
+        let earlier = terminated(60, 50, "Error");
+        for (state, last, expected) in [
+            (running(5), &earlier, Some(5)),
+            (terminated(9, 8, "Error"), &earlier, Some(9)),
+            (waiting("CrashLoopBackOff", ""), &earlier, Some(60)),
+            (terminated(ago(0).as_second(), 8, "StartError"), &none, Some(8)),
+            (
+                config("couldn't find key port in ConfigMap apps/shop"),
+                &none,
+                Some(9000),
+            ),
+            (config("failed to sync configmap cache: timed out"), &none, None),
+            (waiting("ContainerCreating", ""), &none, None),
+        ] {
+            let status = json!({"containerStatuses": [container("app", 0, &state, last)]});
+            assert_eq!(pod(&status).started_at, expected.map(ago), "{status}");
         }
     }
 
@@ -498,7 +589,12 @@ mod tests {
                 Some(PodState::Evicted),
             ),
             (
-                "The node was low on resource: memory. Threshold quantity: 100Mi, available: 9Mi. ",
+                "Pod ephemeral local storage usage exceeds the total limit of containers 1Mi. ",
+                Some(PodState::Evicted),
+            ),
+            ("Pod was rejected: The node had condition: [DiskPressure]. ", None),
+            (
+                "The node was low on resource: memory. Container limiter was using 9Mi, request is 0",
                 None,
             ),
         ] {
