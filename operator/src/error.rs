@@ -35,6 +35,9 @@ pub enum Error {
     /// An object lacks a field, or a valid value, that every stored object should have.
     #[error("the object has no {0}")]
     Incomplete(&'static str),
+    /// The rollout's ledger has changed since it was read, so the plan is outdated.
+    #[error("the rollout has moved since it was read")]
+    RolloutMoved,
 }
 
 impl Error {
@@ -46,11 +49,12 @@ impl Error {
         }
     }
 
-    /// Whether this is a temporary failure of the API server or admission, rather than a problem with the object.
+    /// Whether this is a temporary failure of the API server or admission, or a conflict, rather than a problem with
+    /// the object.
     pub fn is_outage(&self) -> bool {
         match self {
             Self::Kubernetes { doing: _, source } | Self::Courier(NodeClientError::Read(source)) => is_outage(source),
-            Self::Unsigned { .. } => true,
+            Self::Unsigned { .. } | Self::RolloutMoved => true,
             Self::Courier(NodeClientError::Missing(_) | NodeClientError::Build(_))
             | Self::Node { .. }
             | Self::Certificate(_)

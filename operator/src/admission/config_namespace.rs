@@ -64,11 +64,21 @@ pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<S
         .then(|| format!("spec.freeze.until: {new} is in the past, so this freezes nothing"))
 }
 
-/// Returns a warning if the default undo window is too short for the rollouts in the spec.
-pub(super) fn undo_window_warning(request: &AdmissionRequest<'_>) -> Option<String> {
+/// Warns if the default undo window is too short for the rollouts in the spec, or if a workload gets no canary.
+pub(super) fn rollout_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
-    let object: ConfigNamespace = parse(request.object.filter(|_| is_spec)?).ok()?;
-    translate::rollout::soak_warning(&object.spec)
+    let object: Option<ConfigNamespace> = request.object.filter(|_| is_spec).and_then(|raw| parse(raw).ok());
+    let Some(ConfigNamespace { spec, .. }) = object else {
+        return Vec::new();
+    };
+    let untried = spec
+        .rollout
+        .as_ref()
+        .and_then(translate::reader_rollout::untried_warning);
+    translate::rollout::soak_warning(&spec)
+        .into_iter()
+        .chain(untried)
+        .collect()
 }
 
 /// Stamps each new or changed review of a governance loosening in a status update.

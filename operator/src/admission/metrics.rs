@@ -131,6 +131,7 @@ mod tests {
         metrics.record_reconcile(ControllerKind::ConfmanCluster, false, Duration::ZERO);
         metrics.set_object_health(ControllerKind::ConfmanCluster, &[]);
         metrics.set_rollout_phases(&[]);
+        metrics.set_missing_workloads(2);
         let admission = Metrics::default();
         admission.record_review(&Ok(Vec::new()), Duration::ZERO);
         admission.record_signing(&Ok(()), Duration::ZERO);
@@ -177,5 +178,10 @@ mod tests {
                 "{label}:\n{exposition}"
             );
         }
+    }
+
+    #[test]
+    fn missing_workloads_are_exported_as_a_count() {
+        assert!(render_all_metrics().contains("\nconfman_operator_missing_workloads 2\n"));
     }
 }

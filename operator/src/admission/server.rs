@@ -260,7 +260,7 @@ async fn handle_review(
     let mut extra_warnings = config_set::edit_warnings(&request);
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
-    extra_warnings.extend(config_namespace::undo_window_warning(&request));
+    extra_warnings.extend(config_namespace::rollout_warnings(&request));
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);
     warnings.extend(extra_warnings.iter().map(String::as_str));
     json_response(&response_json(&request.uid, &result, &warnings))

@@ -4,19 +4,19 @@
 //! A request also reports the descendants that have not finished with its change.
 
 mod below;
+mod legacy;
 mod report;
 mod succeeded;
 #[cfg(test)]
 mod tests;
-
-use std::ops::Range;
+mod undo;
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{PublishRequestView, RequestState, StepKind};
+use confman_api::principal::Principal;
 use confman_crds::{
-    ConfigNamespace, ConfigNamespaceStatus, ConfigSet, ConfigSetStatus, Delivery, DeliveryState, PublishRequest,
-    PublishRequestStatus, RolloutStatus, StageStatus, WorkloadStatus,
+    ConfigNamespace, ConfigNamespaceStatus, ConfigSet, ConfigSetStatus, Delivery, PublishRequest, PublishRequestStatus,
 };
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
@@ -25,10 +25,12 @@ use kube::runtime::reflector::ObjectRef;
 pub(super) use self::below::{InheritedReport, is_below, monitored_descendants, unfinished_revisions};
 pub(super) use self::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, namespace_report};
 pub(super) use self::succeeded::{Reach, add_succeeded};
+pub(super) use self::undo::EXPIRED_IN_QUEUE_MESSAGE;
+use self::undo::{undo_report, was_still_queued};
 use crate::error::Error;
 use crate::reason::Reason;
 use crate::request_state;
-use crate::rollout_phase::{has_rollouts, last_good_revision, saturating_i64};
+use crate::rollout_phase::{has_rollouts, last_good_revision, ledger_progress, legacy_rollouts, saturating_i64};
 use crate::runtime::conditions::{self, DeliveryReason};
 use crate::runtime::context::Context;
 
@@ -59,14 +61,22 @@ pub(super) async fn add_to_request_status(
     let old = object.status.as_ref().map_or(&[][..], |old| &old.conditions);
     let stored_report = report_from_status(old, &status.delivery);
     let was_in_progress = stored_report.as_ref().is_some_and(|it| !it.reason.is_final());
+    let is_undo_reported = stored_report
+        .as_ref()
+        .is_some_and(|stored| stored.reason == DeliveryReason::Undone);
     let report = match (&request.undone, &namespace) {
         (Some(undone), _) => {
             let why = undone.comment.as_ref().map(|why| format!(": {why}"));
-            let message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
-            let is_reported = stored_report
-                .as_ref()
-                .is_some_and(|it| it.reason == DeliveryReason::Undone);
-            let status = namespace.as_ref().map(|(_, status)| status).filter(|_| !is_reported);
+            let mut message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
+            let status = namespace.as_ref().map(|(_, status)| status);
+            let expired_in_queue = undone.by == Principal::nodes()
+                && stored_report
+                    .as_ref()
+                    .is_some_and(|stored| was_still_queued(stored, status));
+            if expired_in_queue {
+                message = format!("{message}; {EXPIRED_IN_QUEUE_MESSAGE}");
+            }
+            let status = status.filter(|_| !is_undo_reported && !expired_in_queue);
             let live = publish_index(request)..saturating_i64(undone.position.index);
             (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, &live, status))
         }
@@ -95,7 +105,9 @@ pub(super) async fn add_to_request_status(
         let indexes = (revision, saturating_i64(undone.position.index));
         let started = || DeliveryReport::new(DeliveryReason::Undone, format!("undone by {}", undone.by));
         let report = report.or_else(|| (!descendants.is_empty()).then(started));
-        report.map(|report| below::wait_for_undo(report, &descendants, indexes))
+        // Once the undo is complete, returning pods are leaving another change.
+        let awaited = if is_undo_reported { &[][..] } else { &descendants[..] };
+        report.map(|report| below::wait_for_undo(report, awaited, indexes))
     } else {
         let finished = || DeliveryReport::new(DeliveryReason::Delivered, "no namespace below holds it back");
         let report = below::add_descendants(report, &descendants, revision);
@@ -106,45 +118,6 @@ pub(super) async fn add_to_request_status(
     status.conditions.extend(condition);
     status.delivery = report.map(|report| report.workloads).unwrap_or_default();
     Ok(())
-}
-
-/// Reports the undo of a change, which was `live` from its publish until the undo. It is `Undone` only once the
-/// rollouts in `status` give pods the earlier values.
-fn undo_report(message: String, live: &Range<i64>, status: Option<&ConfigNamespaceStatus>) -> DeliveryReport {
-    let revision = live.end;
-    let report = status.and_then(|status| {
-        let mut staged = status.clone();
-        staged.rollouts.retain(|rollout| !has_left_all_pods(rollout, live));
-        // A watch holds nothing back.
-        staged.watch_progress.take_if(|it| it.rollout.is_none());
-        let origin = ValueOrigin::Own;
-        change_report(&staged, PublishedChange { revision, origin })
-    });
-    let is_pending = |it: &DeliveryReport| {
-        it.reason.needs_attention() || (it.reason.is_in_progress() && it.reason != DeliveryReason::Baking)
-    };
-    match report.filter(is_pending) {
-        Some(report) => DeliveryReport {
-            message: format!(
-                "{message}. Not all pods have the earlier values yet: {}",
-                report.message
-            ),
-            ..report
-        },
-        None => DeliveryReport::new(DeliveryReason::Undone, message),
-    }
-}
-
-/// Whether no pod of `rollout` has the change that was `live` between these log indexes. The content that carries the
-/// undo may still be rolling out, for the sake of other changes, to stages that never had this one.
-fn has_left_all_pods(rollout: &RolloutStatus, live: &Range<i64>) -> bool {
-    let has_undo = rollout.revision >= live.end && !rollout.deferred.contains(&live.end);
-    let is_without_change = |stage: &StageStatus| {
-        let is_replaced = |it: &WorkloadStatus| matches!(it.state, DeliveryState::Soaking | DeliveryState::Delivered);
-        !live.contains(&stage.revision) && (stage.restart.is_none() || stage.workloads.iter().all(is_replaced))
-    };
-    // A change that overtook others is also in content with a lower revision.
-    has_undo && !rollout.delivered_early.contains(&live.start) && rollout.stages.iter().all(is_without_change)
 }
 
 /// Adds the `Delivered` condition and `delivery` of the latest edit to `status`, the next status of `set`. They are
@@ -186,7 +159,7 @@ pub(super) async fn add_to_set_status(
 
 /// Returns the log index up to which every rollout and the watch have seen the publishes.
 fn processed_revision(status: &ConfigNamespaceStatus) -> Option<i64> {
-    let rollouts = status.rollouts.iter().map(|rollout| rollout.revision);
+    let rollouts = legacy_rollouts(status).iter().map(|rollout| rollout.revision);
     rollouts
         .chain(status.watch_progress.iter().map(|watch| watch.revision))
         .min()
@@ -248,9 +221,10 @@ fn prefer_final(stored: Option<DeliveryReport>, current: Option<DeliveryReport>)
 pub(super) fn crash_looping_revisions(namespace: &ConfigNamespace) -> Option<Vec<i64>> {
     let status = namespace.status.as_ref()?;
     namespace_report(status).filter(|report| report.reason == DeliveryReason::CrashLooping)?;
-    let changes = status.rollouts.iter().flat_map(|it| it.changes.iter().copied());
+    let changes = legacy_rollouts(status).iter().flat_map(|it| it.changes.iter().copied());
     let watched = status.watch_progress.iter().map(|it| it.delivered_revision);
-    Some(changes.chain(watched).collect())
+    let latest = ledger_progress(status).into_iter().flat_map(|rollout| &rollout.latest);
+    Some(changes.chain(watched).chain(latest.copied()).collect())
 }
 
 /// Returns the path and status of the `ConfigNamespace` `name`, if it has rollouts or `spec.watch`. Reads it from the
@@ -286,7 +260,7 @@ fn publish_index(request: &PublishRequestView) -> i64 {
 
 /// Returns the log index at which each rollout, and the watch, was first configured.
 fn first_revisions(status: &ConfigNamespaceStatus) -> impl Iterator<Item = i64> {
-    let rollouts = status.rollouts.iter().map(|rollout| rollout.first_revision);
+    let rollouts = legacy_rollouts(status).iter().map(|rollout| rollout.first_revision);
     rollouts.chain(status.watch_progress.iter().map(|watch| watch.first_revision))
 }
 
@@ -312,7 +286,7 @@ async fn find_original_change(
         }
     };
     let Some(written) = writes.iter().rfind(|write| write.index <= published_index) else {
-        let finished = status.rollouts.iter().map(last_good_revision);
+        let finished = legacy_rollouts(status).iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));
         return Ok(finished.min().map(|revision| PublishedChange {
             revision,

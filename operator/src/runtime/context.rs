@@ -38,6 +38,8 @@ use crate::node_client::result_cache::ResultCache;
 use crate::telemetry::metrics::{ControllerKind, Metrics};
 use crate::uid_map::Forget;
 
+/// `ClusterRole` that the operator needs to evict the pods of a stage with `restart`.
+pub(crate) const EVICT_ROLE: &str = "confman-evict";
 /// API group of `SecurityContextConstraints`, which assign each Kubernetes namespace its own UID and GID ranges.
 const OPENSHIFT_SECURITY_GROUP: &str = "security.openshift.io";
 /// Read and write timeout for API server requests other than watches.

@@ -106,6 +106,7 @@ pub struct Metrics {
     queued_requests: Gauge,
     objects: Family<ObjectLabels, Gauge>,
     rollouts: Family<PhaseLabel, Gauge>,
+    missing_workloads: Gauge,
     admission_intact: Gauge,
 }
 
@@ -144,8 +145,15 @@ impl Default for Metrics {
             "Config namespaces with rollouts or a watch",
             rollouts.clone(),
         );
+        let missing_workloads = Gauge::default();
+        registry.register(
+            "missing_workloads",
+            "Workloads that a rollout or watch lists, and that do not exist",
+            missing_workloads.clone(),
+        );
         Self {
             rollouts,
+            missing_workloads,
             exposition: MetricsRegistry::new(registry),
             reconciles,
             durations,
@@ -195,6 +203,10 @@ impl Metrics {
             let gauge = self.rollouts.get_or_create(&PhaseLabel { state });
             gauge.set(i64::try_from(count).unwrap_or(i64::MAX));
         }
+    }
+
+    pub(crate) fn set_missing_workloads(&self, count: usize) {
+        self.missing_workloads.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
     pub fn set_leader(&self, is_leader: bool) {

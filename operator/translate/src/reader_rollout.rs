@@ -1,4 +1,4 @@
-//! Validates `spec.rollout`, the staged delivery to HTTP readers.
+//! Validates `spec.rollout`, the staged delivery to applications.
 
 use std::collections::BTreeSet;
 
@@ -22,6 +22,7 @@ pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<Safeguards, FieldError> 
         let detail = "spec.rollout watches workloads too; move those of spec.watch into its last stage";
         return Err(FieldError::new("spec.watch", detail));
     }
+    check_restarted_once(spec)?;
     let rollout = spec.rollout.as_ref().map(|given| convert(given, &spec.path));
     Ok(Safeguards {
         rollout: rollout.transpose()?,
@@ -38,6 +39,7 @@ pub fn convert(given: &ReaderRollout, path: &str) -> Result<ReaderRules, FieldEr
             let detail = format!("another stage is also named {}; rename one of them", stage.name);
             return Err(FieldError::new(&format!("{field}.name"), detail));
         }
+        check_pod_options(&field, stage)?;
         check_selection(&field, stage, position + 1 == given.stages.len())?;
         let deadline = parse_deadline(&field, stage.deadline.as_deref())?;
         let pods = stage.pods.as_ref().map(|it| parse_pods(&format!("{field}.pods"), it));
@@ -64,6 +66,73 @@ pub fn convert(given: &ReaderRollout, path: &str) -> Result<ReaderRules, FieldEr
         stages,
         bake: parse_period("spec.rollout.bake", given.bake.as_deref())?,
     })
+}
+
+/// Returns a warning if a stage has fewer `pods` than workloads, unless other stages give each of them a canary.
+pub fn untried_warning(given: &ReaderRollout) -> Option<String> {
+    let mut tried = BTreeSet::<&WorkloadRef>::new();
+    for (position, stage) in given.stages.iter().enumerate() {
+        let is_canary = stage.pods.is_some() || position + 1 < given.stages.len();
+        if is_canary && too_few_pods(stage).is_none() && stage.readers.is_empty() && stage.namespaces.is_empty() {
+            tried.extend(&stage.workloads);
+        }
+    }
+    for (position, stage) in given.stages.iter().enumerate() {
+        if let Some(pods) = too_few_pods(stage)
+            && !stage.workloads.iter().all(|workload| tried.contains(workload))
+        {
+            let count = stage.workloads.len();
+            return Some(format!(
+                "spec.rollout.stages[{position}].pods: {pods} counts for all {count} workloads together, so some get a \
+                 change untried. Set perWorkload: true to give each its own canary"
+            ));
+        }
+    }
+    None
+}
+
+/// Returns the number of `pods` of `stage` if it cannot include a pod of each workload.
+fn too_few_pods(stage: &ReaderStage) -> Option<usize> {
+    let Some(IntOrString::Int(number)) = &stage.pods else {
+        return None;
+    };
+    let pods = usize::try_from(*number).ok()?;
+    (!stage.per_workload && pods < stage.workloads.len()).then_some(pods)
+}
+
+/// Rejects a workload that both `spec.rollout` and the rollout of a projection would restart.
+fn check_restarted_once(spec: &ConfigNamespaceSpec) -> Result<(), FieldError> {
+    let stages = spec.rollout.iter().flat_map(|rollout| &rollout.stages).enumerate();
+    for (position, stage) in stages.filter(|(_, stage)| stage.restart) {
+        for (index, projection) in spec.projections.iter().enumerate() {
+            let others = projection.rollout.iter().flat_map(|rollout| &rollout.stages);
+            let mut restarted = others.flat_map(|other| &other.workloads);
+            if let Some(workload) = restarted.find(|workload| stage.workloads.contains(workload)) {
+                let field = format!("spec.rollout.stages[{position}].workloads");
+                let detail =
+                    format!("spec.projections[{index}].rollout also restarts {workload}; list it in only one of them");
+                return Err(FieldError::new(&field, detail));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Checks that a stage with `restart` or `perWorkload` selects pods.
+fn check_pod_options(field: &str, stage: &ReaderStage) -> Result<(), FieldError> {
+    let member = match (stage.restart, stage.per_workload) {
+        (true, _) => "restart",
+        (false, true) => "perWorkload",
+        (false, false) => return Ok(()),
+    };
+    let detail = if !stage.readers.is_empty() || !stage.namespaces.is_empty() {
+        "it applies to pods; move readers and namespaces to a stage of their own"
+    } else if stage.workloads.is_empty() {
+        "it applies to the pods of workloads; name some"
+    } else {
+        return Ok(());
+    };
+    Err(FieldError::new(&format!("{field}.{member}"), detail))
 }
 
 fn check_selection(field: &str, stage: &ReaderStage, is_last: bool) -> Result<(), FieldError> {
@@ -152,6 +221,16 @@ mod tests {
             (json!({"namespaces": ["/teams"]}), ".namespaces[0]"),
             (json!({"namespaces": ["/teams-b/a"]}), ".namespaces[0]"),
             (json!({"readers": ["key:a"], "acceptChecks": true}), ".acceptChecks"),
+            (json!({"restart": true}), ".restart"),
+            (json!({"perWorkload": true}), ".perWorkload"),
+            (
+                json!({"workloads": api, "restart": true, "readers": ["key:a"]}),
+                ".restart",
+            ),
+            (
+                json!({"workloads": api, "perWorkload": true, "namespaces": ["/teams/a"]}),
+                ".perWorkload",
+            ),
             (json!({}), ""),
         ] {
             let mut stage = stage;
@@ -173,5 +252,48 @@ mod tests {
             .pods
             .expect("a count");
         assert_eq!([0, 4, 10, 11].map(|total| count.of(total)), [0, 1, 1, 2]);
+    }
+
+    /// Returns a spec with one stage for a workload of each kind.
+    fn spec(pods: i32, restart: bool, per_workload: bool) -> ConfigNamespaceSpec {
+        let workloads = ["Deployment", "StatefulSet", "DaemonSet"].map(|kind| json!({"kind": kind, "name": "api"}));
+        let stage = json!({"name": "canary", "workloads": workloads, "pods": pods, "restart": restart,
+            "perWorkload": per_workload});
+        let spec = json!({"clusterRef": {"name": "demo"}, "path": "/a", "rollout": {"stages": [stage]}});
+        serde_json::from_value(spec).expect("a spec")
+    }
+
+    #[test]
+    fn workload_is_restarted_by_only_one_rollout() {
+        let stage = json!({"name": "main", "workloads": [{"kind": "Deployment", "name": "api"}]});
+        for (restart, field) in [(false, None), (true, Some("spec.rollout.stages[0].workloads"))] {
+            let mut spec = spec(1, restart, false);
+            let projections = json!([{"configMapName": "api", "format": "keys", "rollout": {"stages": [stage]}}]);
+            spec.projections = serde_json::from_value(projections).expect("projections");
+            assert_eq!(safeguards(&spec).err().map(|error| error.field).as_deref(), field);
+        }
+    }
+
+    #[test]
+    fn workload_without_a_canary_warns() {
+        let rollout = |pods, per_workload| spec(pods, false, per_workload).rollout.expect("a rollout");
+        assert_eq!(untried_warning(&rollout(3, false)), None);
+        assert_eq!(untried_warning(&rollout(1, true)), None);
+        let mut short = rollout(2, false);
+        assert!(untried_warning(&short).expect("a warning").contains("perWorkload"));
+        short.stages.extend(rollout(1, true).stages);
+        assert_eq!(untried_warning(&short), None);
+    }
+
+    #[test]
+    fn stamp_binds_restart_and_per_workload_only_if_set() {
+        let specs = [spec(1, false, false), spec(1, true, false), spec(1, false, true)];
+        let stamped = json!(safeguards(&specs[0]).expect("it is valid")).to_string();
+        assert!(
+            !stamped.contains("restart") && !stamped.contains("perWorkload"),
+            "{stamped}"
+        );
+        let digests = specs.map(|spec| crate::governance_digest(&spec).expect("it is valid"));
+        assert_eq!(BTreeSet::from(digests).len(), 3);
     }
 }

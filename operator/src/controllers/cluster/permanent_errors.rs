@@ -42,7 +42,11 @@ pub(super) fn stall_cause(error: &Error, cluster: &ConfmanCluster, operator_name
             );
             Some(Reason::DamagedSecret.with(message))
         }
-        Error::Node { .. } | Error::Unsigned { .. } | Error::Randomness | Error::Incomplete(_) => None,
+        Error::Node { .. }
+        | Error::Unsigned { .. }
+        | Error::Randomness
+        | Error::RolloutMoved
+        | Error::Incomplete(_) => None,
     }
 }
 

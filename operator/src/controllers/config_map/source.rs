@@ -1,5 +1,7 @@
 //! Fetches the source of a projection from the cluster: its rendered files, and its config namespace.
 
+use std::collections::BTreeSet;
+
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::ids::NamespacePath;
 use confman_api::internal::ConfigNamespace as Declared;
@@ -41,18 +43,38 @@ pub(in crate::controllers) async fn fetch_files_without(
     indexes: &[u64],
     client: &OperatorClient,
 ) -> Result<Result<Projection, Cause>, Error> {
-    let Ok(namespace) = translate::namespace_path(&object.spec) else {
-        return Err(Error::Incomplete("valid path"));
-    };
-    let query = ProjectionQuery {
-        namespace,
+    let query = build_query(object, projection)?;
+    to_files(projection, client.get_projection_without(&query, indexes).await)
+}
+
+/// Like `fetch_files`, for a stage that gets the last good values and the `changes` at these log indexes. Fails with
+/// [`Error::RolloutMoved`] if the ledger is no longer at `rollout_revision`.
+pub(in crate::controllers) async fn fetch_stage_files(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    rollout_revision: u64,
+    changes: &BTreeSet<u64>,
+    client: &OperatorClient,
+) -> Result<Result<Projection, Cause>, Error> {
+    let query = build_query(object, projection)?;
+    let response = client.get_stage_projection(&query, rollout_revision, changes).await;
+    to_files(projection, response.transpose().ok_or(Error::RolloutMoved)?)
+}
+
+fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<ProjectionQuery, Error> {
+    Ok(ProjectionQuery {
+        namespace: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
         format: translate::projection::projection_format(projection),
         effective: projection.effective.unwrap_or(false),
-    };
-    match client.get_projection_without(&query, indexes).await {
+    })
+}
+
+/// Applies the `fileName` of `projection` to a node's `response`, or classifies its error.
+fn to_files(projection: &Spec, response: Result<Projection, ClientError>) -> Result<Result<Projection, Cause>, Error> {
+    match response {
         Ok(mut files) => {
             if let Some(name) = &projection.file_name
-                && query.format != ProjectionFormat::Keys
+                && translate::projection::projection_format(projection) != ProjectionFormat::Keys
             {
                 files.data = files.data.into_values().map(|text| (name.clone(), text)).collect();
             }

@@ -3,16 +3,19 @@
 use std::collections::BTreeSet;
 
 use confman_api::ids::NamespacePath;
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, StageStatus};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 
+use super::legacy;
 use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report};
 use crate::names::ClusterNames;
-use crate::rollout_phase::{has_rollouts, last_good_revision};
+use crate::rollout_phase::{covers_all, has_rollouts, is_returning, ledger_progress, legacy_rollouts};
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::conditions::DeliveryReason;
 
 /// The most descendants that a message names.
 const MAX_NAMED: usize = 5;
+/// Opens the part of a message that is about a descendant.
+pub(super) const BELOW_PREFIX: &str = "below, in";
 
 /// A descendant that monitors inherited changes.
 pub(crate) struct Descendant {
@@ -45,16 +48,22 @@ pub(super) fn descendants_with_rollouts(ancestor: &ConfigNamespace, stores: &Sto
         .namespaces
         .state_filter(|it| it.status.as_ref().is_some_and(has_rollouts) && is_below(it, ancestor));
     let descendants = found.iter().filter_map(|object| {
-        let mut status = object.status.clone()?;
-        status.projections.retain(|it| it.effective == Some(true));
-        let effective: Vec<_> = status.projections.iter().map(|it| it.config_map_name.clone()).collect();
-        status.rollouts.retain(|it| effective.contains(&it.config_map_name));
+        let status = inheriting_part(object.status.clone()?)?;
         let path = NamespacePath::parse(&object.spec.path).ok()?;
-        (status.watch_progress.is_some() || has_rollouts(&status)).then_some(Descendant { path, status })
+        Some(Descendant { path, status })
     });
     let mut descendants: Vec<_> = descendants.collect();
     descendants.sort_by(|one, other| one.path.cmp(&other.path));
     descendants
+}
+
+/// Removes the projections that leave inherited values out; `None` if nothing is left that monitors those values.
+pub(super) fn inheriting_part(mut status: ConfigNamespaceStatus) -> Option<ConfigNamespaceStatus> {
+    status.projections.retain(|it| it.effective == Some(true));
+    let effective: Vec<_> = status.projections.iter().map(|it| it.config_map_name.clone()).collect();
+    status.rollouts.retain(|it| effective.contains(&it.config_map_name));
+    let has_own_progress = status.watch_progress.is_some() && !covers_all(&status);
+    (has_own_progress || has_rollouts(&status)).then_some(status)
 }
 
 pub(crate) fn is_below(object: &ConfigNamespace, ancestor: &ConfigNamespace) -> bool {
@@ -65,18 +74,10 @@ pub(crate) fn is_below(object: &ConfigNamespace, ancestor: &ConfigNamespace) -> 
 
 /// Returns the log indexes of the changes that `status` shows as unfinished or failed.
 pub(crate) fn unfinished_revisions(status: &ConfigNamespaceStatus) -> BTreeSet<i64> {
-    let unfinished = |rollout: &RolloutStatus| {
-        let running = rollout
-            .changes
-            .iter()
-            .copied()
-            .filter(|it| *it > last_good_revision(rollout));
-        running
-            .chain(rollout.deferred.iter().copied())
-            .chain(rollout.failed.iter().map(|it| it.revision))
-            .collect::<Vec<_>>()
-    };
-    let mut revisions: BTreeSet<_> = status.rollouts.iter().flat_map(unfinished).collect();
+    let mut revisions: BTreeSet<_> = legacy_rollouts(status)
+        .iter()
+        .flat_map(legacy::unfinished_revisions)
+        .collect();
     if let Some(watch) = &status.watch_progress {
         revisions.extend(watch.failed.iter().filter(|_| watch.failure.is_some()));
         revisions.extend(watch.rollout.iter().flat_map(|it| &it.changes).map(|it| it.revision));
@@ -85,11 +86,25 @@ pub(crate) fn unfinished_revisions(status: &ConfigNamespaceStatus) -> BTreeSet<i
 }
 
 impl Descendant {
+    /// Whether pods may still have the change at `revision`, which was undone at `undo`.
+    fn is_behind(&self, revision: i64, undo: i64) -> bool {
+        let ledger = ledger_progress(&self.status).filter(|rollout| rollout.covers_all);
+        let Some((watch, rollout)) = self.status.watch_progress.as_ref().zip(ledger) else {
+            let mut rollouts = self.status.rollouts.iter();
+            return rollouts.any(|rollout| legacy::is_behind(rollout, revision, undo));
+        };
+        if undo <= watch.revision {
+            return watch.workloads.iter().any(is_returning);
+        }
+        let has_change = rollout.latest.contains(&revision) || unfinished_revisions(&self.status).contains(&revision);
+        has_change && watch.workloads.iter().any(|workload| workload.restart.is_some())
+    }
+
     /// Reports on the change at `revision`, which must alter this namespace's values.
     pub(crate) fn report(&self, revision: i64) -> Option<InheritedReport> {
         let origin = ValueOrigin::Own;
         let report = change_report(&self.status, PublishedChange { revision, origin })?;
-        let failed = self.status.rollouts.iter().flat_map(|it| &it.failed);
+        let failed = legacy_rollouts(&self.status).iter().flat_map(|it| &it.failed);
         let watch = self.status.watch_progress.iter();
         let watch = watch.filter(|it| it.change_blamed && it.failed.contains(&revision));
         let failed = failed.filter(|it| it.revision == revision).map(|it| it.failed_pods);
@@ -117,17 +132,9 @@ pub(super) fn wait_for_undo(
     descendants: &[Descendant],
     (revision, undo): (i64, i64),
 ) -> DeliveryReport {
-    let is_behind = |rollout: &RolloutStatus| {
-        let has_change =
-            |stage: &StageStatus| (revision..undo).contains(&stage.revision) && stage.digest != rollout.digest;
-        let is_restoring = |stage: &StageStatus| has_change(stage) || stage.restart.is_some();
-        let has_not_seen = rollout.changes.contains(&revision) && rollout.revision < undo;
-        has_not_seen
-            || (last_good_revision(rollout) < undo
-                && undo <= rollout.revision
-                && rollout.stages.iter().any(is_restoring))
-    };
-    let behind = descendants.iter().find(|it| it.status.rollouts.iter().any(is_behind));
+    let behind = descendants
+        .iter()
+        .find(|descendant| descendant.is_behind(revision, undo));
     match behind.filter(|_| own.reason == DeliveryReason::Undone) {
         Some(Descendant { path, .. }) => {
             let message = format!("{}. Not all pods in {path} have the earlier values yet", own.message);
@@ -155,7 +162,7 @@ pub(super) fn add_descendants(
     let named = below
         .iter()
         .take(MAX_NAMED)
-        .map(|it| format!("below, in {}: {}", it.path, it.message));
+        .map(|it| format!("{BELOW_PREFIX} {}: {}", it.path, it.message));
     let more = below
         .len()
         .checked_sub(MAX_NAMED + 1)

@@ -16,7 +16,9 @@ use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report,
 use super::{processed_revision, report_from_status};
 use crate::error::with_causes;
 use crate::reason::{Cause, Reason};
-use crate::rollout_phase::{has_rollouts, last_good_revision, saturating_i64};
+use crate::rollout_phase::{
+    covers_all, has_rollouts, last_good_revision, ledger_progress, legacy_rollouts, saturating_i64,
+};
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::conditions::{self, DeliveryReason};
@@ -159,7 +161,8 @@ fn judge_rollouts(found: &[Condition], reports: Vec<DeliveryReport>) -> Verdict 
 /// Returns the log index of the oldest change that is unfinished, has failed, or was delivered last.
 fn oldest_relevant_revision(status: &ConfigNamespaceStatus) -> Option<i64> {
     let mut revisions = unfinished_revisions(status);
-    for rollout in &status.rollouts {
+    revisions.extend(ledger_progress(status).into_iter().flat_map(|rollout| &rollout.latest));
+    for rollout in legacy_rollouts(status) {
         revisions.extend(&rollout.changes);
         revisions.insert(last_good_revision(rollout));
     }
@@ -169,6 +172,9 @@ fn oldest_relevant_revision(status: &ConfigNamespaceStatus) -> Option<i64> {
 
 /// Whether every rollout and watch that is in effect has recorded its progress.
 fn has_begun(status: &ConfigNamespaceStatus) -> bool {
+    if covers_all(status) {
+        return true;
+    }
     let has_progress = |name: &str| status.rollouts.iter().any(|it| it.config_map_name == name);
     let mut staged = status.projections.iter().filter(|it| it.rollout.is_some());
     staged.all(|it| has_progress(&it.config_map_name))

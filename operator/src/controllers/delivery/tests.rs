@@ -1,8 +1,10 @@
 //! Tests of the delivery that requests and `ConfigSet`s report for a given rollout progress.
 
+mod ledger;
+
 use std::collections::BTreeMap;
 
-use confman_crds::DELIVERED;
+use confman_crds::{DELIVERED, RolloutStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use serde_json::{Value, json};
 use strum::VariantArray as _;

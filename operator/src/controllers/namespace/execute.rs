@@ -3,7 +3,7 @@
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::Outcome;
 use confman_api::namespace::OmittedFields;
-use confman_crds::{ConfigNamespaceSpec, Workflow};
+use confman_crds::{ConfigNamespaceSpec, ReaderStage, Workflow};
 
 use super::model::{DeclareResult, Observed, Plan};
 use crate::error::Error;
@@ -27,7 +27,10 @@ pub(super) async fn execute(
         let what = "omitting spec.workflow.minApprovers or requireApproval";
         (it.min_cluster_version(), what)
     });
-    if let Some((version, field)) = omission.or_else(|| required_cluster_version(&observed.object.spec))
+    let requirements = required_cluster_version(&observed.object.spec)
+        .into_iter()
+        .chain(omission);
+    if let Some((version, field)) = requirements.max_by_key(|(version, _)| *version)
         && let Err(cause) = connect::check_version(observed.cluster_version, version, field)
     {
         return Ok(DeclareResult::Rejected(cause));
@@ -74,7 +77,15 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
     let has_values_path = workflow_has(|it| it.pull_requests.as_ref().is_some_and(|it| it.values_path.is_some()));
     let has_all_copies = spec.history_retention.as_ref().is_some_and(|it| it.all_copies);
+    let stage_has =
+        |is_set: fn(&ReaderStage) -> bool| spec.rollout.iter().flat_map(|rollout| &rollout.stages).any(is_set);
     let newest_first = [
+        (5, "spec.rollout.stages[].restart", stage_has(|stage| stage.restart)),
+        (
+            5,
+            "spec.rollout.stages[].perWorkload",
+            stage_has(|stage| stage.per_workload),
+        ),
         (4, "spec.historyRetention.allCopies", has_all_copies),
         (4, "spec.workflow.pullRequests.valuesPath", has_values_path),
         (4, "spec.rollout", spec.rollout.is_some()),
@@ -113,7 +124,11 @@ mod tests {
         let source = json!({"forge": "git", "repository": "a/b", "repositoryId": 1, "branch": "main", "files": ["a"]});
         let mut helm = source.clone();
         helm["valuesPath"] = json!("config");
+        let api = json!([{"kind": "Deployment", "name": "api"}]);
+        let staged = |flag: &str| json!({"rollout": {"stages": [{"name": "canary", "workloads": api, flag: true}]}});
         for (mut spec, field) in [
+            (staged("restart"), Some("spec.rollout.stages[].restart")),
+            (staged("perWorkload"), Some("spec.rollout.stages[].perWorkload")),
             (
                 json!({"workflow": {"pullRequests": helm}}),
                 Some("spec.workflow.pullRequests.valuesPath"),

@@ -1,12 +1,13 @@
-//! Keeps a namespace's projected `ConfigMap`s equal to the published values. Projections with a rollout are only
-//! reported on here; the rollout controller writes their `ConfigMap`s.
+//! Keeps a namespace's projected `ConfigMap`s equal to the published values. The rollout controller writes those of a
+//! projection with a rollout, and all of them if a stage of `spec.rollout` has `restart`; they are only reported on here.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
-use confman_crds::{ConfigNamespace, Projection as Spec, RolloutStatus};
+use confman_api::safeguards::Safeguards;
+use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate::rollout::resolve_stages;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
@@ -14,6 +15,7 @@ use kube::runtime::reflector::ObjectRef;
 use crate::controllers::config_map::{self, is_snapshot_name, source, sync};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
+use crate::rollout_phase::legacy_rollouts;
 use crate::runtime::caches::projections::{ActiveProjections, SyncedConfigMaps};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
@@ -35,7 +37,7 @@ pub(super) async fn sync_projections(
     // A rollout that awaits approval can take effect at any time, which only a reconcile checks for.
     let latest = context.stores().namespaces.get(&ObjectRef::from_obj(object));
     let is_unstaged = |projection: &&Spec| {
-        projection.rollout.is_none() && !has_stage(latest.as_deref().unwrap_or(object), &projection.config_map_name)
+        !is_staged(object, projection) && !has_stage(latest.as_deref().unwrap_or(object), &projection.config_map_name)
     };
     let active = ActiveProjections {
         cluster_id: cluster_id.to_owned(),
@@ -72,11 +74,17 @@ pub(super) async fn sync_accepted_projections(
         context.projections.active.forget(&object.uid().unwrap_or_default());
         return Ok(None);
     }
+    sync_projections(&with_accepted_spec(object), cluster_id, client, context).await
+}
+
+/// Returns `object` with the last accepted settings that concern its projections.
+fn with_accepted_spec(object: &ConfigNamespace) -> Box<ConfigNamespace> {
     let mut accepted_object = Box::new(object.clone());
     accepted_object.spec.projections = accepted_projections(object).to_vec();
+    accepted_object.spec.rollout = object.status.as_ref().and_then(|status| status.rollout.clone());
     // A rejected spec's `deletionPolicy` must not cause the `ConfigMap`s to be deleted with the object.
     accepted_object.spec.deletion_policy = None;
-    sync_projections(&accepted_object, cluster_id, client, context).await
+    accepted_object
 }
 
 fn accepted_projections(object: &ConfigNamespace) -> &[Spec] {
@@ -105,19 +113,22 @@ async fn write_projections(
             }
         };
         secret_key_count = secret_key_count.max(files.withheld);
-        let problem = if stages.is_empty() {
-            if has_new_rollout(object, name, client, context).await? {
-                starting_rollout = starting_rollout.or(Some(name));
-                continue;
-            }
-            sync::sync_config_map(object, name, &files, synced, context).await?
-        } else {
+        let problem = if is_staged(object, projection) {
             let mut rollouts = object.status.iter().flat_map(|status| &status.rollouts);
             let rollout = rollouts.find(|rollout| rollout.config_map_name == *name);
             starting_rollout = starting_rollout.or(rollout.is_none().then_some(name));
-            rollout.and_then(rollout_problem)
+            let stored = rollout.and_then(|rollout| rollout.problem.as_ref());
+            stored.map(|problem| Cause::from_code(&problem.reason, &problem.message))
+        } else if has_new_rollout(object, name, client, context).await? {
+            starting_rollout = starting_rollout.or(Some(name));
+            continue;
+        } else {
+            sync::sync_config_map(object, name, &files, synced, context).await?
         };
         problems.extend(problem.or_else(|| omitted_keys_problem(name, &files.omitted)));
+    }
+    if projections.iter().any(|projection| is_staged(object, projection)) {
+        problems.extend(restart_denial(object));
     }
     if !is_fully_projected(object) {
         let with_rollout = || projections.iter().filter(|projection| projection.rollout.is_some());
@@ -140,11 +151,28 @@ async fn write_projections(
     })
 }
 
+fn has_restart_stage(object: &ConfigNamespace) -> bool {
+    let mut stages = object.spec.rollout.iter().flat_map(|rollout| &rollout.stages);
+    stages.any(|stage| stage.restart)
+}
+
+/// Whether the rollout controller writes `projection` under the spec of `object`.
+fn is_staged(object: &ConfigNamespace, projection: &Spec) -> bool {
+    projection.rollout.is_some() || has_restart_stage(object)
+}
+
 /// Whether a stage of a rollout in the spec of `object` writes the `ConfigMap` `name`.
 fn has_stage(object: &ConfigNamespace, name: &str) -> bool {
     let projections = object.spec.projections.iter().enumerate();
     let mut stages = projections.flat_map(|(index, projection)| resolve_stages(index, projection).unwrap_or_default());
-    stages.any(|stage| stage.config_map == name)
+    has_restart_stage(object) || stages.any(|stage| stage.config_map == name)
+}
+
+/// Like `has_stage`, for the settings that the nodes have accepted.
+fn has_accepted_stage(safeguards: &Safeguards, name: &str) -> bool {
+    let mut reader_stages = safeguards.rollout.iter().flat_map(|rollout| &rollout.stages);
+    let mut stages = safeguards.rollouts.values().flat_map(|rollout| &rollout.stages);
+    reader_stages.any(|stage| stage.restart) || stages.any(|stage| stage.config_map == name)
 }
 
 /// Whether a rollout of the `ConfigMap` `name` was added to the spec, or approved, since this reconcile began. Call this
@@ -168,11 +196,7 @@ async fn has_new_rollout(
     // rejected spec must not keep `name` from being updated.
     let path = confman_translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
     let declared = source::fetch_namespace(object, &path, client).await?;
-    Ok(declared.is_some_and(|declared| {
-        let safeguards = declared.settings.safeguards();
-        let mut stages = safeguards.rollouts.values().flat_map(|rollout| &rollout.stages);
-        stages.any(|stage| stage.config_map == name)
-    }))
+    Ok(declared.is_some_and(|declared| has_accepted_stage(&declared.settings.safeguards(), name)))
 }
 
 /// Whether it is worth listing the `ConfigMap`s, which for many new objects would take quadratic time. After an edit of
@@ -188,12 +212,17 @@ fn may_have_unused(
         || owned.is_none_or(|owned| owned.iter().chain(synced.keys()).any(|name| is_unused(name)))
 }
 
-/// Returns the problem that keeps `rollout` from writing its `ConfigMap`s or restarting a workload, if there is one.
-fn rollout_problem(rollout: &RolloutStatus) -> Option<Cause> {
-    let mut workloads = rollout.stages.iter().flat_map(|stage| &stage.workloads);
-    let denied = workloads.find_map(|workload| Some(Reason::RestartDenied.with(workload.denial.clone()?)));
-    let stored = rollout.problem.as_ref();
-    stored.map(|it| Cause::from_code(&it.reason, &it.message)).or(denied)
+/// Returns why the API server denies the restart of a workload that uses a projection, if it does.
+fn restart_denial(object: &ConfigNamespace) -> Option<Cause> {
+    let status = object.status.as_ref()?;
+    let workloads = status.watch_progress.iter().flat_map(|progress| &progress.workloads);
+    let projected = workloads.filter(|workload| {
+        let restart = workload.restart.as_ref();
+        restart.is_some_and(|restart| !restart.config_maps.is_empty())
+    });
+    let legacy_stages = legacy_rollouts(status).iter().flat_map(|rollout| &rollout.stages);
+    let mut all = projected.chain(legacy_stages.flat_map(|stage| &stage.workloads));
+    all.find_map(|workload| Some(Reason::RestartDenied.with(workload.denial.clone()?)))
 }
 
 /// Reports the keys that could not be rendered into the `ConfigMap` `name`, with the cause for the first few.
@@ -251,5 +280,26 @@ mod tests {
             is_fully_projected(&serde_json::from_value(object).expect("a namespace"))
         };
         assert_eq!((projected(1), projected(2)), (false, true));
+    }
+
+    #[test]
+    fn accepted_restart_stage_decides_who_writes_a_projection() {
+        let workloads = json!([{"kind": "Deployment", "name": "shop"}]);
+        let rollout =
+            |restart: bool| json!({"stages": [{"name": "canary", "workloads": workloads, "restart": restart}]});
+        let projections = json!([{"configMapName": "shop", "format": "keys"}]);
+        for (accepted, pending) in [(true, false), (false, true)] {
+            let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/a", "projections": projections, "rollout": rollout(pending)},
+                "status": {"projections": projections, "rollout": rollout(accepted)}});
+            let object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+            assert_eq!(
+                is_staged(&with_accepted_spec(&object), &object.spec.projections[0]),
+                accepted
+            );
+            assert_eq!(has_stage(&object, "shop"), pending);
+            let approved = confman_translate::reader_rollout::safeguards(&object.spec).expect("it is valid");
+            assert_eq!(has_accepted_stage(&approved, "shop"), pending);
+        }
     }
 }

@@ -14,6 +14,7 @@ use super::sync::{CONDITIONS_KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_
 use crate::controllers::governance::{approve_command, with_restamp_hint};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
+use crate::rollout_phase::describe_missing;
 use crate::runtime::conditions::{self, ConditionSpec};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
@@ -28,9 +29,13 @@ pub(super) fn compute_status(
 ) -> Option<ConfigNamespaceStatus> {
     let old = observed.object.status.clone().unwrap_or_default();
     let path = &observed.object.spec.path;
+    // Argo CD and Flux must go on with a first install, so a missing workload stalls only once it blocks the rollout.
+    let missing = describe_missing(&old)
+        .map(|text| format!("; {text}"))
+        .unwrap_or_default();
     let ready_conditions = |revision: u64| {
         Reason::Declared
-            .with(format!("{path} is as declared since revision {revision}"))
+            .with(format!("{path} is as declared since revision {revision}{missing}"))
             .ready()
     };
     let mut next = ConfigNamespaceStatus {
@@ -211,6 +216,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::controllers::delivery::namespace_report;
     use crate::controllers::namespace::model::SchemaText;
     use crate::controllers::namespace::webhook::WEBHOOKS_READY;
 
@@ -246,5 +252,41 @@ mod tests {
         let refused = DeclareResult::Rejected(Reason::InvalidStamp.with("the stamp is of another spec"));
         assert_eq!(after(&refused), before);
         assert_eq!(after(&DeclareResult::Declared(7)), [], "it has none any more");
+    }
+
+    #[test]
+    fn ready_names_a_missing_workload() {
+        let time = "2026-01-02T03:04:05.000Z";
+        let declared = json!({"path": "/a", "claim": null, "governanceStamp": null, "revision": 3,
+            "settings": {"governance": confman_api::namespace::Governance::inherited()},
+            "createdAt": time, "createdBy": "user:eve", "updatedAt": time, "updatedBy": "user:eve"});
+        let plan = Plan::UpToDate(serde_json::from_value(declared).expect("a namespace"));
+        for (blocks, expected) in [(false, "True Declared"), (true, "False RolloutBlocked")] {
+            let rollout = json!({"revision": 3, "attempt": 0, "failedAttempt": 0, "coversAll": true,
+                "missing": ["Deployment shop"], "missingBlocks": blocks});
+            let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/a"},
+                "status": {"watchProgress": {"clusterId": "one", "firstRevision": 3, "revision": 3,
+                    "deliveredRevision": 3, "suspectsAfter": 0, "rollout": rollout}}});
+            let observed = Observed {
+                object: serde_json::from_value(object).expect("a namespace"),
+                view: ClusterView::Namespaces(Vec::new(), "one".to_owned()),
+                schema: SchemaText::Missing,
+                cluster_version: 5,
+                offer: None,
+            };
+            let report = observed.object.status.as_ref().and_then(namespace_report);
+            let synced = SyncResult {
+                live: Some(NamespaceStatus::default()),
+                delivered: Some(report.expect("a report").condition()),
+                ..SyncResult::default()
+            };
+            let status = compute_status(&observed, &plan, &DeclareResult::NotSent, &synced, &conditions::now());
+            let all = status.expect("a status").conditions;
+            let ready = all.iter().find(|found| found.type_ == "Ready").expect("it is set");
+            assert_eq!(format!("{} {}", ready.status, ready.reason), expected);
+            assert!(ready.message.contains("Deployment shop does not exist"), "{ready:?}");
+            assert_eq!(conditions::is_true(&all, "Stalled"), blocks);
+        }
     }
 }

@@ -9,6 +9,7 @@ use confman_translate::pull_requests;
 use confman_translate::terms::UNDONE;
 
 use super::status::NOT_LIVE_MESSAGE;
+use crate::controllers::delivery::EXPIRED_IN_QUEUE_MESSAGE;
 use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
@@ -22,7 +23,7 @@ pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus)
     pulls
         .map(pull_request_event)
         .chain(steps.map(|step| step_event(step, new)))
-        .chain(undo.map(undo_event))
+        .chain(undo.map(|undo| undo_event(undo, new)))
         .chain(rejected.map(rejected_review_event))
         .collect()
 }
@@ -93,8 +94,12 @@ fn pull_request_event(pull: &PullRequestStatus) -> EventSpec {
     )
 }
 
-fn undo_event(Undone { by, time: _, comment }: &Undone) -> EventSpec {
+fn undo_event(Undone { by, time: _, comment }: &Undone, status: &PublishRequestStatus) -> EventSpec {
     if *by == Principal::nodes().to_string() {
+        let mut reported = status.conditions.iter();
+        if reported.any(|found| found.message.contains(EXPIRED_IN_QUEUE_MESSAGE)) {
+            return EventSpec::warning("Expired", "Expire".to_owned(), EXPIRED_IN_QUEUE_MESSAGE.to_owned());
+        }
         return EventSpec::normal("Expired", "Expire".to_owned(), comment.clone().unwrap_or_default());
     }
     let why = comment.as_ref().map(|comment| format!(": {comment}"));
@@ -107,4 +112,26 @@ fn rejected_review_event(refused: &RefusedReview) -> EventSpec {
     let action = format!("{decision} by {reviewer}: {}", refused.reason);
     let note = format!("{decision} by {reviewer} was refused: {}", refused.message);
     EventSpec::warning("ReviewRefused", action, note)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn expiry_in_the_queue_warns_once() {
+        for (message, is_warning) in [(EXPIRED_IN_QUEUE_MESSAGE, true), ("expired", false)] {
+            let time = "2026-01-01T00:00:00Z";
+            let delivered = json!({"type": "Delivered", "status": "False", "reason": "Undone", "message": message,
+                "lastTransitionTime": time});
+            let undone = json!({"by": Principal::nodes().to_string(), "time": time});
+            let status =
+                serde_json::from_value(json!({"undone": undone, "conditions": [delivered]})).expect("a status");
+            let events = new_events(&PublishRequestStatus::default(), &status);
+            assert_eq!(events[0].is_warning, is_warning);
+            assert!(new_events(&status, &status).is_empty());
+        }
+    }
 }

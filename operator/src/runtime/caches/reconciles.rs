@@ -79,6 +79,7 @@ fn redact_error(error: &Error) -> String {
         | Error::Certificate(_)
         | Error::Unsigned { .. }
         | Error::Randomness
+        | Error::RolloutMoved
         | Error::Incomplete(_) => return error.to_string(),
     };
     let response = response.map_or_else(|| "no answer".to_owned(), |status| format!("answer {status}"));

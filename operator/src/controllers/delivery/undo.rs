@@ -1,0 +1,61 @@
+//! Reports on a change that was undone or has expired.
+
+use std::ops::Range;
+
+use confman_crds::{ConfigNamespaceStatus, Delivery, DeliveryState};
+
+use super::below::BELOW_PREFIX;
+use super::legacy;
+use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, return_report};
+use crate::rollout_phase::is_only_watched;
+use crate::runtime::conditions::DeliveryReason;
+
+pub(crate) const EXPIRED_IN_QUEUE_MESSAGE: &str = "it expired while it was still queued, so the rollout never \
+    delivered it. Submit it again, as urgent or with a longer expiresAfter";
+
+/// Reports the undo of a change, which was `live` from its publish until the undo. It is `Undone` only once the
+/// rollouts in `status` give pods the earlier values.
+pub(super) fn undo_report(
+    message: String,
+    live: &Range<i64>,
+    status: Option<&ConfigNamespaceStatus>,
+) -> DeliveryReport {
+    let revision = live.end;
+    // A watch holds nothing back.
+    let status = status.filter(|status| !is_only_watched(status));
+    let report = status.and_then(|status| {
+        let staged = legacy::without_returned(status, live);
+        let origin = ValueOrigin::Own;
+        change_report(&staged, PublishedChange { revision, origin })
+    });
+    let is_pending = |it: &DeliveryReport| {
+        it.reason.needs_attention() || (it.reason.is_in_progress() && it.reason != DeliveryReason::Baking)
+    };
+    match report.filter(is_pending).or_else(|| status.and_then(return_report)) {
+        Some(report) => DeliveryReport {
+            message: format!(
+                "{message}. Not all pods have the earlier values yet: {}",
+                report.message
+            ),
+            ..report
+        },
+        None => DeliveryReport::new(DeliveryReason::Undone, message),
+    }
+}
+
+/// Whether an expired change was still waiting for its rollout. The ledger forgets such a change, so only `stored`, the
+/// request's last report, can tell.
+pub(super) fn was_still_queued(stored: &DeliveryReport, status: Option<&ConfigNamespaceStatus>) -> bool {
+    if stored.message.starts_with("undone by ") {
+        return stored.message.contains(EXPIRED_IN_QUEUE_MESSAGE);
+    }
+    if status.is_none_or(is_only_watched) {
+        return false;
+    }
+    if stored.workloads.is_empty() {
+        return stored.reason == DeliveryReason::Queued && !stored.message.contains(BELOW_PREFIX);
+    }
+    let is_waiting = |workload: &Delivery| workload.state == DeliveryState::Waiting && workload.updated == 0;
+    matches!(stored.reason, DeliveryReason::Queued | DeliveryReason::RolloutBlocked)
+        && stored.workloads.iter().all(is_waiting)
+}

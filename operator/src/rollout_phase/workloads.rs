@@ -1,0 +1,38 @@
+//! Reads and describes the status of a rollout's workloads.
+
+use confman_crds::{DeliveryState, WorkloadStatus};
+
+/// Formats a workload as `Deployment shop (1/2)`, followed by its message.
+pub(crate) fn describe_workload(workload: &WorkloadStatus) -> String {
+    let why = workload.message.as_ref().map(|why| format!(": {why}"));
+    let (kind, name, updated, desired) = (workload.kind, &workload.name, workload.updated, workload.desired);
+    format!("{kind:?} {name} ({updated}/{desired}){}", why.unwrap_or_default())
+}
+
+pub(crate) fn describe_workloads_in_state(
+    workloads: &[WorkloadStatus],
+    state: DeliveryState,
+) -> impl Iterator<Item = String> {
+    workloads
+        .iter()
+        .filter(move |it| it.state == state)
+        .map(describe_workload)
+}
+
+/// Whether only `spec.watch` lists `workload`, so that it gets each change when that is published.
+pub(crate) fn is_watched(workload: &WorkloadStatus) -> bool {
+    workload.restart.is_none() && workload.stage.as_deref() == Some("watch")
+}
+
+/// Whether pods of `workload` still have a change that was withdrawn or undone.
+pub(crate) fn is_returning(workload: &WorkloadStatus) -> bool {
+    workload.restart.as_ref().is_some_and(|restart| restart.returning)
+}
+
+/// Whether pods of `workload` must still be replaced to get their values.
+pub(crate) fn is_restarting(workload: &WorkloadStatus) -> bool {
+    let Some(restart) = &workload.restart else { return false };
+    let has_old_pods =
+        restart.annotation.is_some() || !restart.evicting.is_empty() || workload.updated < workload.desired;
+    restart.returning || (workload.state == DeliveryState::RollingOut && has_old_pods)
+}
