@@ -70,7 +70,7 @@ pub(crate) enum Command {
     Edit(edit::Edit),
     /// Copy values from one namespace or context to another, as one request.
     Promote(promote::Promote),
-    /// Submit the spec of a `ConfigSet` again, after it was rejected or has drifted.
+    /// Submit an undone request again, or the spec of a `ConfigSet` that was rejected or has drifted.
     Resubmit(resubmit::Resubmit),
     /// Submit the next revision of a request, merged with what was published since. It keeps the conversation.
     Amend(amend::Amend),
@@ -135,7 +135,6 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
     match command {
         Command::Diff(args) => Box::pin(diff::run(&connection("`review REQUEST` or `history KEY`")?, &args)).await,
         Command::Edit(args) => Box::pin(edit::run(&connection("`export`, then `import`")?, &args)).await,
-        Command::Resubmit(args) => Box::pin(resubmit::run(&connection("`import`")?, &args)).await,
         Command::Rollback(args) => rollback::run(&connection("`history KEY`, then `submit`")?, &args).await,
         Command::Revert(args) => Box::pin(restore::revert(&connection("`undo` or `submit`")?, &args)).await,
         Command::Restore(args) => Box::pin(restore::restore(&connection("`history KEY`, then `submit`")?, &args)).await,
@@ -167,6 +166,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::EncryptionKeys(args) => Box::pin(encryption_keys::run(&options, &args)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,
         Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,
+        Command::Resubmit(args) => Box::pin(resubmit::run(&options, &args)).await,
         Command::Amend(args) => Box::pin(amend::run(&options, &args)).await,
         Command::Review(args) => Box::pin(review::run(&options, &args)).await,
         Command::Approve(args) => decide::run(&options, args.to_input(Decision::Approve)).await,

@@ -92,7 +92,8 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let doctor = "kubectl confman --context platform doctor";
     let healthy = [
         "have their Kubernetes roles",
-        "every workload of a rollout has opted in",
+        "Deployment web mounts ConfigMap shop-live",
+"no rollout that has lost its ConfigNamespace",
     ];
     // It fails only because the operator and admission run without pods here.
     assert_shows(&run(doctor), 1, &healthy);
@@ -105,13 +106,14 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let stalled = run(&format!(
         "echo '{object}' | kubectl {lead} create -f - && kubectl {lead} wait --for condition=Stalled confignamespace/tools && \
          kubectl --context admin annotate deployment web confman.io/rollout- && \
-         kubectl --context admin delete rolebinding confman-rollout && {doctor}"
+         kubectl --context admin delete rolebinding confman-rollout confman-evict && {doctor}"
     ));
     let fixes = [
         "patch confmancluster demo",
         "annotate confignamespace tools confman.io/governance-stamp=again",
         "--clusterrole=confman-edit --group=interns",
         "--clusterrole=confman-rollout --serviceaccount=confman-system:confman-operator",
+        "--clusterrole=confman-evict",
         "annotate deployment web confman.io/rollout=shop",
     ];
     assert_shows(&stalled, 1, &fixes);
@@ -188,6 +190,10 @@ async fn stateful_set_moves_and_a_team_admin_adds_a_reader() {
     let ca = get("confignamespace shop", "{.status.connection.caConfigMap}");
     assert_eq!(get("deployment web", "{..sources[*].configMap.name}"), ca);
     assert_shows(&run(&format!("{reader} --apply")), 0, &["nothing was changed"]);
+
+    // The deployer could add no canary. Appending its stage needs no approval.
+    assert_shows(&run(&format!("{reader} --soak 1m --apply")), 0, &["confignamespace/shop patched", "is onboarded"]);
+    assert_eq!(get("confignamespace shop", "{.status.rollout.stages[*].name}"), "canary canary-2");
 
     // The account has its role now, so the printed patch of a second workload is due.
     let printed = run(&format!(

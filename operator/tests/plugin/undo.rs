@@ -94,8 +94,15 @@ async fn one_user_undoes_change_within_undo_window() {
     assert_shows(&confirm(&format!("undo {name}")), 0, &["undone by user:ada"]);
     assert_contains(&sets.wait_reason("app", "Undone").await, "was undone by user:ada");
     let status = sets.must_get("app").await.status.expect("a status");
-    assert_eq!(status.request, Some(name));
+    assert_eq!(status.request.as_ref(), Some(&name));
     assert_eq!(status.drifted_keys, ["limit", "new"]);
+
+    // One command submits an undone request again, with or without a ConfigSet.
+    for undone in [&second, &name] {
+        assert_shows(&run(&format!("kubectl confman resubmit {undone}")), 0, &["0 of 1 approvals"]);
+    }
+    sets.wait_reason("app", "WaitingForReviews").await;
+    assert_shows(&run(&format!("kubectl confman resubmit {first}")), 3, &["was not undone"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -17,5 +17,7 @@ pub const CLUSTER_HOST_ROLE: &str = "confman-cluster-host";
 pub const PROJECTOR_ROLE: &str = "confman-projector";
 /// `ClusterRole` that the operator needs to restart workloads in rollouts.
 pub const ROLLOUT_ROLE: &str = "confman-rollout";
+/// `ClusterRole` that the operator needs to evict the canary pods of a stage with `restart`.
+pub const EVICT_ROLE: &str = "confman-evict";
 /// `ClusterRole` that the operator needs to read webhook Secrets.
 pub const SECRET_READER_ROLE: &str = "confman-secret-reader";

@@ -11,11 +11,12 @@ const LISTED_KEYS = 10;
 
 /** Says that applications have other values than those on the screen. `onlyKey` narrows it to one key's changes. */
 export function WithheldNotice({ namespace, onlyKey }: { namespace: string; onlyKey?: string }): ReactNode {
-  const withheld = useRollout(namespace).data?.changes.filter(
+  const { data: rollout } = useRollout(namespace);
+  const withheld = rollout?.changes.filter(
     ({ state, keys }) =>
       state !== "Baking" && (onlyKey === undefined || keys.includes(onlyKey) || keys.length >= LISTED_KEYS),
   );
-  if (!withheld?.length) return null;
+  if (!withheld?.length || rollout?.isWatch) return null;
   return (
     <Notice
       tone={withheld.some(({ state }) => state === "Failed") ? "warning" : "info"}

@@ -58,6 +58,26 @@ pub(crate) struct Amend {
     wait: WaitArgs,
 }
 
+impl Amend {
+    /// The arguments that submit request `name` again as it is.
+    pub(super) fn unedited(name: &str) -> Self {
+        Self {
+            name: name.to_owned(),
+            set: Vec::new(),
+            set_file: Vec::new(),
+            drop: Vec::new(),
+            no_edit: true,
+            overwrite: false,
+            reason: None,
+            terms: TermOptions::default(),
+            wait: WaitArgs {
+                wait: None,
+                timeout: None,
+            },
+        }
+    }
+}
+
 fn parse_pair(text: &str) -> Result<(ConfigKey, String), String> {
     let (key, value) = text.split_once('=').ok_or("it has no =")?;
     Ok((
@@ -124,7 +144,8 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
         let body = ChangeSetBody {
             changes: Some(to_bodies(&live, changes).await?),
             reason: args.reason.clone().or_else(|| request.reason.clone()),
-            amends: Some(id.clone()),
+            // A published request has no revisions, so an undone one begins anew.
+            amends: request.undone.is_none().then(|| id.clone()),
             ..ChangeSetBody::new(live.path.clone()).with_terms(args.terms.or(request.terms()))
         };
         let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);

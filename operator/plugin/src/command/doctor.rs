@@ -9,6 +9,7 @@ mod inheritance;
 mod install;
 mod namespace;
 mod rbac;
+mod rollouts;
 mod storage;
 mod tls;
 mod workloads;
@@ -35,7 +36,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, [identity, inheritance, storage, tls], namespace) = tokio::join!(
+    let (install, rbac, admission, [identity, inheritance, storage, tls, rollouts], namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
@@ -52,6 +53,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         ("Storage", storage),
         ("Namespace", namespace),
         ("TLS", tls),
+        ("Rollouts", rollouts),
     ]
     .map(|(name, checks)| Section { name, checks });
     let findings = sections.iter().flat_map(|section| &section.checks);
@@ -79,8 +81,8 @@ async fn check_admission(
     }
 }
 
-/// Returns the findings on identity, inheritance, storage and TLS, which share one login to the nodes.
-async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 4] {
+/// Returns the findings on identity, inheritance, storage, TLS and rollouts, which share one login to the nodes.
+async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 5] {
     let Some(cluster) = cluster else {
         return std::array::from_fn(|_| skipped_without_cluster());
     };
@@ -90,6 +92,7 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
         inheritance::check(nodes.as_ref().ok()).await,
         storage::check(nodes.as_ref().ok()).await,
         vec![tls::check(nodes.as_ref().ok(), cluster).await],
+        Box::pin(rollouts::check(nodes.as_ref().ok())).await,
     ]
 }
 

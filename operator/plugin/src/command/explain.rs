@@ -81,7 +81,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
         ),
         (Some(Published), Some(undone)) => (
             format!("{name} was published, and {undone}."),
-            "Change what was wrong and submit it again.".to_owned(),
+            advise_after_undo(&name, &status),
         ),
         (Some(Published), None) => {
             let until = status.undo_until.as_ref().filter(|_| is_undoable(object));
@@ -128,6 +128,15 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
         why,
         facts: history_lines(&status),
         next,
+    }
+}
+
+fn advise_after_undo(name: &str, status: &PublishRequestStatus) -> String {
+    let mut conditions = status.conditions.iter();
+    if conditions.any(|condition| condition.message.contains("failed together")) {
+        format!("Another change may be the cause. To try this one alone: {KUBECTL_CONFMAN} resubmit {name}")
+    } else {
+        "Change what was wrong and submit it again.".to_owned()
     }
 }
 
@@ -270,5 +279,14 @@ mod tests {
         ];
         let texts = cases.map(|status| render(&build_explanation(&example(&status).0)));
         insta::assert_snapshot!(anstream::adapter::strip_str(&texts.join("\n")).to_string());
+    }
+
+    #[test]
+    fn change_that_failed_with_others_is_not_blamed() {
+        let undone = json!({"type": "Stalled", "status": "True", "reason": "Undone", "message": "2 changes failed together",
+            "lastTransitionTime": "2026-01-02T03:04:05Z"});
+        let (request, _) = example(&json!({"state": "Published", "conditions": [undone]}));
+        let next = build_explanation(&request).next;
+        assert!(next.ends_with(&format!("resubmit {}", request.name_any())), "{next}");
     }
 }

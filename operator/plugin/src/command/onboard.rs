@@ -15,10 +15,11 @@
 //!
 //! The rollout comes last because it holds values back from a workload that does not use its `ConfigMap` yet.
 //!
-//! A reader has no `ConfigSet` or rollout. Its setup grants a role, and its switch waits until that is in force.
+//! A reader has no `ConfigSet`. Its setup grants a role, and its switch and rollout wait until that is in force.
 
 mod apply;
 mod bindings;
+mod canary;
 mod checks;
 mod config_namespace;
 mod config_set;

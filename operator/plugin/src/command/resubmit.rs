@@ -1,36 +1,90 @@
-//! `resubmit`: creates a new request for the unchanged spec of a `ConfigSet`.
+//! `resubmit`: creates a new request for the unchanged spec of a `ConfigSet`, or for the changes of an undone request.
 
 use std::ops::ControlFlow;
 
 use confman_api::ids::ConfigKey;
+use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigSet, RESUBMIT_ANNOTATION};
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
+use super::amend::{self, Amend};
 use super::comment::connect_to_request;
+use crate::backend::http_api;
 use crate::change::merge;
 use crate::change::view::EffectiveView;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::outcome::{self, TimeoutArgs, WaitStep};
 use crate::text::{comma_separated, sanitize};
 
 /// Arguments of `resubmit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Resubmit {
-    /// Name of the `ConfigSet`.
-    #[arg(value_name = "CONFIGSET")]
+    /// Name of the `ConfigSet`, or the name or ID of an undone request.
+    #[arg(value_name = "NAME")]
     name: String,
     #[command(flatten)]
     wait: TimeoutArgs,
 }
 
+pub(crate) async fn run(options: &Options, args: &Resubmit) -> Result<(), Failure> {
+    if !options.no_kubernetes {
+        let connection = Connection::open(options)?;
+        if let Some(set) = Box::pin(find_config_set(&connection, &args.name)).await? {
+            return Box::pin(resubmit_config_set(&connection, &set, args.wait)).await;
+        }
+    }
+    Box::pin(resubmit_request(options, &args.name)).await
+}
+
+/// Returns the name of the `ConfigSet` that is called `name`, or whose present spec is in the request `name`.
+async fn find_config_set(connection: &Connection, name: &str) -> Result<Option<String>, Failure> {
+    if connection.find::<ConfigSet>(name).await?.is_some() {
+        return Ok(Some(name.to_owned()));
+    }
+    let request = match connection.get_request(name).await {
+        Err(failure) if failure.kind == FailureKind::NotFound => return Ok(None),
+        found => found?,
+    };
+    let Some(owner) = request.spec.config_set_ref else {
+        return Ok(None);
+    };
+    let set = connection.find::<ConfigSet>(&owner.name).await?;
+    let latest = set.and_then(|set| set.status?.request);
+    Ok((latest == request.metadata.name).then_some(owner.name))
+}
+
+async fn resubmit_request(options: &Options, name: &str) -> Result<(), Failure> {
+    let (nodes, id) = match connect_to_request(options, name).await {
+        Err(failure) if failure.kind == FailureKind::NotFound => {
+            let message = format!("there is no ConfigSet {name}, and {}", failure.message);
+            return Err(FailureKind::NotFound.with_message(message));
+        }
+        found => found?,
+    };
+    let request = http_api::get_request(&nodes, id.as_str()).await?;
+    if request.undone.is_some() {
+        return Box::pin(amend::run(options, &Amend::unedited(name))).await;
+    }
+    let way_out = if request.state == RequestState::Published {
+        let path = shell_quote(request.namespace.as_str());
+        format!("If its rollout has failed: {KUBECTL_CONFMAN} rollout retry {path} --request {id}")
+    } else {
+        format!(
+            "To submit its next revision: {KUBECTL_CONFMAN} amend {}",
+            shell_quote(name)
+        )
+    };
+    Err(FailureKind::Rejected.with_message(format!("{name} was not undone.\n{way_out}")))
+}
+
 /// Annotates the `ConfigSet`, which makes the caller its editor, and waits for the cluster's response.
-pub(crate) async fn run(connection: &Connection, args: &Resubmit) -> Result<(), Failure> {
-    let name = &args.name;
+async fn resubmit_config_set(connection: &Connection, name: &str, wait: TimeoutArgs) -> Result<(), Failure> {
     let last = Box::pin(find_last_request(connection, name)).await;
     if let Some(keys) = last.as_ref().and_then(|(_, request)| erased_keys(request)) {
         return Err(FailureKind::Rejected.with_message(format!(
@@ -52,7 +106,7 @@ pub(crate) async fn run(connection: &Connection, args: &Resubmit) -> Result<(), 
     let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(patch)).await;
     let patched = patched.map_err(|error| kube_failure(&format!("resubmit {name}"), &error))?;
     let inspect = |set: &ConfigSet| resubmit_outcome(set, patched.metadata.generation);
-    let outcome = outcome::watch_until(connection, name, "status", Some(args.wait.timeout), inspect).await?;
+    let outcome = outcome::watch_until(connection, name, "status", Some(wait.timeout), inspect).await?;
     connection.print(&outcome.object, || format!("{}\n", outcome.message))
 }
 
@@ -76,7 +130,8 @@ fn erased_keys(request: &PublishRequestView) -> Option<&Vec<ConfigKey>> {
 async fn warn_about_overwrites(nodes: &NodeConnection, request: &PublishRequestView) -> Result<(), Failure> {
     let live = EffectiveView::from_nodes(nodes, request.namespace.clone()).await?;
     for change in request.key_changes() {
-        let base = change.published_version.unwrap_or(change.base_version);
+        let published = change.published_version.filter(|_| request.undone.is_none());
+        let base = published.unwrap_or(change.base_version);
         if let Some(conflict) = merge::onto_live(&live, &change.key, base, &mut None).await? {
             print_notice(&format!(
                 "warning: {}The new request replaces that with the spec's value. To keep it, copy it into the spec",

@@ -1,13 +1,11 @@
 //! `rollout`: shows which applications get which published changes, and promotes, aborts or retries them.
 
+mod legacy;
 mod report;
-mod workloads;
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
 use confman_api::rollout::{RolloutAction, RolloutChangeView, RolloutDecisionBody, RolloutView};
-use confman_crds::ConfigNamespace;
 use jiff::Timestamp;
 
 use self::report::Report;
@@ -27,7 +25,7 @@ pub(crate) enum Rollout {
     Status(Status),
     /// Start queued changes, or move on to the next stage. Skipping a soak or the bake takes two publishers.
     Promote(Promote),
-    /// Take changes from all applications. They stay published. An activation is never aborted.
+    /// Take changes from the applications of the rollout. They stay published. An activation is never aborted.
     Abort(DecisionArgs),
     /// Roll out changes that have failed or were aborted.
     Retry(Retry),
@@ -145,8 +143,11 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
         Ok(view) => view,
         Err(error) => {
             let failure = nodes.to_failure(&format!("read the rollout of {path}"), &error);
-            let object = Box::pin(find_workload_rollout(options, &location, &error)).await?;
-            return print_workloads(options, &object.ok_or(failure)?, !matches!(command, Rollout::Status(_)));
+            let Some(name) = object_name(&location).filter(|_| error.is_not_found()) else {
+                return Err(failure);
+            };
+            let object = Box::pin(legacy::find(options, name)).await?;
+            return legacy::print(options, &object.ok_or(failure)?, !matches!(command, Rollout::Status(_)));
         }
     };
     if view.namespace != path {
@@ -170,33 +171,6 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
 fn object_name(location: &ConfigLocation) -> Option<&str> {
     let object = location.object.as_ref().filter(|_| location.key.is_none());
     object.map(|(name, _)| name.as_str())
-}
-
-/// Returns the location's `ConfigNamespace` if the nodes know no rollout, but it has a projection rollout or a watch.
-async fn find_workload_rollout(
-    options: &Options,
-    location: &ConfigLocation,
-    error: &ClientError,
-) -> Result<Option<ConfigNamespace>, Failure> {
-    let Some(name) = object_name(location).filter(|_| error.is_not_found()) else {
-        return Ok(None);
-    };
-    let connection = Connection::open(options)?;
-    let object = connection.get_config_namespace(name).await?;
-    let spec = &object.spec;
-    let has_one = spec.watch.is_some() || spec.projections.iter().any(|projection| projection.rollout.is_some());
-    Ok(has_one.then_some(object))
-}
-
-fn print_workloads(options: &Options, object: &ConfigNamespace, is_decision: bool) -> Result<(), Failure> {
-    let name = object.metadata.name.as_deref().unwrap_or_default();
-    if is_decision {
-        return Err(FailureKind::Usage.with_message(format!(
-            "promote, abort and retry apply to spec.rollout, and ConfigNamespace {name} has none in effect.\n\
-             `{KUBECTL_CONFMAN} rollout status {name}` shows its workloads; undo or revert a request to stop its change"
-        )));
-    }
-    options.output.print(object, || workloads::render(object))
 }
 
 /// Sends a decision on the rollout as it is in `seen`, says what came of it, and returns the new state.

@@ -13,6 +13,13 @@ pub(crate) struct Reference {
     pub(crate) usage: Usage,
 }
 
+impl Reference {
+    /// Whether it is in a volume, whose files the kubelet updates in all running pods.
+    pub(crate) fn is_mounted(&self) -> bool {
+        self.pointer.starts_with(&format!("{POD_SPEC}/volumes/"))
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Usage {
     /// Every key becomes a variable after `prefix`, through entry `position` of the container's `envFrom`.

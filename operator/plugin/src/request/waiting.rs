@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use confman_api::ids::{NamespacePath, Period, Timestamp};
 use confman_api::rollout::{RolloutChangeState, RolloutChangeView, RolloutView};
-use confman_crds::{ConfigNamespace, PublishRequest, RolloutStatus};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PublishRequest, RolloutStatus};
 use confman_translate::rollout::{bake_time, resolve_stages};
 use kube::ResourceExt as _;
 use tokio::time::timeout;
@@ -42,9 +42,9 @@ pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest)
         return Vec::new();
     };
     let mut waits = Vec::new();
-    if namespace.status.as_ref().is_some_and(|it| !it.rollouts.is_empty()) {
+    if namespace.status.as_ref().is_some_and(has_legacy_rollouts) {
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
-        waits = for_projections(&namespace, object, &requests);
+        waits = legacy_for_projections(&namespace, object, &requests);
     }
     let readers = Box::pin(async {
         let path = NamespacePath::parse(&namespace.spec.path).ok()?;
@@ -61,7 +61,7 @@ pub(crate) async fn for_object(connection: &Connection, object: &PublishRequest)
     waits
 }
 
-/// Describes the changes that HTTP readers of `path` do not all get yet; with `id`, only that request's.
+/// Describes the changes that the applications of `path` do not all get yet; with `id`, only that request's.
 pub(crate) async fn for_readers(nodes: &NodeConnection, path: &NamespacePath, id: Option<&str>) -> Vec<String> {
     let Ok(Ok(view)) = timeout(LOOKUP_TIMEOUT, Box::pin(nodes.client.rollout(path))).await else {
         return Vec::new();
@@ -73,6 +73,27 @@ pub(crate) async fn for_readers(nodes: &NodeConnection, path: &NamespacePath, id
     wanted
         .filter_map(|change| describe_reader_wait(&view, change, nodes.object_uid.is_some()))
         .collect()
+}
+
+/// Whether pods still have a change that was withdrawn or undone.
+pub(crate) fn is_returning(view: &RolloutView) -> bool {
+    let mut workloads = view.observed.iter().flat_map(|observed| &observed.workloads);
+    workloads.any(|workload| workload.is_returning)
+}
+
+/// Says who is left with a failed change.
+fn describe_failure(view: &RolloutView, change: &RolloutChangeView) -> String {
+    if view.is_watch {
+        "has failed, and all applications still get it".to_owned()
+    } else if change.is_activation {
+        "has failed, and stays with the applications that have it".to_owned()
+    } else if !view.unstaged.is_empty() {
+        format!("has failed, and still goes to {}", comma_separated(&view.unstaged))
+    } else if is_returning(view) {
+        "has failed, and the pods that have it are being replaced".to_owned()
+    } else {
+        "is held back from all applications".to_owned()
+    }
 }
 
 fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kubernetes: bool) -> Option<String> {
@@ -93,11 +114,23 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
                 .map(|why| format!(" ({why})"))
                 .unwrap_or_default();
             return Some(format!(
-                "{name} is held back from all applications{why}. To take it back or retry, see: {KUBECTL_CONFMAN} \
-                 rollout status {target}"
+                "{name} {}{why}. To take it back or retry, see: {KUBECTL_CONFMAN} rollout status {target}",
+                describe_failure(view, change)
             ));
         }
     };
+    if view.is_watch {
+        return None;
+    }
+    let name = match view.unstaged.as_slice() {
+        [] => name,
+        unstaged => format!("{name} is live for {}, and for the others", comma_separated(unstaged)),
+    };
+    if view.is_orphaned {
+        return Some(format!(
+            "{name} waits for publishers, since the ConfigNamespace was deleted. See: {KUBECTL_CONFMAN} rollout status {target}"
+        ));
+    }
     if let Some(why) = &change.message {
         return Some(format!("{name} is queued: {why}"));
     }
@@ -114,7 +147,9 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let running = view.changes.iter();
     let running = running.filter(|it| matches!(it.state, RolloutChangeState::RollingOut | RolloutChangeState::Baking));
     let owner = comma_separated(running.map(name_of));
-    let (end, who) = if attempt.has_soaked {
+    let (end, who) = if attempt.is_urgent && attempt.stage.is_some() {
+        ("which is brief".to_owned(), "After that, a publisher can move on")
+    } else if attempt.has_soaked {
         ("which is over".to_owned(), "A publisher can move on")
     } else if attempt.ends_at.is_some() && !has_kubernetes {
         (
@@ -142,8 +177,18 @@ fn describe_end(end: Option<Timestamp>) -> String {
     )
 }
 
+/// Whether the operator runs rollouts of projections that the nodes do not know.
+fn has_legacy_rollouts(status: &ConfigNamespaceStatus) -> bool {
+    let progress = status.watch_progress.as_ref().and_then(|watch| watch.rollout.as_ref());
+    !status.rollouts.is_empty() && progress.is_none_or(|progress| !progress.covers_all)
+}
+
 /// Describes what `object` waits for in each projection of `namespace`. `requests` names the changes that go first.
-fn for_projections(namespace: &ConfigNamespace, object: &PublishRequest, requests: &[PublishRequest]) -> Vec<String> {
+fn legacy_for_projections(
+    namespace: &ConfigNamespace,
+    object: &PublishRequest,
+    requests: &[PublishRequest],
+) -> Vec<String> {
     let Some(index) = live_publication(object).map(|step| step.index) else {
         return Vec::new();
     };
@@ -173,7 +218,8 @@ fn for_projections(namespace: &ConfigNamespace, object: &PublishRequest, request
             describe_end(end)
         ))
     };
-    let rollouts = namespace.status.iter().flat_map(|status| &status.rollouts);
+    let legacy = namespace.status.iter().filter(|status| has_legacy_rollouts(status));
+    let rollouts = legacy.flat_map(|status| &status.rollouts);
     rollouts.filter_map(describe).collect()
 }
 
@@ -207,7 +253,7 @@ pub(crate) fn for_namespace(namespace: &ConfigNamespace, requests: &[PublishRequ
         .iter()
         .filter(|it| it.spec.namespace_ref.name == namespace_name)
     {
-        let found = for_projections(namespace, object, requests);
+        let found = legacy_for_projections(namespace, object, requests);
         let start = format!("{} ", object.name_any());
         if found.is_empty() && !known.iter().any(|note| note.starts_with(&start)) {
             let delivered = object.status.as_ref().and_then(delivered_condition);
@@ -280,9 +326,9 @@ mod tests {
         let status = json!({"rollouts": [{"configMapName": "web", "digest": "d", "revision": 11, "firstRevision": 1,
             "bakingSince": "2026-01-02T12:00:00Z", "stages": []}]});
         namespace.status = serde_json::from_value(status).expect("a status");
-        let notes = for_projections(&namespace, &request, &[]).concat();
+        let notes = legacy_for_projections(&namespace, &request, &[]).concat();
         assert!(notes.contains("the bake, until 2026-01-02T12:10"), "{notes}");
         request.spec.urgent = true;
-        assert!(for_projections(&namespace, &request, &[]).is_empty());
+        assert!(legacy_for_projections(&namespace, &request, &[]).is_empty());
     }
 }

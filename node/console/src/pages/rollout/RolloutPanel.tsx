@@ -46,6 +46,7 @@ export function RequestRollout({ request: { id, namespace } }: { request: Publis
 /** `children` end the header. */
 export function RolloutPanel({ rollout, children }: { rollout: Rollout; children?: ReactNode }): ReactNode {
   const { namespace, stages, changes, attempt, blocked, promotedBy, isPromotedFully } = rollout;
+  const { isWatch, isOrphaned, unstaged = [] } = rollout;
   const hasFailed = changes.some(({ state }) => state === "Failed");
   return (
     <section className="panel" aria-label="Rollout">
@@ -56,8 +57,12 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
             <Label tone="info">
               <Visible text={attempt.stage == null ? "Baking" : `Stage ${attempt.stage}`} />
             </Label>
+          ) : isReturning(rollout) ? (
+            <Label tone="warning">Replacing pods</Label>
           ) : changes.length > 0 ? (
-            <Label tone={hasFailed ? "danger" : "warning"}>Withheld</Label>
+            <Label tone={hasFailed ? "danger" : "warning"}>
+              {isWatch ? "Live" : unstaged.length > 0 ? "Partly withheld" : "Withheld"}
+            </Label>
           ) : (
             <Label tone="success">Delivered</Label>
           )}
@@ -76,12 +81,25 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
           facts={[
             ["Set in", <NamespaceLink path={namespace} />],
             ["Stages", <Visible text={[...stages, "bake"].join(", ")} />],
-            ["Selected", attempt && <Visible text={selectionOf(attempt)} />],
+            ["Selected", attempt && <Visible text={selectionOf(rollout, attempt)} />],
             ["Began", attempt && <Time at={attempt.since} />],
             ["Waits for", attempt && <Wait attempt={attempt} />],
           ]}
         />
-        {changes.length === 0 && <p className="muted">All applications get the published values.</p>}
+        {changes.length === 0 && !isReturning(rollout) && (
+          <p className="muted">All applications get the published values.</p>
+        )}
+        {isWatch && <p>A watch withholds nothing: applications keep a failed change until it is undone or fixed.</p>}
+        {!isWatch && unstaged.length > 0 && (
+          <p>
+            Unstaged: <Visible text={unstaged.join(", ")} />. They get each change at once, and keep a failed one.
+          </p>
+        )}
+        {isOrphaned && (
+          <Notice tone="warning" title="Its ConfigNamespace was deleted">
+            <p>Only publishers can move this rollout until the ConfigNamespace is created again.</p>
+          </Notice>
+        )}
         {blocked && (
           <Notice tone="warning" title="Blocked">
             <p>
@@ -107,8 +125,7 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
 
 function ChangeRow({ rollout, change }: { rollout: Rollout; change: Change }): ReactNode {
   const { namespace, requestId, firstIndex, keys, state, message, isActivation } = change;
-  const [label, tone, audience] = LOOKS[state] ?? [state, "neutral", ""];
-  const isKept = isActivation && (state === "Failed" || state === "Queued");
+  const [label, tone] = LOOKS[state] ?? [state, "neutral"];
   const name = <Visible text={nameOf(change)} />;
   return (
     <li>
@@ -118,7 +135,7 @@ function ChangeRow({ rollout, change }: { rollout: Rollout; change: Change }): R
             {requestId ? <Link href={urls.request(requestId)}>{name}</Link> : name}
             {firstIndex != null && " and earlier changes"} in <NamespaceLink path={namespace} />
           </span>
-          <span className="muted small push">{isKept ? "The applications that have it keep it" : audience}</span>
+          <span className="muted small push">{audienceOf(rollout, change)}</span>
           {isActivation && <Label tone="warning">Activation</Label>}
           <Label tone={tone}>{label}</Label>
         </div>
@@ -138,15 +155,39 @@ function ChangeRow({ rollout, change }: { rollout: Rollout; change: Change }): R
   );
 }
 
-function selectionOf({ isForEveryone, readers, namespaces, pods }: Attempt): string {
+function isReturning({ observed }: Rollout): boolean {
+  return observed?.workloads.some((workload) => workload.isReturning) ?? false;
+}
+
+function audienceOf(rollout: Rollout, { state, isActivation }: Change): string {
+  if (rollout.isWatch) return "All applications get it";
+  const isHeld = state === "Failed" || state === "Queued";
+  if (isHeld && isActivation) return "The applications that have it keep it";
+  if (isHeld && isReturning(rollout)) return "Pods may have it until they are replaced";
+  if (rollout.unstaged?.length) {
+    if (isHeld) return "The unstaged applications get it";
+    if (state === "RollingOut") return "The selected and the unstaged applications get it";
+  }
+  return LOOKS[state]?.[2] ?? "";
+}
+
+function selectionOf(
+  { unstaged = [], observed }: Rollout,
+  { isForEveryone, readers, namespaces, pods }: Attempt,
+): string {
   if (isForEveryone) return "All applications";
   const selected = [...readers, ...namespaces.map((path) => `readers of ${path}`)];
   if (pods.length > 0) selected.push(count(pods.length, "pod"));
-  return selected.length > 0 ? `${selected.join(", ")}; all others get the last good values` : "Nobody yet";
+  if (selected.length === 0) return "The pods that this stage reaches";
+  const hasOthers = unstaged.length > 0 || observed?.workloads.some(({ configMaps }) => configMaps.length > 0);
+  return `${selected.join(", ")}; ${hasOthers ? "other HTTP readers" : "all others"} get the last good values`;
 }
 
-function Wait({ attempt: { stage, hasSoaked, endsAt } }: { attempt: Attempt }): ReactNode {
+function Wait({ attempt: { stage, hasSoaked, endsAt, isUrgent, awaitsPods } }: { attempt: Attempt }): ReactNode {
   const period = stage == null ? "bake" : "soak";
+  if (awaitsPods) return "A new pod to start and read";
+  // An urgent stage can be promoted before any pod has the change.
+  if (isUrgent && stage != null) return "Healthy applications with the urgent change, or a promotion";
   if (hasSoaked) return `A promotion; the ${period} is over`;
   if (!endsAt) return `The operator to see healthy applications; the ${period} begins then`;
   return (

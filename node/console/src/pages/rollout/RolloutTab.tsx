@@ -26,13 +26,42 @@ export function RolloutTab({ namespace }: { namespace: string }): ReactNode {
       </Empty>
     );
   }
+  const stagesReaders = !rollout.isWatch && !rollout.unstaged?.some((who) => who.startsWith("HTTP readers"));
   return (
     <>
       <ErrorAlert error={query.error} retry={query.refetch} />
       <RolloutPanel rollout={rollout} />
+      <Workloads rollout={rollout} />
       <Pods pods={rollout.attempt?.pods ?? []} />
-      <Readers rollout={rollout} />
+      {stagesReaders && <Readers rollout={rollout} />}
     </>
+  );
+}
+
+function Workloads({ rollout: { observed, attempt } }: { rollout: Rollout }): ReactNode {
+  if (!observed?.workloads.length) return null;
+  const podsOf = ({ isMissing, isReturning, updated, desired }: Schemas["ObservedWorkload"]): ReactNode => {
+    if (isMissing) return <Label tone="danger">Does not exist</Label>;
+    if (isReturning) return <Label tone="warning">Being replaced</Label>;
+    return attempt ? `${updated} of ${desired} have the changes` : desired;
+  };
+  return (
+    <DataTable label="Workloads" head={["Workload", "ConfigMaps", "Pods", "Message"]}>
+      {observed.workloads.map((workload) => (
+        <tr key={workload.name}>
+          <td>
+            <Visible text={workload.name} />
+          </td>
+          <td>
+            <Visible text={workload.configMaps.join(", ") || "None"} />
+          </td>
+          <td className="nowrap">{podsOf(workload)}</td>
+          <td className="wide">
+            <Visible text={workload.message ?? ""} />
+          </td>
+        </tr>
+      ))}
+    </DataTable>
   );
 }
 
@@ -61,7 +90,7 @@ function Pods({ pods }: { pods: Schemas["RolloutPodView"][] }): ReactNode {
 
 function Readers({ rollout: { readers, changes } }: { rollout: Rollout }): ReactNode {
   const [shown, setShown] = useState(ROWS);
-  if (readers.length === 0) return <p className="muted">No application has read in the last 24 hours.</p>;
+  if (readers.length === 0) return <p className="muted">No application has read over HTTP in the last 24 hours.</p>;
   const running = changes.filter(isRunning).map(nameOf);
   const valuesOf = ({ hasChanges, current, isSpared }: Schemas["RolloutReaderView"]): ReactNode => {
     if (hasChanges && running.length > 0) return <Visible text={running.join(", ")} />;

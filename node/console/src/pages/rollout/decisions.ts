@@ -60,8 +60,25 @@ export function isRunning({ state }: Change): boolean {
   return state === "RollingOut" || state === "Baking";
 }
 
+/** Corrects `decisions` for the applications that get every change when it is published. */
+function withUnstaged({ isWatch, unstaged = [] }: Rollout, decisions: Decision[]): Decision[] {
+  if (isWatch) {
+    const effect = "All applications have the changes already. This moves only the watch.";
+    return decisions
+      .filter((decision) => decision.body.action !== "abort" && decision !== FULL)
+      .map((decision) => (decision.body.action === "end" ? decision : { ...decision, effect }));
+  }
+  if (unstaged.length === 0) return decisions;
+  const effect = `The staged applications lose what you abort. It stays published, and with ${unstaged.join(", ")}: undo it, or publish a fix.`;
+  return decisions.map((decision) => (decision.body.action === "abort" ? { ...decision, effect } : decision));
+}
+
 /** The decisions for which the node chooses the changes. It never aborts or retries an activation that way. */
-export function decisionsFor({ attempt, changes, stages }: Rollout): Decision[] {
+export function decisionsFor(rollout: Rollout): Decision[] {
+  return withUnstaged(rollout, stagedDecisions(rollout));
+}
+
+function stagedDecisions({ attempt, changes, stages }: Rollout): Decision[] {
   const ordinary = changes.filter(({ isActivation }) => !isActivation);
   const retries = ordinary.some(({ state }) => state === "Failed") ? RETRIES : [];
   if (attempt) {
@@ -75,7 +92,11 @@ export function decisionsFor({ attempt, changes, stages }: Rollout): Decision[] 
 }
 
 /** The decisions that name one change. Those of `decisionsFor` are enough for an ordinary change that is alone. */
-export function decisionsForChange({ attempt, changes }: Rollout, change: Change): Decision[] {
+export function decisionsForChange(rollout: Rollout, change: Change): Decision[] {
+  return withUnstaged(rollout, stagedDecisionsForChange(rollout, change));
+}
+
+function stagedDecisionsForChange({ attempt, changes }: Rollout, change: Change): Decision[] {
   const request = change.requestId ?? `write-${change.index}`;
   const isAlone = changes.length === 1;
   const hasFailed = change.state === "Failed";

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use confman_api::access::Role;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::{ConfigNamespace, WorkloadKind, WorkloadRef};
-use confman_translate::cluster_roles::{PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
+use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
 use confman_translate::kubectl::bind_role_command;
 use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::authorization::v1::{LocalSubjectAccessReview, SubjectAccessReviewSpec};
@@ -98,6 +98,18 @@ fn needs(objects: &[ConfigNamespace], operator: &Principal) -> Needs {
             );
         }
         let stages = spec.rollout.iter().flat_map(|it| &it.stages);
+        for stage in stages.clone().filter(|stage| stage.restart) {
+            if stage.pods.is_some() {
+                need(EVICT_ROLE, ("create", "pods/eviction"), None);
+            }
+            for workload in &stage.workloads {
+                need(
+                    ROLLOUT_ROLE,
+                    ("patch", resource_of(workload)),
+                    Some(workload.name.clone()),
+                );
+            }
+        }
         let watched = spec.watch.iter().flat_map(|it| &it.workloads);
         for workload in watched.chain(stages.flat_map(|it| &it.workloads)) {
             need(

@@ -131,6 +131,10 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
 
 /// `onboard` adds the rollout last, so its projection lacks one while the workload may still use its old `ConfigMap`s.
 fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
+    let mut stages = object.spec.rollout.iter().flat_map(|rollout| &rollout.stages);
+    if stages.any(|stage| stage.restart) {
+        return None;
+    }
     let (namespace, name) = (object.namespace()?, projection_name(&object.name_any()));
     let mut projections = object.spec.projections.iter();
     projections.find(|it| it.config_map_name == name && it.rollout.is_none())?;

@@ -1,5 +1,5 @@
-//! Checks that the workloads of each rollout exist, have opted in, and use their stage's `ConfigMap`. The operator
-//! reports this only once a change is waiting.
+//! Checks that the workloads of each rollout and watch exist, and that those which are restarted have opted in, use their
+//! stage's `ConfigMap` and can have a canary.
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind, WorkloadRef};
 use confman_translate::rollout::resolve_stages;
@@ -14,22 +14,55 @@ use crate::objects::pod_template;
 
 const CHECK_NAME: &str = "workloads";
 
+/// How a workload gets a change.
+enum Delivery {
+    /// It fetches the change while it runs.
+    Fetch,
+    /// `spec.rollout` restarts it.
+    Restart,
+    /// The rollout of a projection restarts it with this `ConfigMap`.
+    ConfigMap(String),
+}
+
+fn list_workloads(object: &ConfigNamespace) -> Vec<(WorkloadRef, Delivery)> {
+    let mut listed = Vec::new();
+    for (index, projection) in object.spec.projections.iter().enumerate() {
+        for stage in resolve_stages(index, projection).unwrap_or_default() {
+            for workload in stage.workloads {
+                listed.push((workload, Delivery::ConfigMap(stage.config_map.clone())));
+            }
+        }
+    }
+    let stages = object.spec.rollout.iter().flat_map(|rollout| &rollout.stages);
+    let watched = object.spec.watch.iter().flat_map(|watch| &watch.workloads);
+    for workload in stages.clone().flat_map(|stage| &stage.workloads).chain(watched) {
+        if listed.iter().any(|(other, _)| other == workload) {
+            continue;
+        }
+        let restarts = stages
+            .clone()
+            .any(|stage| stage.restart && stage.workloads.contains(workload));
+        listed.push((
+            workload.clone(),
+            if restarts { Delivery::Restart } else { Delivery::Fetch },
+        ));
+    }
+    listed
+}
+
 pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) -> Vec<Finding> {
     let (mut findings, mut has_workloads) = (Vec::new(), false);
     for object in objects {
-        let projections = object.spec.projections.iter().enumerate();
-        for stage in projections.flat_map(|(index, it)| resolve_stages(index, it).unwrap_or_default()) {
-            for workload in &stage.workloads {
-                has_workloads = true;
-                match get(connection, workload).await {
-                    Ok(found) => findings.extend(check_workload(object, &stage.config_map, workload, found.as_ref())),
-                    Err(kube::Error::Api(status)) if status.code == 403 => {
-                        findings.push(Finding::skipped(CHECK_NAME, format!("you may not read {workload}")));
-                    }
-                    Err(error) => {
-                        let failure = kube_failure(&format!("read {workload}"), &error);
-                        findings.push(Finding::from_failure(CHECK_NAME, &failure).into_warning());
-                    }
+        for (workload, delivery) in &list_workloads(object) {
+            has_workloads = true;
+            match get(connection, workload).await {
+                Ok(found) => findings.extend(check_workload(object, delivery, workload, found.as_ref())),
+                Err(kube::Error::Api(status)) if status.code == 403 => {
+                    findings.push(Finding::skipped(CHECK_NAME, format!("you may not read {workload}")));
+                }
+                Err(error) => {
+                    let failure = kube_failure(&format!("read {workload}"), &error);
+                    findings.push(Finding::from_failure(CHECK_NAME, &failure).into_warning());
                 }
             }
         }
@@ -37,7 +70,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     if has_workloads && findings.is_empty() {
         findings.push(Finding::ok(
             CHECK_NAME,
-            "every workload of a rollout has opted in, and uses its ConfigMap",
+            "every workload of a rollout exists; those that restart have opted in",
         ));
     }
     findings
@@ -55,17 +88,20 @@ async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Op
 
 fn check_workload(
     object: &ConfigNamespace,
-    config_map: &str,
+    delivery: &Delivery,
     workload: &WorkloadRef,
     found: Option<&DynamicObject>,
 ) -> Vec<Finding> {
     let (namespace, owner) = (object.namespace().unwrap_or_default(), object.name_any());
     let Some(found) = found else {
-        let message = format!("{workload}, which ConfigNamespace {owner} rolls out, does not exist");
+        let message = format!("{workload}, which ConfigNamespace {owner} lists, does not exist");
         let fix =
-            format!("create it, or remove it from the stage: kubectl -n {namespace} edit confignamespace {owner}");
+            format!("create it, or correct or remove its entry: kubectl -n {namespace} edit confignamespace {owner}");
         return vec![Finding::warning(CHECK_NAME, message).with_fix(fix)];
     };
+    if matches!(delivery, Delivery::Fetch) {
+        return Vec::new();
+    }
     let target = workload.to_string().to_lowercase();
     let mut findings = Vec::new();
     if found.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) != Some(&owner) {
@@ -76,9 +112,13 @@ fn check_workload(
         );
         findings.push(Finding::warning(CHECK_NAME, message).with_fix(fix));
     }
+    let Delivery::ConfigMap(config_map) = delivery else {
+        findings.extend(check_mount(object, workload, found));
+        return findings;
+    };
     if !pod_template::config_maps(&found.data)
         .iter()
-        .any(|it| it.name == config_map)
+        .any(|it| it.name == *config_map)
     {
         let fix =
             format!("once it has the values, name it in envFrom, env or volumes: kubectl -n {namespace} edit {target}");
@@ -87,4 +127,26 @@ fn check_workload(
         );
     }
     findings
+}
+
+/// The kubelet updates a mounted `ConfigMap` in all pods, so only a second workload with its own projection is a canary.
+fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &DynamicObject) -> Option<Finding> {
+    let projections = &object.spec.projections;
+    let references = pod_template::config_maps(&found.data);
+    let mounted = references.iter().find(|reference| {
+        reference.is_mounted()
+            && projections
+                .iter()
+                .any(|projection| projection.config_map_name == reference.name)
+    })?;
+    let mut stages = object.spec.rollout.as_ref()?.stages.iter();
+    if projections.len() > 1 && stages.any(|stage| stage.restart && !stage.workloads.contains(workload)) {
+        return None;
+    }
+    let message = format!(
+        "{workload} mounts ConfigMap {}, so all its pods get each change at once",
+        mounted.name
+    );
+    let fix = "for a canary, list a second workload that mounts a second projection in an earlier stage";
+    Some(Finding::warning("canary", message).with_fix(fix))
 }

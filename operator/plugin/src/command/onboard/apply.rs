@@ -56,7 +56,9 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
                 Step::Switch => {
                     writes.extend(plan.switch.iter().cloned().map(Write::Patch));
-                    replaced.get_or_insert_default().extend(plan.sources.iter().cloned());
+                    if plan.changes_pod_template() {
+                        replaced.get_or_insert_default().extend(plan.sources.iter().cloned());
+                    }
                 }
                 Step::Stalled(why) if !has_written => return Err(FailureKind::Rejected.with_message(why)),
                 // The status may predate the fix that this run has just written.

@@ -1,7 +1,7 @@
 //! Plans the `RoleBinding`s of the team and the operator. Each is named after its `ClusterRole`.
 
 use confman_api::access::Role;
-use confman_translate::cluster_roles::{PROJECTOR_ROLE, ROLLOUT_ROLE};
+use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use kube::api::ObjectMeta;
 
@@ -12,8 +12,17 @@ use crate::rbac::TEAM_ROLES;
 
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
 
+/// Returns the `ClusterRole`s that the operator needs for the workload's canary.
+pub(super) fn canary_roles(input: &Input) -> &'static [&'static str] {
+    if input.args.restarts() {
+        &[ROLLOUT_ROLE, EVICT_ROLE]
+    } else {
+        &[ROLLOUT_ROLE]
+    }
+}
+
 /// Returns the `ClusterRole`s to bind, each with the subjects to add. The second admin binds nothing.
-pub(super) fn subjects_by_role(input: &Input) -> Vec<(&'static str, Vec<Subject>)> {
+pub(super) fn subjects_by_role(input: &Input, for_canary: &[&str]) -> Vec<(&'static str, Vec<Subject>)> {
     if input.args.approve {
         return Vec::new();
     }
@@ -33,8 +42,11 @@ pub(super) fn subjects_by_role(input: &Input) -> Vec<(&'static str, Vec<Subject>
         namespace: Some(input.operator_namespace.clone()),
     };
     let team = TEAM_ROLES.map(|(minimum, role)| (role, groups(minimum).collect::<Vec<_>>()));
-    let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE]
-        .map(|role| (role, Vec::from_iter(input.args.binds_roles().then(|| operator.clone()))));
+    let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE].map(|role| {
+        let is_needed = for_canary.contains(&role) || (role != EVICT_ROLE && input.args.binds_roles());
+        let is_bound = is_needed && input.args.binds_operator(&input.admin_paths);
+        (role, Vec::from_iter(is_bound.then(|| operator.clone())))
+    });
     team.into_iter().chain(operator).collect()
 }
 

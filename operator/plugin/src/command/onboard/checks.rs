@@ -148,7 +148,7 @@ pub(super) fn check_authority(input: &Input, writes: &[Write]) -> Result<(), Fai
             "ConfigNamespace" => input.args.path.clone(),
             _ => continue,
         };
-        if !input.admin_paths.iter().any(|root| is_within(&path, root)) {
+        if !input.is_admin_of(&path) {
             return Err(FailureKind::Rejected.with_message(format!(
                 "{} needs an admin of {path}, and {} is none.\nAsk one of spec.rootAdmins of ConfmanCluster {} to run this. \
                  `{KUBECTL_CONFMAN} whoami` shows your roles",

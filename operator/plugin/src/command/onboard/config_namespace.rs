@@ -1,4 +1,4 @@
-//! Plans the `ConfigNamespace`: the team's roles, the projection, and later its rollout.
+//! Plans the `ConfigNamespace`: the team's roles, the projection, and automatic undo.
 
 use confman_api::access::Role;
 use confman_api::ids::Period;
@@ -72,8 +72,8 @@ fn grant(roles: &mut Roles, role: Role, subject: &Principal) {
 }
 
 /// Adds `workload` to the rollout of the projection in `object`, with automatic undo if `undo` says so, and returns
-/// the same change as a patch. `None` if the rollout has it.
-pub(super) fn add_to_rollout(
+/// the same change as a patch. `None` if the rollout has it. This form is for older clusters, and for teams that have it.
+pub(super) fn legacy_add_to_rollout(
     input: &Input,
     object: &mut ConfigNamespace,
     workload: WorkloadRef,
@@ -95,9 +95,9 @@ pub(super) fn add_to_rollout(
             add(&format!("{path}/rollout/stages/{stage_index}/workloads/-"), workload)
         }
         None => {
-            let rollout = json!({"stages": [{"name": "main", "workloads": [workload]}]});
-            projection.rollout = Some(parse(rollout.clone())?);
-            add(&format!("{path}/rollout"), rollout)
+            let stage = json!({"name": "main", "workloads": [workload], "soak": input.args.soak});
+            projection.rollout = Some(parse(json!({"stages": [stage], "bake": input.args.bake}))?);
+            add(&format!("{path}/rollout"), &projection.rollout)
         }
     };
     let mut operations = vec![test(&format!("{path}/configMapName"), name), change];
@@ -108,7 +108,7 @@ pub(super) fn add_to_rollout(
 }
 
 /// Sets only `autoUndo` and a missing `defaultUndoWindow`, so that inherited approval rules stay inherited.
-fn turn_on_undo(object: &mut ConfigNamespace, window: Period) -> Result<Vec<Value>, Failure> {
+pub(super) fn turn_on_undo(object: &mut ConfigNamespace, window: Period) -> Result<Vec<Value>, Failure> {
     let Some(workflow) = &mut object.spec.workflow else {
         let workflow = json!({"autoUndo": true, "defaultUndoWindow": window.to_string()});
         object.spec.workflow = Some(parse(workflow.clone())?);

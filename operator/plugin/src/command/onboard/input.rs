@@ -10,6 +10,7 @@ use confman_crds::{ClusterRef, ConfigNamespace, WorkloadKind};
 use kube::ResourceExt as _;
 
 use crate::client::user::KubernetesUser;
+use crate::objects::delegation::is_within;
 use crate::output::suggestion::shell_quote;
 use crate::request::outcome::TimeoutArgs;
 
@@ -28,6 +29,15 @@ pub(crate) struct Onboard {
     /// address.
     #[arg(long, requires = "target", conflicts_with_all = ["config_maps", "allow_credentials"])]
     pub(super) reader: bool,
+    /// The application reads only at start-up, so each change replaces its pods. Implied without --reader.
+    #[arg(long, requires = "target")]
+    restart: bool,
+    /// How long the canary must stay healthy, if its stage is new. Default: 2m, or longer for slow liveness probes.
+    #[arg(long, value_name = "DURATION", value_parser = Period::parse, requires = "target")]
+    pub(super) soak: Option<Period>,
+    /// How long a change can still fail once all pods have it, if the rollout is new. Default: 10m.
+    #[arg(long, value_name = "DURATION", value_parser = Period::parse, requires = "target")]
+    pub(super) bake: Option<Period>,
     /// With --reader, set up only this container; can be repeated.
     #[arg(long = "container", value_name = "NAME", value_parser = parse_name, requires = "reader")]
     pub(super) containers: Vec<String>,
@@ -90,6 +100,20 @@ impl Onboard {
         !self.approve && (!self.reader || self.groups().next().is_some())
     }
 
+    /// Whether the workload gets a change only through new pods.
+    pub(super) fn restarts(&self) -> bool {
+        self.restart || !self.reader
+    }
+
+    pub(super) fn has_rollout_flag(&self) -> bool {
+        self.restart || self.soak.is_some() || self.bake.is_some()
+    }
+
+    /// A root admin also binds what the operator needs for the canary of a reader.
+    pub(super) fn binds_operator(&self, admin_paths: &[NamespacePath]) -> bool {
+        self.binds_roles() || (!self.approve && admin_paths.contains(&NamespacePath::root()))
+    }
+
     pub(super) fn has_reviewers(&self) -> bool {
         self.groups().any(|(role, _)| role >= Role::Publisher)
     }
@@ -148,6 +172,10 @@ impl Input {
         }
     }
 
+    pub(super) fn is_admin_of(&self, path: &NamespacePath) -> bool {
+        self.admin_paths.iter().any(|root| is_within(path, root))
+    }
+
     pub(super) fn is_cluster_of(&self, object: &ConfigNamespace) -> bool {
         let (namespace, name) = cluster_of(object);
         namespace == self.cluster_namespace && name == self.cluster_name
@@ -168,6 +196,9 @@ impl Input {
         words.extend(args.config_maps.iter().map(|name| format!(" --configmap {name}")));
         words.extend(args.reader.then(|| " --reader".to_owned()));
         words.extend(args.containers.iter().map(|name| format!(" --container {name}")));
+        words.extend(args.restart.then(|| " --restart".to_owned()));
+        words.extend(args.soak.map(|soak| format!(" --soak {soak}")));
+        words.extend(args.bake.map(|bake| format!(" --bake {bake}")));
         format!(
             "kubectl confman -n {} --confman {}/{} onboard {}{} {flag}",
             shell_quote(&self.namespace),

@@ -59,6 +59,10 @@ impl State {
         delegation::patch(self.cluster.as_ref()?, &input.namespace, &input.args.path)
     }
 
+    pub(super) fn cluster_version(&self) -> Option<i32> {
+        self.cluster.as_ref()?.status.as_ref()?.cluster_version
+    }
+
     pub(super) fn connection(&self) -> Option<&confman_crds::Connection> {
         self.config_namespace.as_ref()?.status.as_ref()?.connection.as_ref()
     }
@@ -123,7 +127,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         name,
         cluster_name: home.1,
         cluster_namespace: home.0,
-        operator_namespace: operator_namespace(connection, args).await?,
+        operator_namespace: operator_namespace(connection, args, &admin_paths).await?,
         user,
         admin_paths,
         existing_paths,
@@ -181,7 +185,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         argo_rollout: None,
         config_maps: BTreeMap::new(),
     };
-    for (role, _) in bindings::subjects_by_role(input) {
+    for (role, _) in bindings::subjects_by_role(input, &[]) {
         match connection.find::<RoleBinding>(role).await {
             Err(failure) if !input.args.binds_roles() && failure.is_forbidden() => {}
             found => state.bindings.extend(found?),
@@ -313,8 +317,12 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     })
 }
 
-async fn operator_namespace(connection: &Connection, args: &Onboard) -> Result<String, Failure> {
-    if !args.binds_roles() || args.operator_namespace.is_some() {
+async fn operator_namespace(
+    connection: &Connection,
+    args: &Onboard,
+    admin_paths: &[NamespacePath],
+) -> Result<String, Failure> {
+    if !args.binds_operator(admin_paths) || args.operator_namespace.is_some() {
         return Ok(args.operator_namespace.clone().unwrap_or_default());
     }
     // The operator's roles are bound to the result, so never choose between candidates.

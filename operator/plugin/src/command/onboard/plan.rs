@@ -2,20 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use confman_crds::ConfigSet;
+use confman_crds::{ConfigNamespace, ConfigSet};
 use kube::ResourceExt as _;
 use serde_json::Value;
 
+use super::canary::{self, Canary};
 use super::input::Input;
 use super::observe::State;
 use super::sources::{self, Sources, is_own_projection};
+use super::undo::{self, Undo};
 use super::workload::Workload;
 use super::write::{Write, manifest};
-use super::{bindings, config_namespace, config_set, extra_keys, reader, switch, undo};
+use super::{bindings, config_namespace, config_set, extra_keys, reader, switch};
 use crate::failure::{Failure, FailureKind};
 use crate::files::config_map_entries;
 use crate::objects::json_patch::JsonPatch;
 use crate::objects::pod_template;
+use crate::output::suggestion::KUBECTL_CONFMAN;
 
 #[derive(Debug, Default)]
 pub(super) struct Plan {
@@ -43,6 +46,12 @@ impl Plan {
         !self.awaited_keys.is_empty()
     }
 
+    pub(super) fn changes_pod_template(&self) -> bool {
+        let operations = self.switch.iter().flat_map(|patch| &patch.operations);
+        let mut paths = operations.filter_map(|operation| operation["path"].as_str());
+        paths.any(|path| path.starts_with("/spec/template/"))
+    }
+
     pub(super) fn is_switch_due(&self) -> bool {
         !self.awaits_values() && self.reader_obstacle.is_none()
     }
@@ -50,18 +59,6 @@ impl Plan {
 
 pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     let mut plan = Plan::default();
-    for (role, subjects) in bindings::subjects_by_role(input) {
-        let existing = state.bindings.iter().find(|binding| binding.name_any() == role);
-        // Without new subjects, a binding is only printed, so that the manifests stay complete.
-        if subjects.is_empty() && existing.is_none_or(|it| it.role_ref.name != role) {
-            continue;
-        }
-        let desired = bindings::desired(input, role, subjects, existing)?;
-        plan.setup.extend(Write::between(existing, &desired));
-        plan.manifests.push(manifest(&desired));
-    }
-    plan.setup.extend(state.delegation(input).map(Write::Patch));
-
     let workload = state.workload(input)?;
     let reading = workload.filter(|_| input.args.reader);
     let moving = match workload {
@@ -70,6 +67,13 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         }
         Some(_) | None => None,
     };
+    let switching = reading.or(moving.as_ref().map(|(workload, _)| *workload));
+    let canary = switching.map_or(Canary::Unavailable, |workload| {
+        canary::choose(input, state, workload, &mut plan.notes)
+    });
+    plan_bindings(input, state, canary, &mut plan)?;
+    plan.setup.extend(state.delegation(input).map(Write::Patch));
+
     let (existing, subject) = (
         state.config_namespace.as_ref(),
         reading.map(|it| reader::subject(input, it)),
@@ -80,9 +84,8 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
     plan.setup.extend(Write::between(existing, &desired));
     plan.workload = workload.cloned();
     if let Some(workload) = reading {
-        plan.switch
-            .extend(reader::patch(input, state, workload, &mut plan.notes)?);
-        plan.reader_obstacle = reader::obstacle(input, state, workload, &desired);
+        plan_reader(input, state, workload, canary, &desired, &mut plan)?;
+        return Ok(plan);
     }
     let Some((workload, sources)) = moving else {
         plan.manifests.push(manifest(&desired));
@@ -99,13 +102,12 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
         &sources,
         (&input.projection_name(), &keys),
     )?);
-    let mut with_rollout = desired.clone();
     plan.switch
         .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
     // A ConfigSet that was deleted after the switch is not created again without values.
     let has_set = state.config_set.is_some() || !sources.maps.is_empty();
     let mut finished_set = set.clone();
-    let auto_undo = undo::choose(input, state, &desired, workload, &mut plan.notes);
+    let auto_undo = undo::choose(input, state, &desired, workload, canary, &mut plan.notes);
     if has_set {
         plan.switch.extend(config_set::finish(
             input,
@@ -115,12 +117,9 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
             &mut plan.notes,
         ));
     }
-    if let Some(patch) = config_namespace::add_to_rollout(input, &mut with_rollout, workload.reference(), auto_undo)? {
-        plan.switch.push(patch);
-        plan.notes.extend(undo::unobservable_warning(state, workload));
-    }
     plan.awaited_keys = sources.keys_missing_from(projected);
     plan.sources = sources.names();
+    let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, &desired, &mut plan)?;
     plan.manifests
         .push(manifest(if plan.awaits_values() { &desired } else { &with_rollout }));
     if has_set {
@@ -129,6 +128,82 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
             .push(manifest(if plan.awaits_values() { &set } else { &finished_set }));
     }
     Ok(plan)
+}
+
+fn plan_bindings(input: &Input, state: &State, canary: Canary, plan: &mut Plan) -> Result<(), Failure> {
+    let for_canary = match canary {
+        Canary::Present | Canary::Planned => bindings::canary_roles(input),
+        Canary::Unavailable => &[],
+    };
+    for (role, subjects) in bindings::subjects_by_role(input, for_canary) {
+        let existing = state.bindings.iter().find(|binding| binding.name_any() == role);
+        // Without new subjects, a binding is only printed, so that the manifests stay complete.
+        if subjects.is_empty() && existing.is_none_or(|it| it.role_ref.name != role) {
+            if canary == Canary::Planned && for_canary.contains(&role) {
+                plan.notes.push(format!(
+                    "the operator needs the role {role} here, and you see no such RoleBinding. A root admin adds it by \
+                     running this, and `{KUBECTL_CONFMAN} doctor` checks it"
+                ));
+            }
+            continue;
+        }
+        let desired = bindings::desired(input, role, subjects, existing)?;
+        plan.setup.extend(Write::between(existing, &desired));
+        plan.manifests.push(manifest(&desired));
+    }
+    Ok(())
+}
+
+fn plan_reader(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    canary: Canary,
+    desired: &ConfigNamespace,
+    plan: &mut Plan,
+) -> Result<(), Failure> {
+    plan.reader_obstacle = reader::obstacle(input, state, workload, desired);
+    let mut printed = manifest(desired);
+    // The rollout goes just ahead of the workload, since a later run leaves a workload that reads already as it is.
+    if canary == Canary::Planned {
+        let auto_undo = undo::choose(input, state, desired, workload, canary, &mut plan.notes);
+        let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, desired, plan)?;
+        if plan.is_switch_due() {
+            printed = manifest(&with_rollout);
+        }
+    }
+    plan.manifests.push(printed);
+    plan.switch
+        .extend(reader::patch(input, state, workload, canary, &mut plan.notes)?);
+    Ok(())
+}
+
+/// Adds the patch by which `workload` joins a rollout to the switch, and returns `desired` as it is afterwards.
+fn plan_rollout(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    canary: Canary,
+    auto_undo: Undo,
+    desired: &ConfigNamespace,
+    plan: &mut Plan,
+) -> Result<ConfigNamespace, Failure> {
+    let mut object = desired.clone();
+    let patch = match canary {
+        Canary::Present => None,
+        Canary::Planned => {
+            plan.notes.extend(canary::caveat(input, workload, &plan.sources));
+            canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
+        }
+        Canary::Unavailable => {
+            config_namespace::legacy_add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
+        }
+    };
+    if let Some(patch) = patch {
+        plan.switch.push(patch);
+        plan.notes.extend(undo::unobservable_warning(input, state, workload));
+    }
+    Ok(object)
 }
 
 /// Returns the `ConfigMap`s that `workload` has yet to give up. `None` if it uses another projection already.

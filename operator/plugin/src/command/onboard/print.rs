@@ -76,6 +76,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
     }
     let text = format!("A root admin, or another admin above {path}, applies the objects below.");
+    let applying = steps.len();
     steps.push((text, Vec::new()));
     if plan.awaits_values() {
         let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
@@ -86,15 +87,16 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         steps.extend(reader_steps(input, plan, workload, commands));
     } else if let Some(workload) = plan.workload.as_ref().filter(|_| !commands.is_empty()) {
         let change = format!("{workload} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
-        let text = if plan.awaits_values() {
-            format!(
-                "Only once {target} has the values, and any rollout of them is Delivered, {change}, and the projection its \
- rollout. Print again before that, to get automatic undo:"
-            )
+        if plan.awaits_values() {
+            let text = format!(
+                "Only once {target} has the values, and any rollout of them is Delivered, {change}, and then its \
+                 rollout. Print again before that, to get automatic undo:"
+            );
+            steps.push((text, commands));
         } else {
-            format!("{change}:")
-        };
-        steps.push((text, commands));
+            // The manifests have the rollout now, which must find the workload switched.
+            steps.insert(applying, (format!("{change}:"), commands));
+        }
     }
     steps
 }
@@ -110,6 +112,7 @@ fn reader_steps(input: &Input, plan: &Plan, workload: &Workload, commands: Vec<S
         reader::subject(input, workload)
     );
     let approve = format!("kubectl confman -n {namespace} approve namespace/{name}");
-    let later = format!("Print again for the patch by which {change}. It is not safe yet: {obstacle}.");
+    let later =
+        format!("Print again for any rollout, and the patch by which {change}. It is not safe yet: {obstacle}.");
     vec![(approval, vec![approve]), (later, Vec::new())]
 }

@@ -1,7 +1,7 @@
 //! Decides from the objects' status what an onboarding waits for, once its setup is written.
 
 use confman_api::internal::RequestState;
-use confman_crds::{ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest};
+use confman_crds::{ConfmanCluster, PendingGovernance};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
@@ -76,7 +76,7 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
     if plan.awaits_values() || (needs_status && state.config_set.as_ref().and_then(unpublished_author).is_some()) {
-        values_step(input, plan, state.config_set.as_ref(), state.request.as_ref())
+        values_step(input, state, plan)
     } else if plan.switch.is_empty() {
         Step::Done
     } else if let Some(why) = unfinished_rollout(input, state).filter(|_| !plan.sources.is_empty()) {
@@ -89,8 +89,11 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
 /// A failed rollout takes its keys out of the `ConfigMap` again, so another workload must not depend on them yet.
 fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
     let delivered = find(&state.config_set.as_ref()?.status.as_ref()?.conditions, "Delivered")?;
-    let is_over =
-        delivered.status == "True" || matches!(delivered.reason.as_str(), "Replaced" | "Undone" | "CrashLooping");
+    let is_over = delivered.status == "True"
+        || matches!(
+            delivered.reason.as_str(),
+            "Replaced" | "Undone" | "CrashLooping" | "NotProjected"
+        );
     (!is_over).then(|| {
         format!(
             "The values must first reach the other workloads ({}: {}). To wait:\n  kubectl -n {} wait --for condition=Delivered \
@@ -143,7 +146,8 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
     })
 }
 
-fn values_step(input: &Input, plan: &Plan, set: Option<&ConfigSet>, request: Option<&PublishRequest>) -> Step {
+fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
+    let set = state.config_set.as_ref();
     let subject = format!("ConfigSet {}", input.name);
     let status = set.and_then(|set| {
         let status = set.status.as_ref();
@@ -159,6 +163,7 @@ fn values_step(input: &Input, plan: &Plan, set: Option<&ConfigSet>, request: Opt
             stalled.message.trim_end_matches('.')
         ));
     }
+    let request = state.request.as_ref();
     let request = request.and_then(|object| Some((object, object.status.as_ref()?, request::state(object)?)));
     match request {
         Some((object, request_status, RequestState::PendingReview)) => Step::Approve(Approval {
@@ -184,6 +189,8 @@ fn values_step(input: &Input, plan: &Plan, set: Option<&ConfigSet>, request: Opt
                 ),
             })
         }
+        // The ConfigMap may get the values only after the soak of another workload.
+        Some((.., RequestState::Published)) if let Some(why) = unfinished_rollout(input, state) => Step::Held(why),
         Some((.., RequestState::Published)) if plan.awaits_values() => Step::Wait(format!(
             "ConfigMap {} still lacks {}",
             input.projection_name(),

@@ -4,9 +4,11 @@ use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, Connection, IssuerSubjects};
 use confman_translate::cluster_roles::PROJECTOR_ROLE;
 
+use super::canary::Canary;
 use super::input::{Input, TokenIssuer};
 use super::observe::State;
 use super::reader_template::{self, AUDIENCE};
+use super::switch;
 use super::workload::Workload;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
@@ -34,6 +36,7 @@ pub(super) fn patch(
     input: &Input,
     state: &State,
     workload: &Workload,
+    canary: Canary,
     notes: &mut Vec<String>,
 ) -> Result<Option<JsonPatch>, Failure> {
     let connection = state.connection();
@@ -45,7 +48,10 @@ pub(super) fn patch(
         )));
     }
     let doubt = check_tokens(input, state)?;
-    let operations = reader_template::operations(workload, &input.args.containers, connection, notes)?;
+    let mut operations = reader_template::operations(workload, &input.args.containers, connection, notes)?;
+    if input.args.restarts() && canary != Canary::Unavailable {
+        operations.extend(switch::opt_in(input, workload)?);
+    }
     if !operations.is_empty() {
         notes.extend(doubt);
         notes.extend(connection.and_then(transport_note));

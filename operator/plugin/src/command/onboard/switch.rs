@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
 use kube::ResourceExt as _;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::input::Input;
 use super::sources::Sources;
@@ -43,21 +43,28 @@ pub(super) fn patch(
             Usage::AllFiles { .. } | Usage::AllVariables { .. } | Usage::NamedKeys(_) => {}
         }
     }
-    match workload.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) {
-        None => operations.push(set_annotation(&workload.object, ROLLOUT_OPT_IN_ANNOTATION, &input.name)),
-        Some(owner) if *owner == input.name => {}
-        Some(owner) => {
-            return Err(FailureKind::Rejected.with_message(format!(
-                "{workload} is already rolled out by ConfigNamespace {owner}, and can have only one.\nOnboard it under \
-                 that object's path, or remove its annotation {ROLLOUT_OPT_IN_ANNOTATION}"
-            )));
-        }
-    }
+    operations.extend(opt_in(input, workload)?);
     if !operations.is_empty() {
         notes.extend(secrets_note(workload));
         notes.extend(workload.gitops_note());
     }
     Ok(workload.patch(operations))
+}
+
+/// Returns the operation that lets the operator restart `workload`; `None` if it may already.
+pub(super) fn opt_in(input: &Input, workload: &Workload) -> Result<Option<Value>, Failure> {
+    match workload.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) {
+        None => Ok(Some(set_annotation(
+            &workload.object,
+            ROLLOUT_OPT_IN_ANNOTATION,
+            &input.name,
+        ))),
+        Some(owner) if *owner == input.name => Ok(None),
+        Some(owner) => Err(FailureKind::Rejected.with_message(format!(
+            "{workload} is already rolled out by ConfigNamespace {owner}, and can have only one.\nOnboard it under \
+             that object's path, or remove its annotation {ROLLOUT_OPT_IN_ANNOTATION}"
+        ))),
+    }
 }
 
 fn secrets_note(workload: &Workload) -> Option<String> {

@@ -1,5 +1,6 @@
 //! Tests of the plan, against objects held as JSON.
 
+mod canaries;
 mod readers;
 
 use std::collections::BTreeMap;
@@ -438,6 +439,8 @@ fn contradictory_arguments_are_refused() {
         "sts/a/b",
         "web --deployment web",
         "--reader",
+        "--restart",
+        "web --soak soon",
         "web --container app",
         "web --reader --configmap env",
     ] {

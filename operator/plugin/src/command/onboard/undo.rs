@@ -5,8 +5,10 @@
 
 use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_api::ids::Period;
+use confman_api::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK};
 use confman_crds::ConfigNamespace;
 
+use super::canary::Canary;
 use super::input::Input;
 use super::observe::{MIN_UNDO_WINDOW, State};
 use super::workload::Workload;
@@ -27,35 +29,50 @@ pub(super) fn choose(
     state: &State,
     object: &ConfigNamespace,
     workload: &Workload,
+    canary: Canary,
     notes: &mut Vec<String>,
 ) -> Undo {
     let (name, target) = (&input.name, input.projection_name());
     let mut projections = object.spec.projections.iter();
-    let is_first_rollout = projections.any(|it| it.config_map_name == target && it.rollout.is_none());
+    let is_first_rollout = match canary {
+        Canary::Present => false,
+        Canary::Planned => object.spec.rollout.is_none() && projections.all(|projection| projection.rollout.is_none()),
+        Canary::Unavailable => {
+            projections.any(|projection| projection.config_map_name == target && projection.rollout.is_none())
+        }
+    };
     let workflow = object.spec.workflow.as_ref();
     let is_decided = workflow.is_some_and(|it| it.auto_undo.is_some());
-    if !is_first_rollout || is_decided || unobservable_warning(state, workload).is_some() {
+    if canary == Canary::Planned && !is_first_rollout && !is_decided {
+        notes.push(format!(
+            "ConfigNamespace {name} keeps its workflow. To undo every change whose rollout fails, set spec.workflow.autoUndo"
+        ));
+    }
+    if !is_first_rollout || is_decided || unobservable_warning(input, state, workload).is_some() {
         return Undo::Unchanged;
     }
     let Some(window) = input.undo_window else {
         notes.push(format!(
-            "workflow.maxUndoWindow is too short or cannot be read, so a failed rollout undoes nothing until ConfigSet \
-             {name} gets autoUndo and an undoWindow"
+            "workflow.maxUndoWindow is too short or cannot be read, so a failed rollout undoes nothing until \
+             ConfigNamespace {name} gets autoUndo and a defaultUndoWindow in spec.workflow"
         ));
         return Undo::Unchanged;
     };
-    let version = state
-        .cluster
-        .as_ref()
-        .and_then(|it| it.status.as_ref()?.cluster_version);
     let own_window = workflow.and_then(|it| Period::parse(it.default_undo_window.as_deref()?).ok());
-    let obstacle = if version < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
+    let obstacle = if state.cluster_version() < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
         format!("needs cluster version {COMPOSABLE_SETTINGS_VERSION}")
     } else if own_window.is_some_and(|own| own < MIN_UNDO_WINDOW) {
         format!("needs a defaultUndoWindow of {MIN_UNDO_WINDOW} to outlast a rollout")
     } else {
+        notes.extend(short_window_warning(input, own_window.unwrap_or(window)));
         return Undo::Workflow(window);
     };
+    if input.args.reader {
+        notes.push(format!(
+            "a failed change is withheld, but not undone: spec.workflow.autoUndo {obstacle}"
+        ));
+        return Undo::Unchanged;
+    }
     notes.push(format!(
         "only edits of ConfigSet {name} are undone if their rollout fails; spec.workflow.autoUndo covers every change, \
          but {obstacle}"
@@ -63,10 +80,21 @@ pub(super) fn choose(
     Undo::ConfigSet(window)
 }
 
+fn short_window_warning(input: &Input, window: Period) -> Option<String> {
+    let soak = input.args.soak.unwrap_or(DEFAULT_SOAK).as_secs();
+    let bake = input.args.bake.unwrap_or(DEFAULT_BAKE).as_secs();
+    (soak.saturating_add(bake) >= window.as_secs()).then(|| {
+        format!(
+            "the soak and the bake outlast the undo window of {window}, so a late failure is not undone. Raise \
+             spec.workflow.defaultUndoWindow"
+        )
+    })
+}
+
 /// Returns a warning if `workload` has no pods of its own, from which the operator could judge a change, or
 /// does not replace them.
-pub(super) fn unobservable_warning(state: &State, workload: &Workload) -> Option<String> {
-    if let Some(why) = workload.restart_obstacle() {
+pub(super) fn unobservable_warning(input: &Input, state: &State, workload: &Workload) -> Option<String> {
+    if let Some(why) = workload.restart_obstacle().filter(|_| input.args.restarts()) {
         return Some(format!(
             "every rollout to {workload} blocks until its pods have the change, and none is undone: {why}"
         ));

@@ -1,11 +1,14 @@
-//! Describes a rollout to HTTP readers: who has which change, what the others wait for, and what to run next.
+//! Describes a rollout: who has which change, what the others wait for, and what to run next.
 
 use confman_api::ids::Timestamp as NodeTime;
-use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutView};
+use confman_api::rollout::{
+    AttemptView, ObservedWorkload, PodHealth, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutView,
+};
 use jiff::Timestamp;
 
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
+use crate::request::waiting::is_returning;
 use crate::text::{comma_separated, excerpt, format_age, sanitize};
 
 /// How many pods and readers are listed without `-o wide`.
@@ -26,6 +29,9 @@ impl Report<'_> {
         let mut sections = vec![
             self.summary(),
             self.changes(),
+            self.workloads(),
+            self.observed_pods(),
+            self.checks(),
             self.pods(),
             self.readers(),
             self.next_steps(),
@@ -37,6 +43,45 @@ impl Report<'_> {
     fn changes_in(&self, state: RolloutChangeState) -> Vec<&RolloutChangeView> {
         let changes = self.view.changes.iter();
         changes.filter(|change| change.state == state).collect()
+    }
+
+    fn observed_workloads(&self) -> impl Iterator<Item = &ObservedWorkload> {
+        self.view.observed.iter().flat_map(|observed| &observed.workloads)
+    }
+
+    /// Describes a rollout in which no stage or bake is running.
+    fn describe_rest(&self) -> &'static str {
+        let view = self.view;
+        if is_returning(view) {
+            "returning; some pods still have a change that was taken back"
+        } else if view.changes.is_empty() {
+            "idle; all applications get the published values"
+        } else if view.is_watch {
+            "watching; all applications get the published values"
+        } else if view.changes.iter().any(|change| change.is_activation) {
+            "stopped; an activation has not finished its stages"
+        } else if view.unstaged.is_empty() {
+            "withheld; all applications get the last good values"
+        } else {
+            "withheld from all but the unstaged"
+        }
+    }
+
+    fn audience(&self, change: &RolloutChangeView) -> String {
+        let view = self.view;
+        let staged = match change.state {
+            _ if view.is_watch => return "everyone".to_owned(),
+            RolloutChangeState::Baking => return "everyone".to_owned(),
+            RolloutChangeState::Unknown => return "unknown".to_owned(),
+            RolloutChangeState::RollingOut => "the selected",
+            _ if change.is_activation => "those it has reached",
+            _ if is_returning(view) => "perhaps pods not yet replaced",
+            _ if !view.unstaged.is_empty() => return "the unstaged".to_owned(),
+            RolloutChangeState::Queued => "nobody yet",
+            RolloutChangeState::Failed => "nobody",
+        };
+        let unstaged = if view.unstaged.is_empty() { "" } else { ", the unstaged" };
+        format!("{staged}{unstaged}")
     }
 
     fn summary(&self) -> String {
@@ -51,20 +96,28 @@ impl Report<'_> {
             let stage = stage.map_or_else(|| "bake".to_owned(), |name| format!("stage {name}"));
             let age = format_age(self.now, to_jiff(attempt.since));
             fields.push(("State:", format!("{stage}, for {age}")));
-            fields.push(("Selected:", describe_selection(attempt)));
+            fields.push(("Selected:", describe_selection(view, attempt)));
             fields.push(("Waits for:", self.describe_wait(attempt)));
-        } else if view.changes.is_empty() {
-            fields.push(("State:", "idle; all applications get the published values".to_owned()));
-        } else if view.changes.iter().any(|change| change.is_activation) {
-            fields.push((
-                "State:",
-                "stopped; an activation has not finished its stages".to_owned(),
-            ));
         } else {
+            fields.push(("State:", self.describe_rest().to_owned()));
+        }
+        if view.is_watch {
+            fields.push(("Unstaged:", "all applications; a watch withholds nothing".to_owned()));
+        } else if !view.unstaged.is_empty() {
+            let who = comma_separated(&view.unstaged);
             fields.push((
-                "State:",
-                "withheld; all applications get the last good values".to_owned(),
+                "Unstaged:",
+                format!("{who}; they get each change at once, and keep a failed one"),
             ));
+        }
+        if view.is_orphaned {
+            let text = "none, since the ConfigNamespace was deleted; create it again, or promote each change";
+            fields.push(("Operator:", text.to_owned()));
+        } else if let Some(observed) = &view.observed {
+            let age = format_age(self.now, to_jiff(observed.at));
+            let message = observed.message.as_ref().filter(|_| observed.revision == view.revision);
+            let message = message.map(|text| format!(": {text}")).unwrap_or_default();
+            fields.push(("Operator:", format!("reported {age} ago{message}")));
         }
         fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
         // Once the soak is over, a request to skip only that needs no second publisher.
@@ -84,6 +137,11 @@ impl Report<'_> {
     fn describe_wait(&self, attempt: &AttemptView) -> String {
         let period = period_name(attempt);
         match attempt.ends_at {
+            _ if attempt.awaits_pods => "a new pod to start and read".to_owned(),
+            // An urgent stage can be promoted before any pod has the change.
+            _ if attempt.is_urgent && attempt.stage.is_some() => {
+                "healthy applications with the change, or a promotion; an urgent change soaks only briefly".to_owned()
+            }
             _ if attempt.has_soaked => format!("a promotion; the {period} is over"),
             Some(end) if to_jiff(end) > self.now => {
                 let left = format_age(to_jiff(end), self.now);
@@ -101,14 +159,13 @@ impl Report<'_> {
         let mut table = Table::new(&["REQUEST", "NAMESPACE", "STATE", "GOES TO", "KEYS"]);
         let mut messages = String::new();
         for change in self.view.covered.iter().chain(&self.view.changes) {
-            let (state, style, audience) = match change.state {
-                RolloutChangeState::Queued if change.is_activation => ("Queued", WARNING, "those it has reached"),
-                RolloutChangeState::Failed if change.is_activation => ("Failed", ERROR, "those it has reached"),
-                RolloutChangeState::Queued => ("Queued", DIM, "nobody yet"),
-                RolloutChangeState::RollingOut => ("RollingOut", WARNING, "the selected"),
-                RolloutChangeState::Baking => ("Baking", SUCCESS, "everyone"),
-                RolloutChangeState::Failed => ("Failed", ERROR, "nobody"),
-                RolloutChangeState::Unknown => ("Unknown", WARNING, "unknown"),
+            let (state, style) = match change.state {
+                RolloutChangeState::Queued if change.is_activation => ("Queued", WARNING),
+                RolloutChangeState::Queued => ("Queued", DIM),
+                RolloutChangeState::RollingOut => ("RollingOut", WARNING),
+                RolloutChangeState::Baking => ("Baking", SUCCESS),
+                RolloutChangeState::Failed => ("Failed", ERROR),
+                RolloutChangeState::Unknown => ("Unknown", WARNING),
             };
             let (name, keys) = (self.change_name(change), comma_separated(&change.keys));
             if let Some(message) = &change.message {
@@ -118,7 +175,7 @@ impl Report<'_> {
                 Cell::from(name),
                 Cell::from(change.namespace.as_str()),
                 Cell::styled(state, style),
-                Cell::from(audience),
+                Cell::from(self.audience(change)),
                 Cell::from(if self.is_wide { keys } else { excerpt(&keys, 50) }),
             ]);
         }
@@ -138,6 +195,65 @@ impl Report<'_> {
         }
     }
 
+    fn workloads(&self) -> String {
+        let rows = self.observed_workloads().map(|workload| {
+            let source = match workload.config_maps.as_slice() {
+                [] if workload.is_missing => "<none>".to_owned(),
+                [] => "HTTP".to_owned(),
+                names => format!("ConfigMap {}", comma_separated(names)),
+            };
+            let pods = if workload.is_missing {
+                Cell::styled("does not exist", ERROR)
+            } else if workload.is_returning {
+                Cell::styled("being replaced", WARNING)
+            } else if self.view.attempt.is_some() {
+                Cell::from(format!("{} of {} have the changes", workload.updated, workload.desired))
+            } else {
+                Cell::from(workload.desired.to_string())
+            };
+            vec![
+                Cell::from(workload.name.as_str()),
+                Cell::from(source),
+                pods,
+                Cell::optional(workload.message.as_ref()),
+            ]
+        });
+        self.format_rows(&["WORKLOAD", "READS", "PODS", "MESSAGE"], rows.collect())
+    }
+
+    /// Without `-o wide`, lists only the pods that are not ready or have the running changes.
+    fn observed_pods(&self) -> String {
+        let is_running = self.view.attempt.is_some();
+        let mut pods: Vec<_> = self.observed_workloads().flat_map(|workload| &workload.pods).collect();
+        pods.retain(|pod| self.is_wide || (is_running && pod.has_changes) || pod.health != PodHealth::Ready);
+        pods.sort_by_key(|pod| pod.health == PodHealth::Ready);
+        let rows = pods.iter().map(|pod| {
+            let style = if pod.health == PodHealth::Ready {
+                SUCCESS
+            } else {
+                WARNING
+            };
+            vec![
+                Cell::from(pod.name.as_str()),
+                Cell::styled(format!("{:?}", pod.health), style),
+                Cell::from(if is_running && pod.has_changes { "yes" } else { "no" }),
+            ]
+        });
+        self.format_rows(&["POD", "HEALTH", "RUNNING CHANGES"], rows.collect())
+    }
+
+    fn checks(&self) -> String {
+        let checks = self.view.observed.iter().flat_map(|observed| &observed.checks);
+        let rows = checks.map(|check| {
+            vec![
+                Cell::from(check.name.as_str()),
+                Cell::from(check.threshold.as_str()),
+                Cell::from(check.value.as_deref().unwrap_or("no data")),
+            ]
+        });
+        self.format_rows(&["CHECK", "THRESHOLD", "VALUE"], rows.collect())
+    }
+
     fn pods(&self) -> String {
         let mut pods: Vec<_> = self.view.attempt.iter().flat_map(|attempt| &attempt.pods).collect();
         pods.sort_by_key(|pod| pod.has_fetched);
@@ -154,8 +270,12 @@ impl Report<'_> {
 
     fn readers(&self) -> String {
         let mut readers: Vec<_> = self.view.readers.iter().collect();
+        // What the nodes record of readers describes only those whose values the rollout decides.
+        if self.view.is_watch || self.view.unstaged.iter().any(|who| who.starts_with("HTTP readers")) {
+            return String::new();
+        }
         if readers.is_empty() {
-            return line("No application has read in the last 24 hours.");
+            return line("No application has read over HTTP in the last 24 hours.");
         }
         // Those with the changes come first, then the outdated ones, so that a shortened list keeps them.
         readers.sort_by_key(|reader| (!reader.has_changes, reader.current, reader.is_spared));
@@ -236,7 +356,7 @@ impl Report<'_> {
             if attempt.stage.is_some() || !has_ended {
                 steps.extend(self.abort_steps());
             }
-        } else if queued.iter().any(|change| change.message.is_none()) {
+        } else if !self.view.is_watch && queued.iter().any(|change| change.message.is_none()) {
             let purpose = if self.has_kubernetes {
                 "To start without waiting for the operator"
             } else {
@@ -252,8 +372,15 @@ impl Report<'_> {
         let mut text = String::new();
         if !failed.is_empty() {
             text = line("Failed changes are still published: take them back, publish a fix, or retry.");
-            steps.push(("To roll them out again", format!("rollout retry {target}")));
-            let purpose = "To give them to everyone at once, two publishers each run";
+            let (again, purpose) = if self.view.is_watch {
+                ("To watch them again", "To accept them, two publishers each run")
+            } else {
+                (
+                    "To roll them out again",
+                    "To give them to everyone at once, two publishers each run",
+                )
+            };
+            steps.push((again, format!("rollout retry {target}")));
             steps.push((purpose, format!("rollout retry {target} --full")));
         }
         for (purpose, command) in steps {
@@ -284,19 +411,28 @@ impl Report<'_> {
         let abort = format!("rollout abort {}", shell_quote(self.target));
         let mut served = self.changes_in(RolloutChangeState::RollingOut);
         served.extend(self.changes_in(RolloutChangeState::Baking));
+        if self.view.is_watch {
+            let ordinary = served.into_iter().rev().filter(|change| !change.is_activation);
+            return ordinary.flat_map(|change| self.ways_to_take_back(change)).collect();
+        }
+        let (for_all, for_one) = if self.view.unstaged.is_empty() {
+            (
+                "To return all applications to the last good values",
+                "To take only this change from all applications",
+            )
+        } else {
+            (
+                "To return all but the unstaged to the last good values",
+                "To take only this change from all but the unstaged",
+            )
+        };
         let has_one_state = served.first().map(|change| change.state) == served.last().map(|change| change.state);
         if has_one_state && !self.view.changes.iter().any(|change| change.is_activation) {
-            return vec![("To return all applications to the last good values", abort)];
+            return vec![(for_all, abort)];
         }
         served.retain(|change| !change.is_activation);
         let ids = served.into_iter().filter_map(RolloutChangeView::id);
-        ids.map(|id| {
-            (
-                "To take only this change from all applications",
-                format!("{abort} --request {id}"),
-            )
-        })
-        .collect()
+        ids.map(|id| (for_one, format!("{abort} --request {id}"))).collect()
     }
 
     /// Returns the purposes and arguments of the commands that remove a failed change.
@@ -314,19 +450,22 @@ impl Report<'_> {
     }
 }
 
-fn describe_selection(attempt: &AttemptView) -> String {
+fn describe_selection(view: &RolloutView, attempt: &AttemptView) -> String {
     if attempt.is_for_everyone {
         return "all applications".to_owned();
     }
     let mut parts = attempt.readers.clone();
     parts.extend(attempt.namespaces.iter().map(|path| format!("readers of {path}")));
     match attempt.pods.len() {
-        0 if parts.is_empty() => return "nobody yet".to_owned(),
+        0 if parts.is_empty() => return "the pods that this stage reaches".to_owned(),
         0 => {}
         1 => parts.push("1 pod".to_owned()),
         count => parts.push(format!("{count} pods")),
     }
-    format!("{}; all others get the last good values", parts.join(", "))
+    let mut workloads = view.observed.iter().flat_map(|observed| &observed.workloads);
+    let has_others = !view.unstaged.is_empty() || workloads.any(|workload| !workload.config_maps.is_empty());
+    let others = if has_others { "other HTTP readers" } else { "all others" };
+    format!("{}; {others} get the last good values", parts.join(", "))
 }
 
 fn period_name(attempt: &AttemptView) -> &'static str {
@@ -528,5 +667,50 @@ To return all applications to the last good values:
         let text = render(&view, true);
         assert!(text.contains("aborted\\u{1b}[2K"), "{text}");
         assert!(!commands(&text).contains(&"approve other"), "{text}");
+    }
+
+    #[test]
+    fn urgent_stage_does_not_claim_that_its_soak_is_over() {
+        let mut view = canary();
+        view["attempt"]["isUrgent"] = json!(true);
+        view["attempt"]["hasSoaked"] = json!(true);
+        let text = render(&view, true);
+        assert!(
+            text.contains("soaks only briefly") && !text.contains("is over"),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn failed_change_is_not_called_withheld_from_those_who_have_it() {
+        let pod = json!({"name": "web-1", "uid": "u", "addresses": [], "hasChanges": false, "health": "Crashing"});
+        let observed = json!({"at": "2026-01-02T11:59:58Z", "revision": 12, "checks": [], "workloads": [
+            {"name": "Deployment web", "configMaps": ["live"], "isMissing": false, "isReturning": true, "desired": 8,
+                "updated": 0, "pods": [pod]}]});
+        for (member, value, expected) in [
+            ("isWatch", json!(true), "a watch withholds nothing"),
+            ("unstaged", json!(["HTTP readers"]), "Unstaged:  HTTP readers"),
+            ("observed", observed, "ConfigMap live   being replaced"),
+        ] {
+            let mut view = held("Failed");
+            view[member] = value;
+            let text = render(&view, true);
+            assert!(text.contains(expected), "{text}");
+            assert!(
+                !text.contains("nobody") && !text.contains("get the last good"),
+                "{text}"
+            );
+        }
+    }
+
+    #[test]
+    fn watch_offers_an_undo_instead_of_an_abort() {
+        let mut view = canary();
+        view["isWatch"] = json!(true);
+        view["attempt"]["stage"] = Value::Null;
+        assert_eq!(
+            commands(&render(&view, true)),
+            ["rollout promote shop", "undo limit-2000", "revert limit-2000"]
+        );
     }
 }

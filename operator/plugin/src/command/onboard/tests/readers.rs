@@ -25,7 +25,7 @@ impl Objects {
         self.add_config_map("demo-ca", json!({"data": {"ca.crt": "pem"}}));
     }
 
-    fn with_role() -> Self {
+    pub(super) fn with_role() -> Self {
         let mut objects = Self::new();
         objects.write(objects.plan(READER).setup);
         objects.offer_tls();

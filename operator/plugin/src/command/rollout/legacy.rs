@@ -1,13 +1,37 @@
-//! Describes the projection rollouts and the watch of a `ConfigNamespace`, from the object's status.
+//! Describes the projection rollouts and the watch of a `ConfigNamespace`, from the object's status. Nodes know them
+//! only from cluster version 5, and once the changes from before that have ended.
 
 use confman_crds::{CheckState, CheckStatus, ConfigNamespace, DELIVERED, DeliveryState, WorkloadStatus};
 
 use super::report::line;
+use crate::client::connection::{Connection, Options};
+use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 
-pub(super) fn render(object: &ConfigNamespace) -> String {
+/// Returns the `ConfigNamespace` if it has a projection rollout or a watch.
+pub(super) async fn find(options: &Options, name: &str) -> Result<Option<ConfigNamespace>, Failure> {
+    let connection = Connection::open(options)?;
+    let object = connection.get_config_namespace(name).await?;
+    let spec = &object.spec;
+    let has_one = spec.watch.is_some() || spec.projections.iter().any(|projection| projection.rollout.is_some());
+    Ok(has_one.then_some(object))
+}
+
+pub(super) fn print(options: &Options, object: &ConfigNamespace, is_decision: bool) -> Result<(), Failure> {
+    let name = object.metadata.name.as_deref().unwrap_or_default();
+    if is_decision {
+        return Err(FailureKind::Usage.with_message(format!(
+            "the nodes do not run the rollout of ConfigNamespace {name} yet: that needs cluster version 5, and no running \
+             or failed change.\n\
+             `{KUBECTL_CONFMAN} rollout status {name}` shows its workloads; undo or revert a request to stop its change"
+        )));
+    }
+    options.output.print(object, || render(object))
+}
+
+fn render(object: &ConfigNamespace) -> String {
     let status = object.status.clone().unwrap_or_default();
     let delivered = conditions::find(&status.conditions, DELIVERED).map_or_else(
         || "not reported yet".to_owned(),
@@ -42,7 +66,7 @@ pub(super) fn render(object: &ConfigNamespace) -> String {
     let notes: String = notes.iter().map(String::as_str).map(line).collect();
     format!(
         "{}{}\n{table}{notes}\n\
-         `rollout promote` and `rollout abort` apply to spec.rollout, and this namespace has none in effect.\n\
+         `rollout promote` and `rollout abort` apply here from cluster version 5, once earlier changes have ended.\n\
          To stop a change: `{KUBECTL_CONFMAN} undo REQUEST` or `{KUBECTL_CONFMAN} revert REQUEST`\n",
         line(&format!("Namespace: {}", object.spec.path)),
         line(&format!("Delivered: {delivered}"))
@@ -101,7 +125,7 @@ mod tests {
             "Delivered: False (RollingOut): details\n",
             "canary   Deployment/web   RollingOut   1/2\n",
             "web, stage canary: check errors (max 1) is Breaching: 3\n",
-            "apply to spec.rollout",
+            "from cluster version 5",
         ] {
             assert!(text.contains(expected), "{expected} in {text}");
         }

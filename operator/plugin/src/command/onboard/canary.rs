@@ -1,0 +1,201 @@
+//! Plans the workload's place in `spec.rollout`: a stage that tries each change on one of its pods.
+//!
+//! The workload joins such a stage, or gets a new last one. Neither is a loosening, so neither needs an approval.
+
+use confman_api::cluster_version::Feature;
+use confman_crds::{ConfigNamespace, ConfigNamespaceSpec, ReaderRollout, ReaderStage, WorkloadRef};
+use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
+use serde_json::Value;
+
+use super::config_namespace::turn_on_undo;
+use super::input::Input;
+use super::observe::State;
+use super::undo::Undo;
+use super::workload::Workload;
+use crate::failure::Failure;
+use crate::objects::json_patch::{JsonPatch, add, test};
+use crate::objects::pod_template;
+
+// These are the limits of the CRD.
+const MAX_STAGES: usize = 8;
+const MAX_WORKLOADS: usize = 16;
+
+/// Whether the workload has a place in `spec.rollout`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Canary {
+    Present,
+    /// The switch adds it.
+    Planned,
+    /// A workload that uses a `ConfigMap` joins the projection's own rollout instead.
+    Unavailable,
+}
+
+/// Decides whether `workload` gets a canary, and notes why not.
+pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &mut Vec<String>) -> Canary {
+    let reference = workload.reference();
+    let spec = state.config_namespace.as_ref().map(|object| &object.spec);
+    let rollout = spec.and_then(|spec| spec.rollout.as_ref());
+    if rollout.is_some() && (input.args.soak.is_some() || input.args.bake.is_some()) {
+        notes.push("spec.rollout keeps its bake and the soak of its present stages; edit it to change them".to_owned());
+    }
+    let mut stages = rollout.into_iter().flat_map(|rollout| &rollout.stages);
+    if stages.any(|stage| stage.workloads.contains(&reference) && (stage.restart || !input.args.restarts())) {
+        return Canary::Present;
+    }
+    let is_settled = is_switched(input, workload) && !input.args.has_rollout_flag();
+    let is_writing = input.args.apply || input.args.approve;
+    let ask_again = "runs this again with --soak 2m, or with --restart if it reads only at start-up";
+    let version = Feature::OneRollout.version();
+    let why = if state.cluster.is_none() || (input.args.reader && is_writing && !input.is_admin_of(&input.args.path)) {
+        format!(
+            "to add one, an admin of {} who can read the ConfmanCluster {ask_again}",
+            input.args.path
+        )
+    } else if state.cluster_version() < Some(i32::from(version)) {
+        if is_settled {
+            return Canary::Unavailable;
+        }
+        format!("that needs cluster version {version}")
+    } else if let Some(obstacle) = spec.and_then(|spec| find_obstacle(input, spec, &reference)) {
+        format!("ConfigNamespace {} keeps {obstacle}", input.name)
+    } else if input.args.reader && is_settled {
+        format!("it reads already. To add one, an admin {ask_again}")
+    } else {
+        return Canary::Planned;
+    };
+    notes.push(format!("onboard adds no canary for {workload}: {why}"));
+    Canary::Unavailable
+}
+
+fn is_switched(input: &Input, workload: &Workload) -> bool {
+    if !input.args.reader {
+        let used = pod_template::config_maps(&workload.to_json());
+        return used.iter().any(|reference| reference.name == input.projection_name());
+    }
+    let containers = workload.spec()["template"]["spec"]["containers"].as_array();
+    let variables = containers
+        .into_iter()
+        .flatten()
+        .filter_map(|container| container["env"].as_array());
+    variables
+        .flatten()
+        .any(|variable| variable["name"] == "CONFMAN_TOKEN_FILE")
+}
+
+/// Names the team's setting that a canary would have to change, and how to change it.
+fn find_obstacle(input: &Input, spec: &ConfigNamespaceSpec, workload: &WorkloadRef) -> Option<String> {
+    let restart = if input.args.restarts() { ", restart: true" } else { "" };
+    let stage = format!("a stage of spec.rollout with `pods: 1, perWorkload: true{restart}`");
+    for projection in &spec.projections {
+        let Some(rollout) = &projection.rollout else { continue };
+        let name = &projection.config_map_name;
+        let is_target = !input.args.reader && *name == input.projection_name();
+        if is_target || rollout.stages.iter().any(|own| own.workloads.contains(workload)) {
+            return Some(format!(
+                "the rollout of projection {name}, which restarts whole workloads. For a canary, replace it with {stage}"
+            ));
+        }
+    }
+    if spec.watch.is_some() {
+        return Some(format!(
+            "its spec.watch, which withholds nothing. For a canary, replace it with {stage}"
+        ));
+    }
+    let stages = &spec.rollout.as_ref()?.stages;
+    let last = stages.last()?;
+    let ends_with_everyone = last.pods.is_none() && last.readers.is_empty() && last.namespaces.is_empty();
+    let can_append = !ends_with_everyone && stages.len() < MAX_STAGES;
+    (!can_append && !stages.iter().any(|own| can_join(input, own))).then(|| {
+        format!(
+            "its stages, and none can follow stage {}. For a canary, insert {stage}",
+            last.name
+        )
+    })
+}
+
+fn can_join(input: &Input, stage: &ReaderStage) -> bool {
+    stage.pods == Some(IntOrString::Int(1))
+        && stage.per_workload
+        && stage.restart == input.args.restarts()
+        && stage.workloads.len() < MAX_WORKLOADS
+}
+
+/// Adds `workload` to `spec.rollout` of `object`, with automatic undo if `undo` says so, and returns the same change as a
+/// patch.
+pub(super) fn add_to_rollout(
+    input: &Input,
+    object: &mut ConfigNamespace,
+    workload: WorkloadRef,
+    undo: Undo,
+) -> Result<Option<JsonPatch>, Failure> {
+    let mut operations = if let Some(rollout) = &mut object.spec.rollout {
+        join_or_append(input, &mut rollout.stages, workload)
+    } else {
+        let rollout = object.spec.rollout.insert(ReaderRollout {
+            stages: vec![new_stage(input, &[], workload)],
+            bake: input.args.bake.map(|bake| bake.to_string()),
+        });
+        vec![test("/spec/rollout", Value::Null), add("/spec/rollout", rollout)]
+    };
+    if let Undo::Workflow(window) = undo {
+        operations.extend(turn_on_undo(object, window)?);
+    }
+    Ok(JsonPatch::new(object, operations))
+}
+
+fn join_or_append(input: &Input, stages: &mut Vec<ReaderStage>, workload: WorkloadRef) -> Vec<Value> {
+    if let Some((index, stage)) = stages.iter_mut().enumerate().find(|(_, stage)| can_join(input, stage)) {
+        let path = format!("/spec/rollout/stages/{index}");
+        stage.workloads.push(workload.clone());
+        return vec![
+            test(&format!("{path}/name"), &stage.name),
+            add(&format!("{path}/workloads/-"), workload),
+        ];
+    }
+    let stage = new_stage(input, stages, workload);
+    stages.push(stage.clone());
+    vec![add("/spec/rollout/stages/-", stage)]
+}
+
+fn new_stage(input: &Input, earlier: &[ReaderStage], workload: WorkloadRef) -> ReaderStage {
+    let mut name = "canary".to_owned();
+    let mut number = 1;
+    while earlier.iter().any(|stage| stage.name == name) {
+        number += 1;
+        name = format!("canary-{number}");
+    }
+    ReaderStage {
+        name,
+        workloads: vec![workload],
+        pods: Some(IntOrString::Int(1)),
+        per_workload: true,
+        restart: input.args.restarts(),
+        readers: Vec::new(),
+        namespaces: Vec::new(),
+        accept_checks: false,
+        checks: Vec::new(),
+        soak: input.args.soak.map(|soak| soak.to_string()),
+        deadline: None,
+        promote: None,
+    }
+}
+
+/// Says what the new canary of `workload` depends on. `sources` are the `ConfigMap`s that it gives up.
+pub(super) fn caveat(input: &Input, workload: &Workload, sources: &[String]) -> Option<String> {
+    if !input.args.restarts() {
+        return Some(format!(
+            "each change waits until one pod of {workload} has fetched it. If it reads only at start-up, add --restart"
+        ));
+    }
+    let target = input.projection_name();
+    let references = pod_template::config_maps(&workload.to_json());
+    let mut mounted = references.iter().filter(|reference| reference.is_mounted());
+    mounted
+        .any(|reference| reference.name == target || sources.contains(&reference.name))
+        .then(|| {
+            format!(
+                "{workload} mounts ConfigMap {target}, so all its pods get each change at once. Only a second workload \
+                 gives a canary, with a projection of its own and in an earlier stage"
+            )
+        })
+}
