@@ -6,6 +6,7 @@
 
 mod cut_off;
 pub mod extract;
+mod first_read;
 mod gauges;
 pub mod middleware;
 mod released_clients;
@@ -33,7 +34,7 @@ pub(crate) use self::cut_off::CutOffLease;
 use self::extract::concurrency::ConcurrencyLimiter;
 use self::extract::context::{Caller, RequestContext, read_problem, storage_problem};
 use self::response::view_cache::{RenderedView, ViewCache, ViewKey};
-use self::served::Served;
+use self::served::{Application, Served, wants_live};
 use crate::auth::access::Namespaces;
 use crate::auth::authenticator::Authenticator;
 use crate::auth::credential::Credential;
@@ -229,7 +230,7 @@ impl App {
         if !is_tls {
             self.metrics.record_plain_http_read();
         }
-        Some(self.reader_log.entry(Read {
+        let read = Read {
             namespace,
             principal,
             token,
@@ -237,7 +238,12 @@ impl App {
             protocol,
             scope,
             is_tls,
-        }))
+            wants_live: wants_live(ctx),
+        };
+        Some(
+            self.reader_log
+                .entry(read, || Application::of_request(self, ctx).is_none()),
+        )
     }
 
     /// Returns the namespace's schemas if they deprecate any key. Errors are only logged, and never block a read.

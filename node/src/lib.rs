@@ -22,6 +22,7 @@ pub mod http;
 mod merge;
 pub mod net;
 pub mod node;
+mod observations;
 pub mod raft;
 mod readers;
 pub mod secrets;

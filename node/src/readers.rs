@@ -1,6 +1,8 @@
 //! Remembers who has recently read which namespace on this node. The log is bounded, lives in memory only, and is
 //! merged with the other nodes' logs when somebody asks for it.
 
+mod presence;
+
 use std::hash::BuildHasher as _;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -13,12 +15,13 @@ use quick_cache::sync::Cache;
 use quick_cache::{DefaultHashBuilder, Weighter};
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::presence::{Presence, Presences};
 use crate::auth::jws::Token;
 
 /// How long a reader stays listed. Many applications read only at startup.
 const RETENTION_MILLIS: i64 = 24 * 60 * 60 * 1000;
 /// Estimated memory of an entry, excluding its names.
-const ENTRY_OVERHEAD_BYTES: usize = 400;
+const ENTRY_OVERHEAD_BYTES: usize = 500;
 /// Kubernetes' limit.
 const MAX_POD_NAME_BYTES: usize = 253;
 
@@ -40,6 +43,8 @@ pub(crate) struct Read<'r> {
     pub(crate) protocol: Protocol,
     pub(crate) scope: ReadScope,
     pub(crate) is_tls: bool,
+    /// Whether it asks for the published values, as tools do.
+    pub(crate) wants_live: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -70,6 +75,19 @@ pub(crate) struct ReaderRecord {
     /// ID of the newest rollout attempt whose changes it was served; 0 for none.
     #[serde(default)]
     pub(crate) attempt: u64,
+    /// True for a person or a tool, to whom no rollout applies. Nodes before version 0.5 do not tell.
+    #[serde(default)]
+    pub(crate) is_exempt: bool,
+}
+
+impl ReaderRecord {
+    /// Recognises a pod by the UID in the reader's token or, without one, by its address.
+    pub(crate) fn is_pod(&self, uid: &str, addresses: &[IpAddr]) -> bool {
+        match &self.pod_uid {
+            Some(own) => own == uid,
+            None => self.address.is_some_and(|address| addresses.contains(&address)),
+        }
+    }
 }
 
 pub(crate) struct ReaderEntry {
@@ -80,6 +98,8 @@ pub(crate) struct ReaderEntry {
     pod_uid: Option<String>,
     address: IpAddr,
     attempt: AtomicU64,
+    is_exempt: bool,
+    presence: Arc<Presence>,
 }
 
 impl ReaderEntry {
@@ -93,6 +113,7 @@ impl ReaderEntry {
         // Usually unchanged on a busy reader; a plain load avoids taking the cache line from other threads.
         if self.last_read.load(Ordering::Relaxed) != now.as_millis() {
             self.last_read.store(now.as_millis(), Ordering::Relaxed);
+            self.presence.record_read(now);
         }
         if self.index.load(Ordering::Relaxed) < index {
             self.index.fetch_max(index, Ordering::Relaxed);
@@ -115,6 +136,7 @@ pub(crate) struct ReaderLog {
     /// Keyed by a hash of the read, so that a repeated read allocates nothing.
     entries: Cache<u64, Arc<ReaderEntry>, SizeWeighter>,
     hasher: DefaultHashBuilder,
+    pub(crate) presences: Presences,
 }
 
 impl ReaderLog {
@@ -123,11 +145,12 @@ impl ReaderLog {
         Self {
             entries: Cache::with_weighter(bytes / ENTRY_OVERHEAD_BYTES, bytes as u64, SizeWeighter),
             hasher: DefaultHashBuilder::default(),
+            presences: Presences::new(bytes / ENTRY_OVERHEAD_BYTES),
         }
     }
 
-    /// Returns the entry of this reader, creating it on its first read.
-    pub(crate) fn entry(&self, read: Read<'_>) -> Arc<ReaderEntry> {
+    /// Returns the entry of this reader, creating it on its first read. Only then is `is_exempt` asked.
+    pub(crate) fn entry(&self, read: Read<'_>, is_exempt: impl FnOnce() -> bool) -> Arc<ReaderEntry> {
         let token = read
             .token
             .filter(|_| read.principal.kind == PrincipalKind::ServiceAccount);
@@ -141,9 +164,13 @@ impl ReaderLog {
             read.protocol,
             read.scope,
             read.is_tls,
+            read.wants_live,
         ));
         self.entries.get(&key).unwrap_or_else(|| {
             let (pod, pod_uid) = token.and_then(TokenPod::parse).map(|it| (it.name, it.uid)).unzip();
+            let presence = self
+                .presences
+                .of(read.namespace, read.principal, pod_uid.as_deref(), read.address);
             let entry = Arc::new(ReaderEntry {
                 id: ReaderId {
                     namespace: read.namespace.clone(),
@@ -158,6 +185,8 @@ impl ReaderLog {
                 pod_uid,
                 address: read.address,
                 attempt: AtomicU64::new(0),
+                is_exempt: is_exempt(),
+                presence,
             });
             self.entries.insert(key, Arc::clone(&entry));
             entry
@@ -177,6 +206,7 @@ impl ReaderLog {
                 pod_uid: entry.pod_uid.clone(),
                 address: Some(entry.address),
                 attempt: entry.attempt.load(Ordering::Relaxed),
+                is_exempt: entry.is_exempt,
             })
         });
         records.collect()
@@ -219,8 +249,9 @@ mod tests {
                 protocol: Protocol::Http,
                 scope: ReadScope::Own,
                 is_tls: false,
+                wants_live: false,
             };
-            log.entry(read).update(1, Timestamp::from_millis(0));
+            log.entry(read, || false).update(1, Timestamp::from_millis(0));
         }
         let listed = |millis| log.list(&root, Timestamp::from_millis(millis)).len();
         assert!((50..=100).contains(&listed(RETENTION_MILLIS - 1)));

@@ -392,10 +392,12 @@ routes! {
     DecideRollout: Public Post "/api/v1/rollouts/{*path}", Known, "Promotes or aborts a rollout", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["RolloutDecisionBody"]),
         success: Success::Json("the rollout", &["RolloutView"]);
-    RolloutState: Internal Get "/internal/v1/rollout", Courier, "Reads a namespace's rollout to HTTP readers",
+    RolloutState: Internal Get "/internal/v1/rollout", Courier, "Reads a namespace's rollout",
         NAMESPACE_STATUS_PARAMS;
-    MoveRollout: Internal Post "/internal/v1/rollout", Courier, "Takes the next step of a rollout to HTTP readers", NONE;
+    MoveRollout: Internal Post "/internal/v1/rollout", Courier, "Takes the next step of a rollout", NONE;
     LeaveService: Internal Post "/internal/v1/leave-service", Courier, "Makes a cut-off node unready for a while", NONE;
+    ObserveRollout: Internal Put "/internal/v1/rollout-observation", Courier, "Reports a rollout's pods and checks",
+        NAMESPACE_STATUS_PARAMS;
 }
 
 #[cfg(test)]

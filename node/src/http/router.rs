@@ -261,6 +261,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::RolloutRoot | RouteId::Rollout => rollouts::read(app, ctx).boxed(),
         RouteId::DecideRolloutRoot | RouteId::DecideRollout => rollouts::decide(app, ctx, body).boxed(),
         RouteId::RolloutState => rollouts::read_for_operator(app, ctx).boxed(),
+        RouteId::ObserveRollout => rollouts::observe(app, ctx, body).boxed(),
         RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
         RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).boxed(),

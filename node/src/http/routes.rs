@@ -43,3 +43,4 @@ mod view_index;
 pub mod watch;
 pub mod whoami;
 pub mod write;
+mod written;

@@ -24,8 +24,12 @@ use crate::auth::access::{Namespaces, iter_ancestry};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::credential::Credential;
 use crate::net::remote::RemoteAddress;
-use crate::readers::TokenPod;
+use crate::readers::{Presence, TokenPod};
 use crate::validate::baseline::permanent_values;
+
+pub(super) fn wants_live(ctx: &RequestContext) -> bool {
+    ctx.headers().get(VIEW_HEADER).is_some_and(|view| view == "live")
+}
 
 /// A reader that rollouts apply to.
 #[derive(Clone)]
@@ -50,8 +54,7 @@ impl Application {
             credential.is_some_and(|it| it.login_token().is_some())
                 || cluster.is_some_and(|it| it.identity.check_person(&login.principal, &login.groups).is_ok())
         };
-        let wants_live = ctx.headers().get(VIEW_HEADER).is_some_and(|it| it == "live");
-        if wants_live || (ctx.route.protocol() == Protocol::Http && is_person()) {
+        if wants_live(ctx) || (ctx.route.protocol() == Protocol::Http && is_person()) {
             return None;
         }
         let token = match credential {
@@ -65,6 +68,14 @@ impl Application {
             token,
             address: RemoteAddress::from_head(ctx.head()).to_canonical(),
         })
+    }
+
+    pub(super) fn presence(&self, app: &App, namespace: &NamespacePath) -> Arc<Presence> {
+        let uid = self.token.as_deref().and_then(TokenPod::parse).map(|pod| pod.uid);
+        let principal = &self.caller.person.principal;
+        app.reader_log
+            .presences
+            .of(namespace, principal, uid.as_deref(), self.address)
     }
 
     fn is_selected(&self, attempt: &Attempt, namespace: &NamespacePath) -> bool {
@@ -92,6 +103,8 @@ pub(crate) struct Served {
     /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
     headers: Option<(&'static str, usize)>,
     is_permanent: bool,
+    /// True if the caller is not selected, and the stage has a place for a pod that is yet to start.
+    has_open_place: bool,
 }
 
 impl Served {
@@ -132,6 +145,7 @@ impl Served {
             if let Some(attempt) = selected {
                 (served.attempt, served.switched_at) = (attempt.id, served.switched_at.max(attempt.selected_at));
             }
+            served.has_open_place = selected.is_none() && attempt.is_some_and(|attempt| attempt.awaits_pods);
             let mut held = 0;
             for change in &rollout.changes {
                 let mut has_everyone = change.is_paused() || (is_for_everyone && change.is_running());
@@ -158,8 +172,8 @@ impl Served {
         served
     }
 
-    /// The view of the `ConfigMap`s of `namespace`. Its own rollout to HTTP readers does not concern them, but an
-    /// ancestor's does.
+    /// The view of the `ConfigMap`s of `namespace` that its own rollout does not write. An ancestor's rollout still
+    /// applies to them.
     pub(crate) fn for_projection(namespaces: &Namespaces, namespace: &NamespacePath) -> Self {
         let mut ancestors = inheritance_chain(iter_ancestry(namespaces, namespace)).skip(1);
         let found = ancestors.find_map(|owner| {
@@ -186,6 +200,11 @@ impl Served {
             })
         });
         found.unwrap_or_default()
+    }
+
+    /// The namespace whose rollout may be about to select the caller.
+    pub(super) fn awaiting_rollout(&self) -> Option<&NamespacePath> {
+        self.owner.as_ref().filter(|_| self.has_open_place)
     }
 
     pub(crate) const fn is_staged(&self) -> bool {

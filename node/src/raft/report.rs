@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use confman_api::cluster::{ClusterMemberView, ClusterStatusView, DiskView, MemberReportView};
 use confman_core::cluster::ClusterRecord;
@@ -21,6 +21,7 @@ use super::disk_space::DiskSpace;
 use super::peers::{PeerRpcClient, Peers};
 use super::status::member_role;
 use super::wire::{Frame, MemberReport, ReportRequest};
+use crate::observations::{ObservationLog, Observed};
 use crate::readers::{ReaderLog, ReaderRecord};
 use crate::secrets::{Secrets, VoterKeySource};
 use crate::time::now;
@@ -39,6 +40,7 @@ pub struct Reporter {
     disk_space: DiskSpace,
     secrets: Secrets,
     readers: Option<Arc<ReaderLog>>,
+    pub(crate) observations: Arc<ObservationLog>,
 }
 
 impl Reporter {
@@ -50,6 +52,7 @@ impl Reporter {
             disk_space,
             secrets,
             readers: None,
+            observations: Arc::default(),
         }
     }
 
@@ -84,6 +87,7 @@ impl Reporter {
             time: now().as_millis(),
             node_id: metrics.id,
             readers: Vec::new(),
+            observation: Vec::new(),
         }
     }
 
@@ -181,6 +185,7 @@ impl Reporter {
                 client,
                 ReportRequest {
                     readers_of: root.to_string(),
+                    ..ReportRequest::default()
                 },
             )
             .await?
@@ -189,6 +194,28 @@ impl Reporter {
         spawn_blocking(move || serde_json::from_slice(&encoded).ok())
             .await
             .ok()?
+    }
+
+    /// Merges what the operator has told the members about the rollout of `path`.
+    pub(crate) async fn fetch_observation(&self, path: &NamespacePath) -> Option<Observed> {
+        let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
+        let fetches = membership
+            .nodes()
+            .map(|(id, member)| self.fetch_member_observation(*id, member, path));
+        let found = futures::future::join_all(fetches).await;
+        found.into_iter().flatten().reduce(Observed::merge)
+    }
+
+    async fn fetch_member_observation(&self, id: NodeId, member: &Member, path: &NamespacePath) -> Option<Observed> {
+        if id == *self.raft.node_id() {
+            return Observed::decode(&self.observations.encode(path, Instant::now()));
+        }
+        let request = ReportRequest {
+            observation_of: path.to_string(),
+            ..ReportRequest::default()
+        };
+        let client = self.peers.clients_for(id, member)?.snapshot;
+        Observed::decode(&request_report(client, request).await?.observation)
     }
 
     async fn fetch_report(&self, id: NodeId, member: &Member) -> Option<MemberReport> {

@@ -188,6 +188,9 @@ impl Peer for PeerService {
         if is_member && let Ok(root) = NamespacePath::parse(&request.readers_of) {
             report.readers = self.reporter.encode_readers(root).await.unwrap_or_default();
         }
+        if is_member && let Ok(path) = NamespacePath::parse(&request.observation_of) {
+            report.observation = self.reporter.observations.encode(&path, Instant::now());
+        }
         Ok(Response::new(Frame::from_message(&report)))
     }
 }

@@ -75,13 +75,17 @@ impl Stamper {
     }
 
     pub(crate) fn declare_governed(&self, name: &str, path: &str, governance: Governance) -> DeclareNamespace {
+        self.declare_settings(name, path, NamespaceSettings::from_governance(governance))
+    }
+
+    pub(crate) fn declare_settings(&self, name: &str, path: &str, settings: NamespaceSettings) -> DeclareNamespace {
         let path = NamespacePath::parse(path).expect("a valid path");
         let stamp = self.sign(GovernanceStatement {
             cluster_id: self.cluster_id.clone(),
             kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
             name: name.to_owned(),
             path: path.clone(),
-            governance_digest: governance_digest(&NamespaceSettings::from_governance(governance.clone())),
+            governance_digest: governance_digest(&settings),
             previous: None,
             user: user("root"),
             time: confman_node::time::now(),
@@ -93,7 +97,7 @@ impl Stamper {
                 uid: format!("uid-{name}"),
             },
             path,
-            settings: NamespaceSettings::from_governance(governance),
+            settings,
             governance: stamp,
         }
     }

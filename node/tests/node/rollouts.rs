@@ -1,9 +1,12 @@
-//! Tests staged delivery to HTTP readers. The tests move the rollout as the operator does; `make rollouts` has real pods.
+//! Tests staged delivery. The tests move the rollout as the operator does; `make rollouts` has real pods.
 
 mod decisions;
 mod histories;
+mod joined;
+mod observations;
 mod outcomes;
 mod reads;
+mod restarts;
 mod settings;
 mod undo;
 mod urgent;

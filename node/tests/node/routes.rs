@@ -242,6 +242,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::Publications
         | RouteId::RolloutState
         | RouteId::MoveRollout
+        | RouteId::ObserveRollout
         | RouteId::Follow
         | RouteId::ReleaseNamespace
         | RouteId::SubmitRequest

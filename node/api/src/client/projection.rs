@@ -1,5 +1,7 @@
 //! Methods of the operator's client for namespace status, projections, rollouts and the cluster-wide watch.
 
+use std::collections::BTreeSet;
+
 use confman_core::ids::{NamespacePath, RequestId};
 use reqwest::Method;
 
@@ -10,6 +12,15 @@ use crate::internal::{CommandResponse, Items, Outcome};
 use crate::projection::{
     CompareRequest, CompareResponse, FailedRollout, NamespaceStatus, Projection, ProjectionQuery, Publication,
 };
+
+fn projection_path(query: &ProjectionQuery) -> String {
+    let ProjectionQuery {
+        namespace,
+        format,
+        effective,
+    } = query;
+    format!("/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}")
+}
 
 impl OperatorClient {
     /// Reads the counts and health of the namespace at `path`. Linearizable.
@@ -36,15 +47,21 @@ impl OperatorClient {
         let without: Vec<_> = indexes.iter().map(u64::to_string).collect();
         let without = (!without.is_empty()).then(|| format!("&without={}", without.join(",")));
         let without = without.unwrap_or_default();
-        let ProjectionQuery {
-            namespace,
-            format,
-            effective,
-        } = query;
-        self.get(format!(
-            "/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}{without}"
-        ))
-        .await
+        self.get(format!("{}{without}", projection_path(query))).await
+    }
+
+    /// Like [`Self::get_projection`], for a stage of the namespace's own rollout: the last good view plus `changes`.
+    /// Returns `None` if the rollout is no longer at `rollout_revision`. Needs cluster version 5.
+    pub async fn get_stage_projection(
+        &self,
+        query: &ProjectionQuery,
+        rollout_revision: u64,
+        changes: &BTreeSet<u64>,
+    ) -> Result<Option<Projection>, ClientError> {
+        let path = projection_path(query);
+        let changes = changes.iter().map(u64::to_string).collect::<Vec<_>>().join(",");
+        self.get(format!("{path}&revision={rollout_revision}&changes={changes}"))
+            .await
     }
 
     /// Lists the log entries in `after < index <= up_to` that changed the projected content of `namespace`, oldest

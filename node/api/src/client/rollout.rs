@@ -1,12 +1,15 @@
-//! The client methods for rollouts to HTTP readers.
+//! The client methods for rollouts.
 
 use confman_core::ids::NamespacePath;
 use reqwest::Method;
 
 use crate::client::public::resource_path;
+use crate::client::transport::{ClientRequest, RequestKind, read_bytes};
 use crate::client::{Client, ClientError, OperatorClient};
 use crate::internal::{CommandResponse, Outcome};
-use crate::rollout::{MoveRollout, RolloutChangeState, RolloutDecisionBody, RolloutState, RolloutView};
+use crate::rollout::{
+    MoveRollout, RolloutChangeState, RolloutDecisionBody, RolloutObservation, RolloutState, RolloutView,
+};
 
 impl Client {
     /// Returns a client that reads the published values even where a rollout holds them back from applications. It is
@@ -17,15 +20,22 @@ impl Client {
         self
     }
 
-    /// Reads the rollout that applies to the readers of `namespace`. Fails with 404 if there is none.
+    /// Reads the rollout or watch of `namespace`, or else the rollout that it inherits. Fails with 404 if there is none.
     pub async fn rollout(&self, namespace: &NamespacePath) -> Result<RolloutView, ClientError> {
         self.get(resource_path("rollouts", namespace)).await
     }
 
     /// Counts the published changes that some applications of `namespace` do not get; 0 if that cannot be read.
     pub async fn held_changes(&self, namespace: &NamespacePath) -> usize {
-        let changes = self.rollout(namespace).await.into_iter().flat_map(|it| it.changes);
-        changes.filter(|it| it.state != RolloutChangeState::Baking).count()
+        let Ok(rollout) = self.rollout(namespace).await else {
+            return 0;
+        };
+        let states = rollout.changes.iter().map(|change| change.state);
+        if rollout.is_watch {
+            // A watch withholds nothing, so only an ancestor's rollout can.
+            return states.filter(|state| *state == RolloutChangeState::Queued).count();
+        }
+        states.filter(|state| *state != RolloutChangeState::Baking).count()
     }
 
     /// Promotes or aborts the rollout of `namespace`. Needs cluster version 4.
@@ -43,6 +53,21 @@ impl OperatorClient {
     /// Reads the rollout of `namespace` itself; `None` if it has none. Linearizable.
     pub async fn get_rollout(&self, namespace: &NamespacePath) -> Result<Option<RolloutState>, ClientError> {
         self.get(format!("/internal/v1/rollout?namespace={namespace}")).await
+    }
+
+    /// Tells one node what the pods and checks of the rollout of `path` look like. Every node then shows that for five
+    /// minutes. Nodes before version 0.5 respond with 404.
+    pub async fn report_observation(
+        &self,
+        path: &NamespacePath,
+        observation: &RolloutObservation,
+    ) -> Result<(), ClientError> {
+        // Unlike a command, this is sent every few seconds, so it is not logged.
+        let target = format!("/internal/v1/rollout-observation?namespace={path}");
+        let body = serde_json::json!(observation).to_string().into_bytes();
+        let request = ClientRequest::write(Method::PUT, target, body);
+        let response = self.transport().send(&request).await?;
+        read_bytes(response, RequestKind::Write).await.map(drop)
     }
 
     /// Takes one step of a rollout, unless it has moved since `command.revision`.

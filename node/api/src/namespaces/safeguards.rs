@@ -20,12 +20,19 @@ pub(super) struct ReaderRolloutSchema {
 #[derive(ToSchema)]
 #[schema(rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
 struct ReaderStageSchema {
     /// Name of the stage, unique in its rollout: 1 to 63 bytes of printable text.
     name: String,
     /// How many pods of the stage's workloads get the change. Default: all, unless it has `readers` or `namespaces`.
     #[schema(inline)]
     pods: Option<PodCountSchema>,
+    /// Whether `pods` counts for each workload, rather than for all of them together. Needs cluster version 5.
+    #[schema(required = false)]
+    per_workload: bool,
+    /// Whether the stage's workloads read only at start-up, so that their pods are replaced. Needs cluster version 5.
+    #[schema(required = false)]
+    restart: bool,
     /// Subjects that get the change, such as `key:canary`.
     #[schema(required = false)]
     readers: Vec<String>,

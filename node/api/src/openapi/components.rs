@@ -53,8 +53,8 @@ use crate::publish_request::{
 use crate::readers::{Protocol, ReaderView, ReadersView};
 use crate::revision::{KeyDiffView, RevisionDiffView, RevisionView, RevisionsView};
 use crate::rollout::{
-    AttemptView, RolloutAction, RolloutChangeState, RolloutChangeView, RolloutDecisionBody, RolloutPodView,
-    RolloutReaderView, RolloutView,
+    AttemptView, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutAction, RolloutChangeState,
+    RolloutChangeView, RolloutDecisionBody, RolloutObservation, RolloutPodView, RolloutReaderView, RolloutView,
 };
 use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::search::SearchMatch;
@@ -194,6 +194,11 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<RolloutChangeState>()
         .schema_from::<AttemptView>()
         .schema_from::<RolloutPodView>()
+        .schema_from::<RolloutObservation>()
+        .schema_from::<ObservedWorkload>()
+        .schema_from::<ObservedPod>()
+        .schema_from::<PodHealth>()
+        .schema_from::<ObservedCheck>()
         .schema_from::<RolloutReaderView>()
         .schema_from::<RolloutDecisionBody>()
         .schema_from::<RolloutAction>()

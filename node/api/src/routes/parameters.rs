@@ -274,6 +274,14 @@ pub(super) const PROJECTION_PARAMS: &[Parameter] = &[
     ),
     parameter("effective", "true to include inherited values"),
     parameter("without", "log indexes of failed changes to leave out, comma-separated"),
+    parameter(
+        "revision",
+        "renders a stage of the namespace's rollout; null unless that has this revision",
+    ),
+    parameter(
+        "changes",
+        "with revision: log indexes of the stage's changes, comma-separated",
+    ),
 ];
 pub(super) const PUBLICATIONS_PARAMS: &[Parameter] = &[
     NAMESPACE,

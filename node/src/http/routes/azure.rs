@@ -26,6 +26,7 @@ use super::adapter::{self, NamePattern, Selection};
 use super::view_index::{current_index, view_revision};
 use crate::auth::access::Namespaces;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
+use crate::http::first_read;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::response::{negotiate, reply};
 use crate::http::served::Served;
@@ -76,6 +77,9 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let (mut inputs, mut changed) = (query.to_owned(), 0);
     let views: Vec<_> = labels.values().map(|it| Served::find(app, ctx, it)).collect();
     for (namespace, served) in labels.values().zip(&views) {
+        if first_read::wait(app, ctx, namespace, served).await? {
+            return Box::pin(read(app, ctx)).await;
+        }
         let index = served.adjust(current_index(app, namespace).await?);
         changed = changed.max(index.changed);
         // Writing to a string does not fail.

@@ -27,6 +27,7 @@ use crate::http::extract::context::{
     RequestContext, bad_parameter, not_found, reject_namespace_parameters, storage_problem,
 };
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
+use crate::http::first_read;
 use crate::http::response::{negotiate, reply};
 use crate::http::served::Served;
 use crate::raft::read::ReadPoint;
@@ -73,6 +74,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     match target.resolve(&namespaces, actor, Action::ReadPublished) {
         Some(ResolvedTarget::Namespace(namespace)) => {
             let served = Served::find(app, ctx, namespace);
+            if first_read::wait(app, ctx, namespace, &served).await? {
+                return Box::pin(read(app, ctx)).await;
+            }
             let mut response = list::list(app, ctx, namespace, read_point).await?;
             if ctx.bool_parameter("values")? {
                 app.record_read(ctx, namespace, ReadScope::Own, &served, read_point.index);
@@ -81,7 +85,16 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             Ok(response)
         }
         Some(ResolvedTarget::Key(key)) if wants_meta => meta::read(app, key),
-        Some(ResolvedTarget::Key(key)) => read_value(app, ctx, key, read_point).await,
+        Some(ResolvedTarget::Key(key)) => {
+            let served = match ctx.parameter("version") {
+                Some(_) => Served::default(),
+                None => Served::find(app, ctx, &key.namespace),
+            };
+            if first_read::wait(app, ctx, &key.namespace, &served).await? {
+                return Box::pin(read(app, ctx)).await;
+            }
+            read_value(app, ctx, key, &served, read_point).await
+        }
         None => Err(not_found()),
     }
 }
@@ -92,15 +105,15 @@ async fn read_value(
     app: &App,
     ctx: &RequestContext,
     target: &KeyTarget,
+    served: &Served,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "limit", "cursor"])?;
     let number = version_parameter(ctx)?;
     let representation = negotiate::select_representation(ctx.headers())?;
     let state = app.reader.state();
-    let served = number.map_or_else(|| Served::find(app, ctx, &target.namespace), |_| Served::default());
     let found = match number {
-        None if served.is_staged() => served_version(state, &served, target),
+        None if served.is_staged() => served_version(state, served, target),
         None => state.get_live_version(&target.namespace, &target.key),
         Some(number) => {
             let version = state.get_version(&target.namespace, &target.key, number);
@@ -111,7 +124,7 @@ async fn read_value(
     let found = found.and_then(|version| Some((version.digest?, version)));
     // A canary that finds its key deleted has fetched the change too.
     if number.is_none() && (found.is_some() || served.attempt > 0) {
-        app.record_read(ctx, &target.namespace, ReadScope::Own, &served, read_point.index);
+        app.record_read(ctx, &target.namespace, ReadScope::Own, served, read_point.index);
     }
     let Some((digest, version)) = found else {
         let mut response = missing_key_response(ctx, read_point);

@@ -28,6 +28,7 @@ use super::adapter::{self, NamePattern, WHOLE_VIEW};
 use super::view_index::current_index;
 use super::watch::acquire_permit;
 use crate::http::extract::context::{RequestContext, bad_parameter};
+use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::served::Served;
@@ -143,6 +144,9 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
         None => app.wait_for_consistency(ctx, |_| true).await?,
     };
     let query = KvQuery::resolve(app, ctx)?;
+    if first_read::wait(app, ctx, &query.namespace, &query.served).await? {
+        return Box::pin(read(app, ctx)).await;
+    }
     let view = query.served.adjust(current_index(app, &query.namespace).await?);
     let index = query.consul_index(app, view.changed).await?;
     let separator = ctx.parameter("separator").unwrap_or("");

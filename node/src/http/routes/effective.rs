@@ -32,6 +32,7 @@ use crate::http::extract::context::{
 };
 use crate::http::extract::cursor;
 use crate::http::extract::path_target::{PathTarget, ResolvedTarget};
+use crate::http::first_read;
 use crate::http::response::listing::page_to_yaml;
 use crate::http::response::negotiate;
 use crate::http::response::reply;
@@ -53,6 +54,9 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .await?;
     let resolved = resolve(&app.reader.state().namespaces()).ok_or_else(not_found)?;
     let served = select_view(app, ctx, resolved.namespace())?;
+    if first_read::wait(app, ctx, resolved.namespace(), &served).await? {
+        return Box::pin(read(app, ctx)).await;
+    }
     let mut response = match resolved {
         ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, &served, read_point).await?,
         ResolvedTarget::Key(key) => read_value(app, ctx, key, &served, read_point).await?,

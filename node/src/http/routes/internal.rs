@@ -27,6 +27,7 @@ use confman_replication::write::{ProposeError, WriteResult};
 use http::{Response, StatusCode};
 use serde::Serialize;
 
+use super::written::written_at;
 use super::{admin, health, projection, publish_requests, write};
 pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
@@ -262,7 +263,7 @@ async fn undo_command(app: &App, id: RequestId, rollout: FailedRollout) -> Resul
     };
     app.read_barrier().await?;
     let namespace = rollout.namespace.clone();
-    let written = app.read_blocking(move |view| projection::without_failed::written_at(view, &namespace, index));
+    let written = app.read_blocking(move |view| written_at(view, &namespace, index));
     let unknown = || Problem::from_rejection(Rejection::RequestNotFound { request_id: id });
     let (key, version) = written.await?.pop().ok_or_else(unknown)?;
     Ok(Command::UndoWrite(UndoWrite {

@@ -1,6 +1,6 @@
 //! Serves the operator a namespace's status, and its published values rendered as the files of a `ConfigMap`.
 
-pub(super) mod without_failed;
+mod legacy;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,14 +30,15 @@ use super::effective::view_layers;
 use crate::auth::access::lineage;
 pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
-use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
+use crate::http::extract::context::{RequestContext, bad_parameter, reject_parameters, storage_problem};
 use crate::http::response::reply;
 use crate::http::served::Served;
 use crate::tasks::webhooks::status::webhooks_view;
 use crate::time::now;
 use crate::validate::{ValidationError, is_withheld_from_projection, projection_layout};
 
-/// Returns the published values of a namespace that has a projection, in a linearizable read.
+/// Returns the published values of a namespace that has a projection, in a linearizable read. With `revision`, returns
+/// what a stage of its rollout gets, or null if that has moved.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let namespace = namespace_parameter(ctx)?;
     let format = ctx.parameter("format").and_then(ProjectionFormat::parse);
@@ -46,9 +47,14 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         bad_parameter("format", "must name a format").limit(format!("one of: {allowed}"))
     })?;
     let is_effective = ctx.bool_parameter("effective")?;
-    let without = ctx.parameter("without").into_iter().flat_map(|list| list.split(','));
-    let without: Result<BTreeSet<u64>, _> = without.map(str::parse).collect();
-    let without = without.map_err(|_| bad_parameter("without", "must be a list of log indexes"))?;
+    let without = indexes_parameter(ctx, "without")?;
+    let changes = indexes_parameter(ctx, "changes")?;
+    let revision = ctx.parameter("revision").map(str::parse::<u64>).transpose();
+    let revision = revision.map_err(|_| bad_parameter("revision", "must be a log index"))?;
+    match revision {
+        Some(_) => reject_parameters(ctx, &["without"], "cannot be combined with revision")?,
+        None => reject_parameters(ctx, &["changes"], "needs revision")?,
+    }
     let read_point = app.read_barrier().await?;
     check_operator_may_read(app.reader.state(), &namespace)?;
     let schemas = app.load_schemas(&namespace).await?;
@@ -63,11 +69,19 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         } else {
             vec![namespace.clone()]
         };
-        let served = Served::for_projection(view.namespaces(), &namespace).held_values(view)?;
+        let served = if let Some(revision) = revision {
+            let stored = view.stored_rollout(&namespace)?;
+            let Some(rollout) = stored.filter(|rollout| rollout.revision == revision) else {
+                return Ok(Ok(None));
+            };
+            Some(rollout.held_values(|change| changes.contains(&change.index)))
+        } else {
+            Served::for_projection(view.namespaces(), &namespace).held_values(view)?
+        };
         let held = if without.is_empty() {
             served
         } else {
-            match without_failed::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
+            match legacy::leave_out(view, &validator, (&namespace, &layers), served, &without)? {
                 Ok(held) => Some(held),
                 Err(problem) => return Ok(Err(problem)),
             }
@@ -79,10 +93,12 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             if let Some(layout) = projection_layout(format) {
                 sort_oldest_first(view, &layers, layout, &mut versions)?;
             }
-            Ok(Ok((versions, has_more.is_some())))
+            Ok(Ok(Some((versions, has_more.is_some()))))
         })
     });
-    let (versions, has_more) = read.await??;
+    let Some((versions, has_more)) = read.await?? else {
+        return reply::json(&None::<Projection>);
+    };
     if has_more {
         return Err(projection_too_large());
     }
@@ -91,6 +107,12 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         index: read_point.index,
         ..projection
     })
+}
+
+fn indexes_parameter(ctx: &RequestContext, name: &str) -> Result<BTreeSet<u64>, Problem> {
+    let items = ctx.parameter(name).unwrap_or_default().split_terminator(',');
+    let indexes: Result<BTreeSet<u64>, _> = items.map(str::parse).collect();
+    indexes.map_err(|_| bad_parameter(name, "must be a list of log indexes"))
 }
 
 /// Returns the data for a namespace's status: counts, pending governance, webhooks, freezes and schema violations.

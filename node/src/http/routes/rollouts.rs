@@ -1,11 +1,16 @@
-//! Shows a namespace's rollout to HTTP readers, and lets publishers promote, abort or retry its changes.
+//! Shows a namespace's rollout or watch, and lets publishers promote, abort or retry its changes.
 
+mod readers;
+mod stages;
 mod view;
+
+use std::sync::Arc;
+use std::time::Instant;
 
 use axum::body::Body;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
-use confman_api::rollout::{RolloutAction, RolloutDecisionBody, RolloutView};
+use confman_api::rollout::{RolloutAction, RolloutDecisionBody, RolloutObservation, RolloutView};
 use confman_api::{limits, target};
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
@@ -19,16 +24,16 @@ use super::projection::namespace_parameter;
 use super::watch::check_readable;
 use super::write;
 use crate::auth::access::{is_allowed, iter_ancestry};
-use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::{Caller, RequestContext, missing_credential};
 use crate::http::response::reply;
+use crate::http::{App, run_blocking};
 use crate::readers::ReaderRecord;
 
 const PREFIX: &str = "/api/v1/rollouts";
 
 fn no_rollout(path: &NamespacePath) -> Problem {
-    let detail = format!("{path} has no rollout to HTTP readers; set spec.rollout of its ConfigNamespace");
+    let detail = format!("{path} has no rollout; set spec.rollout of its ConfigNamespace");
     Problem::new(ProblemType::NotFound, detail)
 }
 
@@ -40,7 +45,14 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     check_readable(app, ctx, &path).await?;
     let namespaces = app.reader.state().namespaces();
-    let (owner, _) = governing_rollout(iter_ancestry(&namespaces, &path)).ok_or_else(|| no_rollout(&path))?;
+    let owner = match namespaces.get(&path).filter(|own| own.rollout_or_watch().is_some()) {
+        Some(own) => Arc::as_ref(own),
+        None => {
+            governing_rollout(iter_ancestry(&namespaces, &path))
+                .ok_or_else(|| no_rollout(&path))?
+                .0
+        }
+    };
     if !is_allowed(&namespaces, caller, Action::ReadPublished, &owner.path) {
         let detail = format!(
             "the rollout of an ancestor applies to {path}; a viewer of {} can see it",
@@ -89,21 +101,38 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
 
 pub(in crate::http) async fn read_for_operator(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = namespace_parameter(ctx)?;
-    let readers = fetch_readers(app, &path).await;
+    let mut readers = fetch_readers(app, &path).await;
+    readers.retain(|reader| !reader.is_exempt);
     app.read_barrier().await?;
     let state = app.read_blocking(move |view| view::load(view, &path, readers, Audience::Operator));
     reply::json(&state.await?)
+}
+
+/// Keeps what the operator has seen of a rollout in this node's memory.
+pub(in crate::http) async fn observe(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let path = namespace_parameter(ctx)?;
+    let observation: RolloutObservation = body::read_json(ctx, body).await?;
+    let log = Arc::clone(&app.reporter.observations);
+    run_blocking(move || log.record(path, observation, Instant::now())).await?;
+    reply::json(&())
 }
 
 async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> Result<RolloutView, Problem> {
     let _permit = ctx
         .long_wait_without_slot(async { Ok(app.reader_lists.acquire().await) })
         .await?;
-    let (owner, readers) = (path.clone(), fetch_readers(app, path).await);
-    let state = app
-        .read_blocking(move |view| view::load(view, &owner, readers, Audience::Public))
-        .await?;
-    let mut view = state.ok_or_else(|| no_rollout(path))?.view;
+    let fetches = futures::future::join(fetch_readers(app, path), app.reporter.fetch_observation(path));
+    let (mut records, observed) = Box::pin(fetches).await;
+    let owner = path.clone();
+    let latest = observed.as_ref().map(|observed| observed.latest.clone());
+    let state = app.read_blocking(move |view| {
+        if let Some(observed) = &observed {
+            readers::match_with_pods(&mut records, observed);
+        }
+        view::load(view, &owner, records, Audience::Public)
+    });
+    let mut view = state.await?.ok_or_else(|| no_rollout(path))?.view;
+    view.observed = latest;
     view.readers.truncate(limits::PAGE_SIZE.value);
     Ok(view)
 }

@@ -21,6 +21,7 @@ use crate::auth::access::{Namespaces, inheritance_layers, is_allowed};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::budget::large_work;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found};
+use crate::http::first_read;
 use crate::http::response::reply;
 use crate::http::response::view_cache::RenderedView;
 use crate::http::served::Served;
@@ -118,6 +119,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let read_point = app.wait_for_consistency(ctx, may_read).await?;
     let ((target, format), mut sources) = readings.select(&app.reader.state().namespaces(), actor)?;
     let leaves = assign_views(app, ctx, &mut sources);
+    for (namespace, served) in &leaves {
+        if first_read::wait(app, ctx, namespace, served).await? {
+            return Box::pin(read(app, ctx)).await;
+        }
+    }
     let mut inputs = vec![target.name.clone()];
     for SourceNamespace {
         namespace,

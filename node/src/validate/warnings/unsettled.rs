@@ -24,8 +24,7 @@ pub(super) fn request_warnings(
     for change in request.effective_changes() {
         stacks.push((change, baseline.own_stack(change.key)?));
     }
-    let mut namespaces = effect.views().flat_map(ViewEffect::layers);
-    let is_staged = namespaces.any(|namespace| namespace.active_rollout().is_some()) && !repeats_one_change(&stacks);
+    let is_staged = effect.views().any(has_rollout) && !repeats_one_change(&stacks);
     let mut warnings = Vec::new();
     for (change, stack) in &stacks {
         if let Some(stack) = stack {
@@ -36,6 +35,14 @@ pub(super) fn request_warnings(
         warnings.extend(was_temporary_warning(gate.view, request, change)?);
     }
     Ok(warnings)
+}
+
+/// Returns whether a rollout can withhold a change from `view`. That of an ancestor's `ConfigMap`s cannot.
+fn has_rollout(view: &ViewEffect) -> bool {
+    view.layers().any(|layer| {
+        let rollout = layer.active_rollout();
+        rollout.is_some_and(|rollout| rollout.scope.has_readers() || layer.path == *view.path())
+    })
 }
 
 /// Returns whether one temporary change has all the requested values. The request then takes its place in a rollout.

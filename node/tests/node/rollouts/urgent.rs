@@ -51,3 +51,35 @@ async fn temporary_value_ends_for_readers_although_its_replacement_is_held() {
     wait_for(&staged.tree, &temporary, "/undone").await;
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn blame_fails_the_overtaken_change_and_spares_the_urgent_one() {
+    let staged = Staged::new(json!({})).await;
+    staged.start(json!({"colour": "red"})).await;
+    staged.step(RolloutStep::Advance).await;
+    publish_urgently(&staged).await;
+    let changes = [staged.state().await.view.changes[0].index].into();
+    let cause = "pod web-3 crashes".to_owned();
+    staged.step(RolloutStep::Blame { changes, cause }).await;
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+    assert_eq!(staged.served("level").await, [json!("debug"), Value::Null]);
+    assert_eq!(staged.state().await.view.changes[0].state, RolloutChangeState::Failed);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn requeued_change_leaves_its_canary_and_can_start_again() {
+    for is_urgent in [false, true] {
+        let staged = Staged::new(json!({})).await;
+        if is_urgent {
+            publish_urgently(&staged).await;
+        } else {
+            staged.start(json!({"level": "debug"})).await;
+        }
+        let cause = "the image is new".to_owned();
+        staged.step(RolloutStep::Requeue { cause }).await;
+        assert_eq!(staged.served("level").await, [Value::Null, Value::Null]);
+        assert_eq!(staged.state().await.starts_urgent, is_urgent);
+        staged.step(RolloutStep::Start).await;
+        assert_eq!(staged.served("level").await, [json!("debug"), Value::Null]);
+    }
+}

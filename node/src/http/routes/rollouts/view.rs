@@ -1,24 +1,23 @@
 //! Describes a rollout, combining its replicated state with what the nodes have seen readers fetch.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_api::rollout::{
-    AttemptView, AutomaticUndo, RolloutChangeState, RolloutChangeView, RolloutPodView, RolloutReaderView, RolloutState,
-    RolloutView,
+    AttemptView, AutomaticUndo, RolloutChangeState, RolloutChangeView, RolloutPodView, RolloutState, RolloutView,
 };
 use confman_core::digest::Digest;
 use confman_core::ids::{NamespacePath, Timestamp};
 use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_chain, iter_lineage};
-use confman_core::rollout::{
-    Attempt, HeldChange, HeldState, Rollout, direct_write_id, governing_rollout, waits_for_ancestor,
-};
+use confman_core::rollout::{Attempt, HeldChange, HeldState, Rollout, direct_write_id, waits_for_ancestor};
+use confman_core::safeguards::{RolloutPlan, RolloutScope};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{History, Unsettled, Withheld};
 use confman_store::{ReadError, SnapshotView};
 
-use crate::auth::access::{iter_ancestry, lineage};
+use super::readers::{belongs_to, reader_views};
+use super::stages::stage_views;
+use crate::auth::access::lineage;
 use crate::readers::ReaderRecord;
 use crate::time::now;
 
@@ -42,16 +41,28 @@ pub(super) fn load(
     audience: Audience,
 ) -> Result<Option<RolloutState>, ReadError> {
     let lineage = lineage(state.namespaces(), path);
-    let Some((owner, rollout)) = governing_rollout(iter_lineage(&lineage)).filter(|(it, _)| it.path == *path) else {
+    let owner = lineage
+        .first()
+        .filter(|own| own.path == *path && own.rollout_or_watch().is_some());
+    // Only the ledger that belongs to the rows keeps their newest change out of the stages' fingerprints.
+    let stored = state
+        .stored_rollout(path)?
+        .filter(|rollout| rollout.enabled_at.is_some());
+    let Some((owner, rollout)) = owner.zip(stored.as_deref()) else {
         return Ok(None);
     };
-    records.retain(|record| {
-        let governing = governing_rollout(iter_ancestry(state.namespaces(), &record.id.namespace));
-        governing.is_some_and(|(it, _)| it.path == *path)
-    });
+    let plan = owner.settings.safeguards().into_plan(rollout.scope);
+    let is_watch = rollout.scope == RolloutScope::Watch;
+    records.retain(|record| belongs_to(state.namespaces(), record, path));
     let (mut changes, mut undos, mut content_revision) = (Vec::new(), Vec::new(), 0);
     for change in &rollout.changes {
-        changes.push(change_view(state, &lineage, rollout, change)?);
+        let mut view = change_view(state, &lineage, rollout, change)?;
+        if is_watch && audience == Audience::Public && waits_only_for_its_turn(&lineage, change) {
+            // The applications have it already, and the operator is monitoring them.
+            view.state = RolloutChangeState::Baking;
+            view.message = None;
+        }
+        changes.push(view);
     }
     for change in rollout.changes.iter().rev().filter(|it| it.namespace == *path) {
         undos.extend(automatic_undo(state, &lineage, change)?);
@@ -59,9 +70,8 @@ pub(super) fn load(
     for layer in inheritance_chain(iter_lineage(&lineage)) {
         content_revision = content_revision.max(state.content_revision(&layer.path)?);
     }
-    let rules = owner.settings.safeguards().rollout.unwrap_or_default();
     let attempt = rollout.attempt.as_ref().map(|attempt| {
-        let timed_end = attempt.timed_end(&rules).filter(|_| audience == Audience::Public);
+        let timed_end = attempt.planned_end(&plan).filter(|_| audience == Audience::Public);
         attempt_view(attempt, timed_end, &records)
     });
     let batches = rollout.batches(iter_lineage(&lineage), false);
@@ -69,7 +79,7 @@ pub(super) fn load(
     let is_next = |change: &HeldChange| next.is_some_and(|batch| batch.contains(&change.index));
     Ok(Some(RolloutState {
         enabled_at: rollout.enabled_at.unwrap_or(0),
-        // The rows may be newer than `rollout`, and a change that it lacks would count as delivered.
+        // The rows may be newer than `lineage`, and a change that its ledgers lack would count as delivered.
         content_revision: content_revision.min(state.applied_position().map_or(0, |it| it.index)),
         can_start: next.is_some(),
         starts_activation: rollout
@@ -77,10 +87,20 @@ pub(super) fn load(
             .iter()
             .any(|change| change.is_activation() && is_next(change)),
         undos,
+        starts_urgent: next.is_some()
+            && rollout
+                .changes
+                .iter()
+                .all(|change| !is_next(change) || change.is_urgent || change.is_activation()),
+        stage_views: if audience == Audience::Operator && plan.restarts_pods() {
+            stage_views(state, path, rollout, &plan)?
+        } else {
+            Vec::new()
+        },
         view: RolloutView {
             namespace: path.clone(),
             revision: rollout.revision,
-            stages: rules.stages.into_iter().map(|stage| stage.name).collect(),
+            stages: plan.stages.iter().map(|stage| stage.name.clone()).collect(),
             changes,
             covered: covered_views(state, &lineage, rollout)?,
             decided: Vec::new(),
@@ -88,9 +108,36 @@ pub(super) fn load(
             blocked: rollout.blocked.clone(),
             promoted_by: rollout.promotion.as_ref().map(|it| it.by.to_string()),
             is_promoted_fully: rollout.promotion.as_ref().is_some_and(|it| it.is_full),
-            readers: reader_views(rollout, records),
+            readers: reader_views(rollout, records, state.content_revision(path)?),
+            unstaged: unstaged(owner, rollout.scope, &plan),
+            is_watch,
+            is_orphaned: is_orphaned(owner, rollout.scope),
+            observed: None,
         },
     }))
+}
+
+fn waits_only_for_its_turn(lineage: &[Arc<ConfigNamespace>], change: &HeldChange) -> bool {
+    let range = (change.first_index, change.index);
+    change.state == HeldState::Queued && waits_for_ancestor(iter_lineage(lineage), &change.namespace, range).is_none()
+}
+
+/// Names those from whom the rollout withholds nothing. If one projection has a rollout, the nodes cannot tell whether
+/// there is another without.
+fn unstaged(owner: &ConfigNamespace, scope: RolloutScope, plan: &RolloutPlan) -> Vec<String> {
+    let mut names = Vec::new();
+    if !scope.has_readers() {
+        names.push("HTTP readers".to_owned());
+    }
+    if owner.is_projected() && !plan.has_restart_stage() && owner.settings.safeguards().rollouts.is_empty() {
+        names.push("ConfigMaps".to_owned());
+    }
+    names
+}
+
+/// Whether the rollout has lost its object. Only an object leaves a stamp, or a ledger for more than HTTP readers.
+fn is_orphaned(owner: &ConfigNamespace, scope: RolloutScope) -> bool {
+    owner.claim.is_none() && (owner.governance_stamp.is_some() || scope != RolloutScope::Readers)
 }
 
 /// Describes the covered changes that return when a temporary change ends.
@@ -198,6 +245,7 @@ fn change_view(
         namespace: change.namespace.clone(),
         request_id: change.request_id.clone(),
         is_activation: change.is_activation(),
+        is_urgent: change.is_urgent,
         standby: request.as_ref().and_then(|request| request.terms.standby),
         request_name: request.and_then(|it| it.object).map(|it| it.name),
         keys: change.keys().take(MAX_LISTED_KEYS).cloned().collect(),
@@ -233,6 +281,7 @@ fn attempt_view(attempt: &Attempt, timed_end: Option<Timestamp>, records: &[Read
     let pods = attempt.pods.iter().map(|pod| RolloutPodView {
         name: pod.name.clone(),
         uid: pod.uid.clone(),
+        addresses: pod.addresses.clone(),
         has_fetched: fetched.contains(&&pod.uid),
     });
     AttemptView {
@@ -246,35 +295,6 @@ fn attempt_view(attempt: &Attempt, timed_end: Option<Timestamp>, records: &[Read
         readers: attempt.readers.iter().map(ToString::to_string).collect(),
         namespaces: attempt.namespaces.iter().cloned().collect(),
         pods: pods.collect(),
+        awaits_pods: attempt.awaits_pods,
     }
-}
-
-/// Merges the records of each pod or address, and sorts the most recent first.
-fn reader_views(rollout: &Rollout, records: Vec<ReaderRecord>) -> Vec<RolloutReaderView> {
-    let (attempt, mut merged) = (rollout.attempt.as_ref(), BTreeMap::new());
-    let changes = rollout.changes.iter();
-    let failed = changes.filter(|it| matches!(it.state, HeldState::Failed(_)));
-    let first_failed = failed.map(|it| it.first_index).min();
-    for record in records {
-        let address = record.address.filter(|_| record.pod_uid.is_none());
-        let selected = attempt.and_then(|it| it.find_pod(record.pod_uid.as_deref(), address));
-        let key = (record.id.principal.clone(), record.pod_uid, address);
-        let view = merged.entry(key).or_insert_with(|| RolloutReaderView {
-            principal: record.id.principal,
-            pod: record.id.pod.or_else(|| selected.map(|pod| pod.name.clone())),
-            address,
-            last_read: record.last_read,
-            has_changes: false,
-            current: false,
-            is_spared: true,
-        });
-        view.last_read = view.last_read.max(record.last_read);
-        view.has_changes |= attempt.is_some_and(|it| it.id == record.attempt);
-        view.current |= record.index >= rollout.switched_at;
-        // An attempt's ID is the log index at which it began, so it carried no later change.
-        view.is_spared &= first_failed.is_some_and(|index| record.attempt < index);
-    }
-    let mut views: Vec<_> = merged.into_values().collect();
-    views.sort_by_key(|view| Reverse(view.last_read));
-    views
 }

@@ -1,17 +1,18 @@
 //! Leaves failed or deferred changes out of a projection, so that later changes do not carry them to pods.
+//!
+//! Only the rollouts from before cluster version 5 ask for this, until the ledger adopts them.
 
 use std::collections::BTreeSet;
-use std::ops::Bound;
 
-use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
-use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::ids::NamespacePath;
 use confman_core::rollout::HeldValues;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
-use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+use confman_store::{ReadError, SnapshotView};
 
 use crate::http::extract::context::storage_problem;
+use crate::http::routes::written::written_at;
 use crate::validate::Validator;
 
 /// Extends `served` so that the view of `namespace` over `layers` lacks the log entries at `indexes`. A key that has been
@@ -61,31 +62,5 @@ pub(super) fn leave_out(
         )),
         Ok(None) => Ok(Ok(held)),
         Err(error) => Ok(Err(storage_problem(&error))),
-    }
-}
-
-/// Lists the keys of `namespace` that the log entry at `index` wrote, each with its new version.
-pub(in crate::http::routes) fn written_at(
-    view: &SnapshotView<'_>,
-    namespace: &NamespacePath,
-    index: u64,
-) -> Result<Vec<(ConfigKey, u64)>, ReadError> {
-    let at = |seq| Bound::Included(AuditPosition { index, seq });
-    let mut range = AuditRange {
-        from: at(0),
-        to: at(u32::MAX),
-        order: ScanOrder::OldestFirst,
-        limit: limits::PAGE_SIZE.value,
-        walk: usize::MAX,
-    };
-    let mut written = Vec::new();
-    loop {
-        let page = view.audit_in_subtree(namespace, range, |_| FilterAction::Keep)?;
-        let events = page.items.into_iter().filter(|it| it.resource.namespace == *namespace);
-        written.extend(events.filter_map(|it| it.resource.key.zip(it.change?.new_version)));
-        match page.next {
-            Some(last) => range.from = Bound::Excluded(last),
-            None => return Ok(written),
-        }
     }
 }

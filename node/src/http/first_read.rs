@@ -1,0 +1,84 @@
+//! Delays the first read of a new pod while a stage has a place for one.
+//!
+//! An application that reads only at start-up may do so before the operator has seen its pod. Without this wait, it
+//! would always start with the last good values, and could never be a canary.
+
+use std::time::Instant;
+
+use confman_api::problem::Problem;
+use confman_core::ids::NamespacePath;
+use http::header::IF_NONE_MATCH;
+use tokio::time::timeout_at;
+
+use super::App;
+use super::extract::context::RequestContext;
+use super::served::{Application, Served};
+use crate::time::now;
+
+/// Waits until the caller, who is `served` this view of `namespace`, is selected, the place closes or the time is up.
+/// Returns `true` if it has waited. The handler must then start again, since roles and values may have changed.
+pub(super) async fn wait(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    served: &Served,
+) -> Result<bool, Problem> {
+    match served.awaiting_rollout() {
+        // Boxed, so that other reads keep a small future.
+        Some(owner) => Box::pin(wait_if_new(app, ctx, namespace, owner)).await,
+        None => Ok(false),
+    }
+}
+
+async fn wait_if_new(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    owner: &NamespacePath,
+) -> Result<bool, Problem> {
+    let Some(application) = Application::of_request(app, ctx) else {
+        return Ok(false);
+    };
+    // Clients also try namespaces that do not exist, which have nothing to wait for.
+    let is_missing = app.reader.state().namespace(namespace).is_none();
+    if is_missing || has_read_before(ctx) || application.presence(app, namespace).is_known(now()) {
+        return Ok(false);
+    }
+    let Some(deadline) = application.presence(app, owner).begin_wait(Instant::now()) else {
+        return Ok(false);
+    };
+    // If too many requests are waiting, the pod starts with the last good values rather than with an error.
+    let Ok(_waiting) = ctx.begin_waiting() else {
+        return Ok(false);
+    };
+    let decision = timeout_at(deadline.into(), wait_for_decision(app, &application, namespace));
+    let ended = ctx
+        .without_slot(async { Ok(app.stopping.run_until_cancelled(decision).await) })
+        .await?;
+    let is_stopping = matches!(ended, None | Some(Ok(false)));
+    Ok(!is_stopping)
+}
+
+/// Whether the request refers to an earlier response, which may have come from another node.
+fn has_read_before(ctx: &RequestContext) -> bool {
+    ctx.parameter("index").is_some_and(|index| !matches!(index, "" | "0"))
+        || ["cursor", "after", "After"]
+            .into_iter()
+            .any(|name| ctx.parameter(name).is_some())
+        || ctx.headers().contains_key(IF_NONE_MATCH)
+}
+
+/// Returns `false` if the store closes first. It follows the log, because no audit event tells that a place has closed.
+async fn wait_for_decision(app: &App, application: &Application, namespace: &NamespacePath) -> bool {
+    let state = app.reader.state();
+    let mut applied = state.watch_applied_position();
+    loop {
+        let served = Served::for_reader(&state.namespaces(), Some(application), namespace);
+        if served.awaiting_rollout().is_none() {
+            return true;
+        }
+        if applied.changed().await.is_err() {
+            return false;
+        }
+    }
+}

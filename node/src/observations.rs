@@ -1,0 +1,151 @@
+//! Keeps what the operator last saw of each rollout's pods and checks. Like the reader log, it is bounded, lives in memory
+//! only, and is merged with that of the other nodes when somebody asks for it.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+use std::time::{Duration, Instant};
+
+use confman_api::rollout::{ObservedPod, ObservedWorkload, RolloutObservation};
+use confman_core::ids::{NamespacePath, Timestamp};
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use crate::readers::ReaderRecord;
+
+const RETENTION: Duration = Duration::from_mins(5);
+const MAX_BYTES: usize = 8 * 1024 * 1024;
+/// Estimated memory of an entry, excluding its JSON.
+const ENTRY_OVERHEAD_BYTES: usize = 400;
+const MAX_DELETED_PODS: usize = 1000;
+
+/// The newest observation of a rollout, and the pods that only earlier ones had.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Observed {
+    pub(crate) latest: RolloutObservation,
+    deleted: Vec<DeletedPod>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct DeletedPod {
+    uid: String,
+    addresses: Vec<IpAddr>,
+    /// Time of the first observation without it.
+    missed_at: Timestamp,
+}
+
+impl Observed {
+    /// Returns `None` for the empty answer of a node that has no observation.
+    pub(crate) fn decode(json: &[u8]) -> Option<Self> {
+        confman_api::tolerant::from_slice(json).ok()
+    }
+
+    /// Keeps the newer observation, and notes which pods have gone since the older one.
+    pub(crate) fn merge(mut self, mut other: Self) -> Self {
+        if self.latest.at <= other.latest.at {
+            std::mem::swap(&mut self, &mut other);
+        }
+        for before in other.latest.workloads {
+            // A list that may have been cut short does not tell which pods are gone.
+            let is_complete =
+                |after: &&ObservedWorkload| after.name == before.name && after.pods.len() < ObservedWorkload::MAX_PODS;
+            let Some(after) = self.latest.workloads.iter().find(is_complete) else {
+                continue;
+            };
+            for pod in before.pods {
+                if after.pods.iter().all(|remaining| remaining.uid != pod.uid) {
+                    other.deleted.push(DeletedPod {
+                        uid: pod.uid,
+                        addresses: pod.addresses,
+                        missed_at: self.latest.at,
+                    });
+                }
+            }
+        }
+        let mut uids = BTreeSet::new();
+        self.deleted.extend(other.deleted);
+        self.deleted.retain(|pod| uids.insert(pod.uid.clone()));
+        self.deleted.sort_by_key(|pod| Reverse(pod.missed_at));
+        self.deleted.truncate(MAX_DELETED_PODS);
+        self
+    }
+
+    pub(crate) fn find_pod(&self, reader: &ReaderRecord) -> Option<&ObservedPod> {
+        let mut pods = self.latest.workloads.iter().flat_map(|workload| &workload.pods);
+        pods.find(|pod| reader.is_pod(&pod.uid, &pod.addresses))
+    }
+
+    /// Whether `reader` was a pod that has gone. A later read from its address comes from someone else.
+    pub(crate) fn is_deleted(&self, reader: &ReaderRecord) -> bool {
+        let mut gone_since = self.deleted.iter().filter(|pod| reader.last_read <= pod.missed_at);
+        gone_since.any(|pod| reader.is_pod(&pod.uid, &pod.addresses)) && self.find_pod(reader).is_none()
+    }
+}
+
+struct Entry {
+    received: Instant,
+    json: Box<[u8]>,
+}
+
+#[derive(Default)]
+pub(crate) struct ObservationLog {
+    entries: Mutex<BTreeMap<NamespacePath, Entry>>,
+}
+
+impl ObservationLog {
+    pub(crate) fn record(&self, path: NamespacePath, latest: RolloutObservation, now: Instant) {
+        let mut observed = Observed {
+            latest,
+            deleted: Vec::new(),
+        };
+        let mut entries = self.entries.lock();
+        entries.retain(|_, entry| now < entry.received + RETENTION);
+        if let Some(known) = entries.get(&path).and_then(|entry| Observed::decode(&entry.json)) {
+            // A late report must not prolong the life of the one that it loses to.
+            if known.latest.at > observed.latest.at {
+                return;
+            }
+            observed = known.merge(observed);
+        }
+        let json = serde_json::to_vec(&observed).unwrap_or_default().into_boxed_slice();
+        entries.insert(path, Entry { received: now, json });
+        let size = |entry: &Entry| entry.json.len() + ENTRY_OVERHEAD_BYTES;
+        while entries.values().map(size).sum::<usize>() > MAX_BYTES {
+            let oldest = entries.values().map(|entry| entry.received).min();
+            entries.retain(|_, entry| Some(entry.received) != oldest);
+        }
+    }
+
+    /// Returns the [`Observed`] of `path` as JSON, or nothing if there is no recent one.
+    pub(crate) fn encode(&self, path: &NamespacePath, now: Instant) -> Vec<u8> {
+        let entries = self.entries.lock();
+        let recent = entries.get(path).filter(|entry| now < entry.received + RETENTION);
+        recent.map(|entry| entry.json.to_vec()).unwrap_or_default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_testing::builders::path;
+
+    use super::*;
+
+    #[test]
+    fn log_is_bounded_and_observations_expire() {
+        let log = ObservationLog::default();
+        let large = RolloutObservation {
+            at: Timestamp::from_millis(0),
+            revision: 1,
+            message: Some("x".repeat(MAX_BYTES / 2)),
+            workloads: Vec::new(),
+            checks: Vec::new(),
+        };
+        let first = Instant::now();
+        let second = first + Duration::from_secs(1);
+        log.record(path("/a"), large.clone(), first);
+        log.record(path("/b"), large, second);
+        assert!(log.encode(&path("/a"), second).is_empty());
+        assert!(Observed::decode(&log.encode(&path("/b"), first + RETENTION)).is_some());
+        assert!(Observed::decode(&log.encode(&path("/b"), second + RETENTION)).is_none());
+    }
+}
