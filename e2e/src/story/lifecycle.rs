@@ -7,10 +7,14 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use super::day_two::{await_members, pod_uids};
+use super::govern::await_new_namespace;
 use super::install::{await_leader, await_ready, install_operator, load_images, node_image};
 use super::reading::{await_value, reader_stats};
 use super::rollout::{self, CANARY, CHECKOUT};
-use super::{CLUSTER, DemoContext, NAMESPACE, QUALIFIED_KEY, SAMPLES, STEP_TIMEOUT, SYSTEM_NAMESPACE, Step};
+use super::{
+    CLUSTER, DemoContext, NAMESPACE, OPERATOR_LOGS, QUALIFIED_KEY, ROLLOUT_STATUS, SAMPLES, STEP_TIMEOUT,
+    SYSTEM_NAMESPACE, Step,
+};
 use crate::harness::console::PollResult;
 use crate::harness::kubectl::{check_condition, condition, text_at};
 
@@ -29,7 +33,7 @@ pub const LIFECYCLE_STEPS: &[Step] = &[
         title: "Operator and nodes are upgraded to this build; every read succeeds",
         why: "Nodes restart one at a time, the leader last, and only while all others are healthy.",
         run: upgrade,
-        diagnostics: &[CLUSTER_STATUS, PODS],
+        diagnostics: &[CLUSTER_STATUS, ROLLOUT_STATUS, OPERATOR_LOGS, PODS],
     },
     Step {
         title: "The leader is killed without a graceful shutdown",
@@ -140,30 +144,54 @@ fn upgrade_operator(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
     await_members(demo, 3)
 }
 
-/// Checks that the new operator finishes a rollout that the release started, without restarting the canary again.
-fn upgrade_operator_during_rollout(demo: &mut DemoContext<'_>) -> anyhow::Result<()> {
-    let canary_generation = ["get", "deployment", CANARY, "-o", "jsonpath={.metadata.generation}"];
+/// Checks that a projection's rollout, which the release started, outlasts the upgrade of the operator and the nodes.
+/// The nodes then take the rollout over, and neither step restarts a workload again.
+fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+    if demo.runs_first_release() {
+        return upgrade_operator_and_nodes(demo);
+    }
     let request = rollout::start_good_rollout(demo)?;
     // A paused workload stalls the rollout for as long as the upgrade takes.
     demo.run_as_admin(&["rollout", "pause", "deployment", CHECKOUT])?;
-    let before = demo.run_as_admin(&canary_generation)?;
-    upgrade_operator(demo)?;
+    let canary = generation(demo, CANARY)?;
+    let upgraded = upgrade_operator_and_nodes(demo)?;
     demo.run_as_admin(&["rollout", "resume", "deployment", CHECKOUT])?;
     rollout::await_all_stages(demo, "publishrequest", &request)?;
     rollout::await_all_stages(demo, "configset", CHECKOUT)?;
-    let after = demo.run_as_admin(&canary_generation)?;
-    anyhow::ensure!(after == before, "the canary was restarted again");
-    Ok(())
+    let main = generation(demo, CHECKOUT)?;
+    await_adoption(demo)?;
+    demo.await_condition("publishrequest", &request, "Delivered")?;
+    for (name, before) in [(CANARY, canary), (CHECKOUT, main)] {
+        anyhow::ensure!(generation(demo, name)? == before, "{name} was restarted again");
+        let log = demo.run_as_admin(&["logs", &format!("deployment/{name}")])?;
+        anyhow::ensure!(log.trim() == "workers=4", "{name} runs with {log}");
+    }
+    Ok(upgraded)
 }
 
-fn upgrade(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
+fn generation(demo: &DemoContext<'_>, deployment: &str) -> anyhow::Result<String> {
+    demo.run_as_admin(&["get", "deployment", deployment, "-o", "jsonpath={.metadata.generation}"])
+}
+
+/// Waits until the projection's rollout is at rest, and in the nodes' ledger.
+fn await_adoption(demo: &DemoContext<'_>) -> anyhow::Result<()> {
+    // Release 0.2.0 has no such field, so its rollout would bake for the default time. For the others, nothing changes.
+    let short_bake = r#"[{"op": "add", "path": "/spec/projections/0/rollout/bake", "value": "5s"}]"#;
+    demo.run_as_admin(&["patch", "confignamespace", CHECKOUT, "--type=json", "-p", short_bake])?;
+    await_new_namespace(demo, CHECKOUT)?;
+    demo.wait_for("confignamespace", CHECKOUT, |object| {
+        Ok(if object["status"]["watchProgress"]["rollout"]["coversAll"] == true {
+            check_condition(object, "Delivered")
+        } else {
+            PollResult::NotYet("the nodes have not taken the rollout over".to_owned())
+        })
+    })
+}
+
+fn upgrade_operator_and_nodes(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     let before = reader_stats(demo)?;
     let old = pod_uids(demo, 3)?;
-    if demo.runs_first_release() {
-        upgrade_operator(demo)?;
-    } else {
-        upgrade_operator_during_rollout(demo)?;
-    }
+    upgrade_operator(demo)?;
     let kept = pod_uids(demo, 3)?;
     anyhow::ensure!(kept == old, "a node restarted because the operator was upgraded");
     let next = node_image(demo)?;
