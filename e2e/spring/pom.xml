@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The class path for `make spring` and `make clients`, which set the starter and the versions. -->
+<!-- The class path for `make spring`, `make clients` and `make rollouts`, which set the starter and the versions. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.confman</groupId>

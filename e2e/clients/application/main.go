@@ -1,14 +1,16 @@
-// The application of the rollout cases that read with Consul's Go client. Its one setting, MODE, selects how it fails:
+// The application of the rollout cases that read with Consul's Go client. Its setting MODE selects how it fails:
 //
 //	exit-after SECONDS  exits once this pod has had the mode for that long
 //	errors              fails every second request that /metrics counts
 //	anything else       healthy
 //
 // It logs "TIME mode VALUE" for each new value, "TIME exit" before a crash, and "TIME stop" before a requested exit.
+// The setting SWITCH is only logged, as "TIME switch VALUE". Without -folder, both come from the environment.
 // The kubelet keeps the logs of only two containers, so each container first repeats the lines of the earlier ones.
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -32,12 +34,16 @@ const (
 	tick = 500 * time.Millisecond
 	// How long a deleted pod keeps running, so that a successor that is chosen too early overlaps with it.
 	drain = 8 * time.Second
+	// What is logged when SWITCH disappears.
+	unset = "unset"
 )
+
+type settings struct{ mode, killSwitch string }
 
 type application struct {
 	sync.Mutex
 	journal          io.Writer
-	mode             string
+	mode, killSwitch string
 	since            time.Time
 	requests, errors int
 }
@@ -53,21 +59,38 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	client, err := api.NewClient(api.DefaultConfig())
-	if err != nil {
-		log.Fatal(err)
-	}
 	pod, err := os.Hostname()
 	if err != nil {
 		log.Fatal(err)
 	}
 	go app.serve(*listen, fmt.Sprintf("{workload=%q,pod=%q}", *workload, pod))
-	modes := make(chan string)
-	go watch(client.KV(), *folder, modes)
-	app.run(modes)
+	updates := make(chan settings, 1)
+	if config := consulConfig(); config != nil && *folder != "" {
+		client, err := api.NewClient(config)
+		if err != nil {
+			log.Fatal(err)
+		}
+		go watch(client.KV(), *folder, updates)
+	} else {
+		updates <- settings{os.Getenv("MODE"), os.Getenv("SWITCH")}
+	}
+	app.run(updates)
 }
 
-// resume prints the journal, and restores the last mode and its age from it.
+// consulConfig prefers the variables of `onboard --reader` to Consul's own. It returns nil if neither gives an address.
+func consulConfig() *api.Config {
+	config := api.DefaultConfig()
+	if address := os.Getenv("CONFMAN_URL"); address != "" {
+		config.Address = address
+		config.TokenFile = os.Getenv("CONFMAN_TOKEN_FILE")
+		config.TLSConfig.CAFile = os.Getenv("CONFMAN_CA_FILE")
+	} else if os.Getenv(api.HTTPAddrEnvName) == "" {
+		return nil
+	}
+	return config
+}
+
+// resume prints the journal, and restores the last settings and the age of the mode from it.
 func resume(file string) (*application, error) {
 	earlier, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -77,9 +100,12 @@ func resume(file string) (*application, error) {
 	if err != nil {
 		return nil, err
 	}
-	app := &application{journal: io.MultiWriter(journal, os.Stdout)}
+	app := &application{journal: io.MultiWriter(journal, os.Stdout), killSwitch: unset}
 	for line := range strings.Lines(string(earlier)) {
 		fmt.Print(line)
+		if _, value, found := strings.Cut(line, " switch "); found {
+			app.killSwitch = strings.TrimSpace(value)
+		}
 		if stamp, mode, found := strings.Cut(strings.TrimSuffix(line, "\n"), " mode "); found {
 			app.mode = mode
 			if app.since, err = time.Parse(time.RFC3339Nano, stamp); err != nil {
@@ -90,8 +116,8 @@ func resume(file string) (*application, error) {
 	return app, nil
 }
 
-// watch sends MODE after each blocking query. When a query fails, the application keeps its last value.
-func watch(kv *api.KV, folder string, modes chan<- string) {
+// watch sends the settings after each blocking query. When a query fails, the application keeps its last value.
+func watch(kv *api.KV, folder string, updates chan<- settings) {
 	for index := uint64(0); ; {
 		pairs, meta, err := kv.List(folder, &api.QueryOptions{WaitIndex: index})
 		if err != nil {
@@ -100,23 +126,25 @@ func watch(kv *api.KV, folder string, modes chan<- string) {
 			continue
 		}
 		index = meta.LastIndex
+		values := map[string]string{}
 		for _, pair := range pairs {
-			if path.Base(pair.Key) == "MODE" {
-				modes <- string(pair.Value)
-			}
+			values[path.Base(pair.Key)] = string(pair.Value)
+		}
+		if mode, found := values["MODE"]; found {
+			updates <- settings{mode, values["SWITCH"]}
 		}
 	}
 }
 
-func (app *application) run(modes <-chan string) {
+func (app *application) run(updates <-chan settings) {
 	terminate := make(chan os.Signal, 1)
 	signal.Notify(terminate, syscall.SIGTERM)
 	// The work starts after the first read, so that a restarted container does not crash on the restored mode.
 	var ticks, drained <-chan time.Time
 	for {
 		select {
-		case mode := <-modes:
-			app.setMode(mode)
+		case update := <-updates:
+			app.apply(update)
 			if ticks == nil {
 				ticks = time.Tick(tick)
 			}
@@ -133,12 +161,16 @@ func (app *application) run(modes <-chan string) {
 	}
 }
 
-func (app *application) setMode(mode string) {
+func (app *application) apply(update settings) {
 	app.Lock()
 	defer app.Unlock()
-	if mode != app.mode {
-		app.mode, app.since = mode, time.Now()
-		app.record("mode " + mode)
+	if value := cmp.Or(update.killSwitch, unset); value != app.killSwitch {
+		app.killSwitch = value
+		app.record("switch " + value)
+	}
+	if update.mode != app.mode {
+		app.mode, app.since = update.mode, time.Now()
+		app.record("mode " + update.mode)
 	}
 }
 

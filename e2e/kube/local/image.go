@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path"
@@ -34,10 +35,13 @@ const (
 )
 
 func image(_ options, words []string) error {
-	if words[0] != "program" {
-		return fmt.Errorf("unknown kind of image %q; there is: image program REFERENCE PROGRAM OUT.tar", words[0])
+	write := writeImage
+	if words[0] == "directory" {
+		write = writeDirectoryImage
+	} else if words[0] != "program" {
+		return fmt.Errorf("unknown kind of image %q; there are: program, directory", words[0])
 	}
-	if err := writeImage(words[1], words[2], words[3]); err != nil {
+	if err := write(words[1], words[2], words[3]); err != nil {
 		return err
 	}
 	written, err := os.Stat(words[3])
@@ -52,12 +56,33 @@ var environment = []string{"PATH=/"}
 
 // writeImage writes an archive that `docker load`, `ctr images import` and kind read. The same program gives the same bytes.
 func writeImage(reference, program, archive string) error {
-	if !strings.Contains(path.Base(reference), ":") {
-		return fmt.Errorf("%q has no tag; write it as name:tag", reference)
-	}
 	files, err := contentOf(program, filepath.Dir(archive))
 	if err != nil {
 		return err
+	}
+	return writeFiles(reference, files, []string{"/" + filepath.Base(program)}, archive)
+}
+
+// writeDirectoryImage takes the files below root as they are. The image has no entry point, so a pod must name its command.
+func writeDirectoryImage(reference, root, archive string) error {
+	files, tree := map[string]content{}, os.DirFS(root)
+	err := fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		file, err := fs.ReadFile(tree, name)
+		files[name] = content{file, 0o755}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("read %s: %w", root, err)
+	}
+	return writeFiles(reference, files, nil, archive)
+}
+
+func writeFiles(reference string, files map[string]content, entry []string, archive string) error {
+	if !strings.Contains(path.Base(reference), ":") {
+		return fmt.Errorf("%q has no tag; write it as name:tag", reference)
 	}
 	trusted, err := publicAuthorities()
 	if err != nil {
@@ -69,10 +94,9 @@ func writeImage(reference, program, archive string) error {
 	if err != nil {
 		return err
 	}
-	entry := "/" + filepath.Base(program)
 	configuration, err := json.Marshal(map[string]any{
 		"architecture": runtime.GOARCH, "os": "linux", "created": time.Unix(0, 0).UTC(),
-		"config": map[string]any{"Entrypoint": []string{entry}, "User": nobody, "WorkingDir": "/", "Env": environment},
+		"config": map[string]any{"Entrypoint": entry, "User": nobody, "WorkingDir": "/", "Env": environment},
 		"rootfs": map[string]any{"type": "layers", "diff_ids": []string{"sha256:" + digest(layer)}},
 	})
 	if err != nil {

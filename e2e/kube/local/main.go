@@ -22,6 +22,7 @@ const usage = `A local Kubernetes for tests and the demo, without Docker.
   cluster kubeconfig --name NAME                 the path of the kubeconfig
   cluster leftovers --name NAME                  list what is left on this machine; fails when something is
   image program REFERENCE PROGRAM OUT.tar        write an image that holds one program and what it links to
+  image directory REFERENCE DIRECTORY OUT.tar    write an image that holds the files of a directory
 `
 
 // A command and how many words follow its flags.

@@ -139,12 +139,13 @@ impl Kubernetes {
         Ok(())
     }
 
-    /// Builds the image `reference` from a binary and loads it into the cluster.
+    /// Builds the image `reference` from a binary, or from the files of a directory, and loads it into the cluster.
     pub fn load_image(&self, console: &Console, reference: &str, binary: &Path) -> anyhow::Result<()> {
         let file = tempfile::Builder::new().suffix(".tar").tempfile();
         let file = file.context("make room for an image")?;
+        let kind = if binary.is_dir() { "directory" } else { "program" };
         let (binary, archive) = (binary.display().to_string(), file.path().display().to_string());
-        run(console, "e2e/kube/image", &["program", reference, &binary, &archive])?;
+        run(console, "e2e/kube/image", &[kind, reference, &binary, &archive])?;
         match self.origin {
             Origin::Local => run(console, "e2e/kube/cluster", &["load", "--name", &self.name, &archive]),
             Origin::Kind => run(

@@ -2,15 +2,19 @@
 
 mod assertions;
 mod blocked;
+mod canaries;
 mod case;
 mod checks;
 mod consul_readers;
 mod crashes;
+mod drill;
 mod exposure;
 mod governance;
 mod http_readers;
+mod journal;
 mod manifests;
 mod on_call;
+mod onboarding;
 mod prometheus;
 mod readiness;
 mod retry;
@@ -56,6 +60,15 @@ const CASES: &[NamedCase] = &[
     ("zero-replicas", blocked::zero_replicas),
     ("no-trigger", http_readers::undo_without_trigger_warns),
 ];
+/// These have nothing but what `onboard` sets up, so they run before the operator is given a role for the others.
+const ONBOARDED_CASES: &[NamedCase] = &[
+    (SPRING_CASE, canaries::spring),
+    ("drill", drill::switch_outlasts_abort_and_fix),
+    ("onboard-consul", canaries::consul),
+    ("onboard-env", canaries::environment),
+    ("budget", canaries::disruption_budget),
+];
+const SPRING_CASE: &str = "onboard-spring";
 /// These run eight pods each, so only a few fit on two cores.
 const CONSUL_CASES: &[NamedCase] = &[
     ("checks-consul-kill-canary", consul_readers::canary_is_killed),
@@ -71,9 +84,9 @@ const SOLITARY_CASES: &[NamedCase] = &[
     ("on-call-standby", on_call::activation_ends_without_its_leader),
     ("tls-move", tls::reader_moves_and_plain_http_closes),
 ];
-/// The groups run one after the other, each with that many cases at a time.
+/// After [`ONBOARDED_CASES`], the groups run one after the other, each with that many cases at a time.
 const GROUPS: [(&[NamedCase], usize); 3] = [(CASES, MAX_CONCURRENT_CASES), (CONSUL_CASES, 2), (SOLITARY_CASES, 1)];
-/// The cases with this prefix need the image of `e2e/clients/application`.
+/// The onboarded cases, and those with this prefix, need the image of `e2e/clients/application`.
 const CONSUL_PREFIX: &str = "checks-consul-";
 /// The cases with this prefix need Prometheus.
 const CHECKS_PREFIX: &str = "checks-";
@@ -81,6 +94,7 @@ const CHECKS_PREFIX: &str = "checks-";
 const OPERATOR_KILLS: &str = "operator-kills";
 /// With many more, two cores take longer to start a pod than the cases' deadlines allow.
 const MAX_CONCURRENT_CASES: usize = 8;
+const MAX_CONCURRENT_ONBOARDED_CASES: usize = 3;
 /// Delay between the starts of the first cases.
 const STAGGER_DELAY: Duration = Duration::from_secs(5);
 const WATCHED_KINDS: &[&str] = &[
@@ -132,6 +146,11 @@ impl RolloutCases {
         cases.and(kills)
     }
 
+    fn selected(&self, group: &[NamedCase]) -> Vec<NamedCase> {
+        let selected = group.iter().filter(|(name, _)| self.names.contains(name));
+        selected.copied().collect()
+    }
+
     fn run_groups(&self, demo: &DemoContext<'_>) -> anyhow::Result<()> {
         if self.names.is_empty() {
             return Ok(());
@@ -142,22 +161,25 @@ impl RolloutCases {
             "{count} rollout cases, up to {MAX_CONCURRENT_CASES} at a time"
         ));
         let started = Instant::now();
-        case::apply(demo, None, &[manifests::operator_binding()])?;
+        let onboarded = self.selected(ONBOARDED_CASES);
         let prometheus = Prometheus::new(demo);
         if self.names.iter().any(|name| name.starts_with(CHECKS_PREFIX)) {
             prometheus.install()?;
         }
-        if self.names.iter().any(|name| name.starts_with(CONSUL_PREFIX)) {
+        if !onboarded.is_empty() || self.names.iter().any(|name| name.starts_with(CONSUL_PREFIX)) {
             consul_readers::load_image(demo)?;
         }
+        if self.names.contains(&SPRING_CASE) {
+            onboarding::load_spring_image(demo)?;
+        }
         let watcher = Watcher::start(&demo.kubectl, WATCHED_KINDS)?;
-        let mut outcomes = Vec::new();
+        let mut outcomes = run_concurrently(&onboarded, MAX_CONCURRENT_ONBOARDED_CASES, demo, &watcher, &prometheus);
+        // The other cases stand for teams that have never let the operator evict pods.
+        demo.kubectl
+            .run_silently(&["delete", "rolebinding", "confman-evict", "--ignore-not-found"])?;
+        case::apply(demo, None, &[manifests::operator_binding()])?;
         for (group, limit) in GROUPS {
-            let cases: Vec<_> = group
-                .iter()
-                .copied()
-                .filter(|(name, _)| self.names.contains(name))
-                .collect();
+            let cases = self.selected(group);
             outcomes.extend(run_concurrently(&cases, limit, demo, &watcher, &prometheus));
         }
 
@@ -179,7 +201,8 @@ impl RolloutCases {
 }
 
 fn case_names() -> impl Iterator<Item = &'static str> {
-    GROUPS.into_iter().flat_map(|(group, _)| group).map(|(name, _)| *name)
+    let others = GROUPS.into_iter().flat_map(|(group, _)| group);
+    ONBOARDED_CASES.iter().chain(others).map(|(name, _)| *name)
 }
 
 fn run_concurrently(

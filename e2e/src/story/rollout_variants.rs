@@ -42,7 +42,7 @@ pub const OPERATOR_KILL_STEPS: &[Step] = &[
     },
     Step {
         title: "A bad value is undone, with the operator killed at each step",
-        why: "All progress is in Kubernetes objects, so the next leader resumes from there.",
+        why: "All progress is in the nodes and in Kubernetes objects, so the next leader resumes from there.",
         run: kill_at_each_step,
         diagnostics: DIAGNOSTICS,
     },

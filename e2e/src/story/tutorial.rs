@@ -10,7 +10,7 @@ use crate::harness::repository_root;
 /// Runs the tutorial after the demo, in the shell that `make demo-shell` opens and an empty directory.
 ///
 /// # Errors
-/// If a command fails, its output differs from the page, or the harmful value restarts the main Deployment.
+/// If a command fails, its output differs from the page, or the harmful value restarts more than one pod.
 pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let page = std::fs::read_to_string(repository_root().join("docs/tutorial.md")).context("read the tutorial")?;
     let dir = tempfile::tempdir().context("make a directory for the tutorial")?;
@@ -20,10 +20,14 @@ pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
         shell_quote(&dir.path().display().to_string())
     );
     let mut printed = String::new();
+    let mut first_pods = Vec::new();
     for block in page.split("```").skip(1).step_by(2) {
         if let Some(commands) = block.strip_prefix("sh\n") {
             let lines = format!("{setup}\n{commands}");
             printed = demo.kubectl.run_confirming_prompts(demo.console, &lines)?;
+            if first_pods.is_empty() {
+                first_pods = pods(demo)?;
+            }
         } else if let Some(expected) = block.strip_prefix("text\n") {
             for line in expected.lines() {
                 anyhow::ensure!(printed.contains(line), "the tutorial does not print {line:?}");
@@ -32,6 +36,21 @@ pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     }
     let main = demo.kubectl.get(NAMESPACE, "deployment", "cart-live")?;
     let main = main.context("the tutorial has no Deployment cart-live")?;
-    anyhow::ensure!(main["metadata"]["generation"] == 1, "the main Deployment was changed");
+    anyhow::ensure!(main["metadata"]["generation"] == 1, "the Deployment was changed");
+    let mut untouched = pods(demo)?;
+    untouched.retain(|pod| first_pods.contains(pod));
+    anyhow::ensure!(
+        untouched.len() == 2,
+        "of {first_pods:?}, these were left alone: {untouched:?}"
+    );
     Ok("the commands of the tutorial work".to_owned())
+}
+
+/// The name of each pod of the tutorial, with its number of restarts.
+fn pods(demo: &DemoContext<'_>) -> anyhow::Result<Vec<String>> {
+    let format = "jsonpath={range .items[*]}{.metadata.name}:{.status.containerStatuses[*].restartCount} {end}";
+    let printed = demo
+        .kubectl
+        .run_silently(&["get", "pods", "-l", "app=cart", "-o", format])?;
+    Ok(printed.split_whitespace().map(str::to_owned).collect())
 }

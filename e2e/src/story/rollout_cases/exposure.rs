@@ -14,7 +14,7 @@ struct Exposure<'a> {
 }
 
 /// Skips other lines, such as those about failed reads.
-fn events(log: &str) -> impl Iterator<Item = (Timestamp, &str)> {
+pub(super) fn events(log: &str) -> impl Iterator<Item = (Timestamp, &str)> {
     log.lines().filter_map(|line| {
         let (time, event) = line.split_once(' ')?;
         Some((time.parse::<Timestamp>().ok()?, event))

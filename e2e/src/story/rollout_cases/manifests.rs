@@ -88,7 +88,7 @@ pub(super) fn workload_reference(workload: &str) -> Value {
     json!({"kind": "Deployment", "name": workload})
 }
 
-fn deployment(case: &str, name: &str) -> Value {
+pub(super) fn deployment(case: &str, name: &str) -> Value {
     json!({
         "apiVersion": "apps/v1",
         "kind": "Deployment",

@@ -112,7 +112,7 @@ pub(super) fn await_ready_cluster(case: &Case<'_>) -> anyhow::Result<String> {
 }
 
 /// Submits one key with the plugin and the flags in `terms`. Without a `requester`, the admin submits.
-fn submit_and_approve(
+pub(super) fn submit_and_approve(
     case: &Case<'_>,
     requester: Option<&str>,
     approver: &str,
