@@ -34,7 +34,7 @@ pub struct Projection {
     /// The parser that a `dotenv` file is quoted for. The CRD shows the text of [`DotenvDialect`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dialect: Option<DotenvDialect>,
-    /// Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
+    /// Restarts workloads in stages when the values change; see `docs/reference/rollouts.md`. Default: nothing is
     /// restarted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]

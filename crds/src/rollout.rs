@@ -8,7 +8,7 @@ use serde_json::Number;
 use crate::tls::SecretRef;
 use crate::validation::check_object_name;
 
-/// Restarts workloads in stages when the projected values change; see `docs/guides/rollouts.md`.
+/// Restarts workloads in stages when the projected values change; see `docs/reference/rollouts.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct Rollout {
     /// The stages, in order: 1 to 8. Each stage keeps the previous values until the stage before it has passed.
@@ -22,7 +22,7 @@ pub struct Rollout {
 }
 
 /// Workloads and checks to watch after each publish, for applications that read over HTTP. Nothing is restarted; see
-/// `docs/guides/rollouts.md`.
+/// `docs/reference/rollouts.md`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct Watch {
     /// The workloads whose pods must stay healthy: at most 16.

@@ -9,6 +9,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, StandbyName, Timestamp};
 pub use confman_core::proposal::{MoveRollout, RolloutOutcome, RolloutResult, RolloutStep};
 pub use confman_core::rollout::{SelectedPod, direct_write_index};
+use confman_core::safeguards::RolloutScope;
 use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -270,6 +271,9 @@ pub struct RolloutState {
     /// True if what [`RolloutStep::Start`] would start is urgent, or an activation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_urgent: bool,
+    /// Which of the namespace's settings the ledger runs.
+    #[serde(default)]
+    pub scope: RolloutScope,
     /// If the rollout restarts pods: what each stage gets, then what the bake gets, and last what no running change has
     /// reached.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -1,64 +1,58 @@
-//! The rollout controller: delivers each publish to workloads in stages, monitors them, and reverts harmful changes.
-//! For applications that read over HTTP it moves `spec.rollout` on the nodes, or runs `spec.watch`, which only
-//! monitors and undoes.
+//! The rollout controller: delivers each publish to workloads in stages, monitors them, and takes harmful changes back.
 //!
-//! It uses the settings in effect, which the namespace controller copies to `status.projections` and `status.watch`
-//! once the nodes have accepted them. It owns `status.rollouts` and `status.watchProgress`, from which the other
-//! controllers derive their conditions. Progress is stored before it is acted on, and every other write is idempotent,
-//! so the operator may stop between any two writes.
+//! The nodes' ledger decides which changes each stage gets. This controller observes pods and metrics, proposes the
+//! ledger's moves, gives `ConfigMap`s and restarted pods the view of their stage, and mirrors the progress to
+//! `status.watchProgress` and `status.rollouts`, from which the other controllers derive their conditions.
 //!
-//! In these modules, "content" is the set of rendered files of a projection, identified by its digest. The "last good"
-//! content is the newest that finished its bake. A "soak" is the time for which each stage is monitored before the next
-//! starts, and the "bake" the time for which all are monitored after the last.
-//!
-//! [`plan`], [`readers`] and [`watch`] are pure state machines over [`facts`]; [`observe`] and [`execute`] do the I/O.
+//! Progress is stored before it is acted on, and every other write is idempotent, so the operator may stop between any
+//! two writes. [`plan`] is a pure function of [`observed`] and [`facts`]; [`observe`] and [`execute`] do the I/O.
 
+mod baseline;
 mod blame;
 mod checks;
-mod contents;
-mod deferred;
+mod config_maps;
 mod diagnostics;
 mod events;
 mod execute;
 mod facts;
-mod failed;
+mod failure;
+mod groups;
 mod health;
-mod history;
+mod legacy;
+mod members;
+mod mirror;
+mod monitor;
 mod observe;
 mod observed;
-mod outcomes;
+mod pass;
 mod plan;
 mod pod;
+mod pod_names;
 mod progress;
-mod readers;
-mod stage;
-mod target;
-#[cfg(test)]
-mod tests;
-mod watch;
+mod restarts;
+mod selection;
 mod workload;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_api::cluster_version::Feature;
 use confman_api::internal::ConfigNamespace as Declared;
-use confman_crds::{
-    ConfigNamespace, ConfigNamespaceStatus, ROLLOUT_RETRY_ANNOTATION, ReaderProgress, ReaderRollout, Watch,
-    WatchProgress,
-};
+use confman_api::rollout::RolloutState;
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, ROLLOUT_RETRY_ANNOTATION, ReaderProgress};
 use confman_translate as translate;
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
+use self::facts::STALLED_POLL_INTERVAL;
 use self::observe::RolloutOwner;
-use self::plan::STALLED_POLL_INTERVAL;
 use self::progress::RolloutProgress;
-use crate::controllers::config_map;
 use crate::controllers::config_map::source;
 use crate::error::{Error, with_causes};
-use crate::names::ClusterNames;
+use crate::names::{ClusterNames, cluster_version};
 use crate::rollout_phase::{has_rollouts, saturating_i64};
 use crate::runtime::connect;
 use crate::runtime::context::Context;
@@ -141,24 +135,36 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     let Some(declared) = read_claimed_namespace(&owner).await? else {
         return Ok(STALLED_POLL_INTERVAL);
     };
-    let rollouts_before = progress.rollouts.clone();
+    let before = progress.clone();
     progress.prune(&owner).await?;
-    // An error in one rollout must not keep the others from reverting a harmful change.
+    let cluster_id = &connected.cluster_id;
+    let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
+    let state = match owner.node_client.get_rollout(&owner.path).await {
+        Err(error) if has_older_nodes && !error.is_transient() => None,
+        state => state.map_err(Error::node("read a rollout"))?,
+    };
+    let scope = state.as_ref().map(|state| state.scope);
     let mut results = Vec::new();
-    for index in 0..object.spec.projections.len() {
-        results.push(Box::pin(advance_rollout(&owner, index, &mut progress)).await);
+    if let Some(state) = state {
+        results.push(
+            match Box::pin(advance(&owner, &declared, state, cluster_id, &mut progress)).await {
+                Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
+                result => result,
+            },
+        );
     }
-    if let Some(settings) = &object.spec.watch {
-        let initial = watch::initial_progress(&connected.cluster_id, saturating_i64(declared.revision));
-        results.push(Box::pin(advance_watch(&owner, settings, initial, &mut progress)).await);
+    // The oldest nodes do not even store the settings.
+    if scope != declared.settings.safeguards().scope() || (has_older_nodes && scope.is_none()) {
+        let declared_at = saturating_i64(declared.revision);
+        results.extend(Box::pin(legacy::advance(&owner, cluster_id, declared_at, &mut progress)).await);
     }
-    if let Some(spec) = &object.spec.rollout {
-        let initial = watch::initial_progress(&connected.cluster_id, 0);
-        results.push(Box::pin(advance_readers(&owner, spec, initial, &mut progress)).await);
-    }
-    let has_unsent = Box::pin(outcomes::send_all(&owner, &mut progress)).await;
-    results.push(has_unsent.map(|has_unsent| has_unsent.then_some(RETRY_DELAY)));
-    execute::delete_unused(&owner, &rollouts_before, &progress.rollouts).await?;
+    execute::delete_unused(
+        &owner,
+        &before.rollouts,
+        &used_config_maps(&before),
+        used_config_maps(&progress),
+    )
+    .await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
     Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
 }
@@ -171,117 +177,60 @@ async fn read_claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Decla
     Ok(found.filter(|it| it.claim.as_ref().map(|claim| &claim.uid) == uid.as_ref()))
 }
 
-/// Advances the rollout of the projection at `index`, if it has one, and returns its requeue delay.
-async fn advance_rollout(
+/// Advances the namespace's ledger, and returns the requeue delay.
+async fn advance(
     owner: &RolloutOwner<'_>,
-    index: usize,
+    declared: &Declared,
+    state: RolloutState,
+    cluster_id: &str,
     progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
-    let projection = &owner.object.spec.projections[index];
-    let invalid = |_| Error::Incomplete("valid rollout");
-    let stages = translate::rollout::resolve_stages(index, projection).map_err(invalid)?;
-    let bake = translate::rollout::bake_time(index, projection).map_err(invalid)?;
-    if stages.is_empty() {
-        return Ok(None);
+    let safeguards = declared.settings.safeguards();
+    let covers_all = Some(state.scope) == safeguards.scope();
+    let plan = safeguards.into_plan(state.scope);
+    if !state.view.stages.iter().eq(plan.stages.iter().map(|stage| &stage.name)) {
+        return Err(Error::RolloutMoved);
     }
-    let name = &projection.config_map_name;
-    let attempt = async {
-        let stored = progress.rollout(name).cloned();
-        let observed = match owner.observe_rollout(projection, &stages, bake, stored).await? {
-            Ok(observed) => observed,
-            Err(failure) => return Ok(Err(failure)),
-        };
-        let workloads: Vec<_> = stages.iter().flat_map(|stage| stage.workloads.clone()).collect();
-        let (mut status, actions) = owner
-            .plan_with_facts(&workloads, |facts| plan::plan(&observed, facts))
-            .await?;
-        if let Some(old) = progress.rollout(name) {
-            let publications = observed.held.iter().chain(&observed.publications);
-            outcomes::queue_for_rollout(old, &mut status, publications, jiff::Timestamp::now());
-        }
-        execute::execute_rollout(owner, &observed, status, actions.steps, progress).await?;
-        Ok(Ok(actions.requeue))
-    };
-    let failure = match attempt.await {
-        Ok(Ok(requeue)) => return Ok(requeue),
-        Ok(Err(failure)) => failure,
-        Err(error) => config_map::classify_denial(error, owner.object, owner.context)?,
-    };
-    if let Some(mut status) = progress.rollout(name).cloned() {
-        plan::record_blocked(&mut status, failure);
-        progress.store_rollout(&status, owner).await?;
-    }
-    Ok(Some(STALLED_POLL_INTERVAL))
-}
-
-/// Advances the watch, starting from `initial` unless progress is stored for this cluster ID.
-async fn advance_watch(
-    owner: &RolloutOwner<'_>,
-    settings: &Watch,
-    initial: WatchProgress,
-    progress: &mut RolloutProgress,
-) -> Result<Option<Duration>, Error> {
-    let settings = translate::rollout::watch_settings(settings).map_err(|_| Error::Incomplete("valid watch"))?;
-    let stored_progress = progress.watch_progress.clone();
-    let stored_progress = stored_progress
-        .filter(|it| it.cluster_id == initial.cluster_id)
-        .unwrap_or(initial);
-    let after = stored_progress.delivered_revision.unsigned_abs();
-    let publications = owner
-        .node_client
-        .list_publications(&owner.path, true, after, u64::MAX)
-        .await;
-    let observed = watch::Observed {
-        path: owner.path.as_str(),
-        settings: &settings,
-        stored_progress,
-        publications: publications.map_err(Error::node("list what was published"))?,
-    };
-    let (mut next, actions) = owner
-        .plan_with_facts(&settings.workloads, |facts| watch::plan(&observed, facts))
-        .await?;
-    let now = jiff::Timestamp::now();
-    outcomes::queue_for_watch(&observed.stored_progress, &mut next, &observed.publications, now);
-    execute::execute_watch(owner, &observed.stored_progress, next, actions.steps, progress).await?;
-    Ok(actions.requeue)
-}
-
-/// Advances the rollout to HTTP readers, starting from `initial` unless progress is stored for this cluster ID.
-async fn advance_readers(
-    owner: &RolloutOwner<'_>,
-    spec: &ReaderRollout,
-    mut initial: WatchProgress,
-    progress: &mut RolloutProgress,
-) -> Result<Option<Duration>, Error> {
-    let rules = translate::reader_rollout::convert(spec, owner.path.as_str());
-    let rules = rules.map_err(|_| Error::Incomplete("valid rollout"))?;
-    let state = owner.node_client.get_rollout(&owner.path).await;
-    let Some(state) = state.map_err(Error::node("read a rollout"))? else {
-        return Ok(Some(STALLED_POLL_INTERVAL));
-    };
-    let retry_annotation = owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION);
-    initial.rollout = Some(ReaderProgress {
-        retry_annotation: retry_annotation.cloned(),
+    let stored = progress
+        .watch_progress
+        .clone()
+        .filter(|stored| stored.cluster_id == cluster_id);
+    let mut stored = stored.unwrap_or_default();
+    cluster_id.clone_into(&mut stored.cluster_id);
+    let own = stored.rollout.get_or_insert_with(|| ReaderProgress {
+        retry_annotation: owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned(),
         ..ReaderProgress::default()
     });
-    let stored = progress.watch_progress.clone();
-    let observed = readers::Observed {
-        spec,
-        rules: &rules,
-        state: &state,
-        stored_progress: stored
-            .filter(|it| it.cluster_id == initial.cluster_id)
-            .unwrap_or(initial),
-        canaries: owner.observe_canaries(&state.view).await?,
-        retry_annotation,
+    own.covers_all = covers_all;
+    let Some(observed) = owner.observe_ledger(plan, state, stored, &progress.rollouts).await? else {
+        return Ok(Some(RETRY_DELAY));
     };
-    let (next, actions) = owner
-        .plan_with_facts(&readers::workloads(spec), |facts| readers::plan(&observed, facts))
+    let (planned, mut actions) = owner
+        .plan_with_facts(&observed.workloads(), |facts| plan::plan(&observed, facts))
         .await?;
-    let has_moved = execute::execute_watch(owner, &observed.stored_progress, next, actions.steps, progress).await?;
+    let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
+    if has_older_nodes {
+        actions.steps.iter_mut().for_each(legacy::downgrade);
+    }
+    let statuses = (planned.progress, planned.mirrors);
+    let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;
+    if let Some(observation) = planned.observation.filter(|_| !has_older_nodes)
+        && let Err(error) = owner.node_client.report_observation(&owner.path, &observation).await
+    {
+        tracing::debug!(%error, "cannot report the pods of a rollout");
+    }
     Ok(if has_moved {
         Some(Duration::ZERO)
     } else {
         actions.requeue
     })
+}
+
+/// The names of the `ConfigMap`s that `progress` uses.
+fn used_config_maps(progress: &RolloutProgress) -> BTreeSet<String> {
+    let stages = progress.rollouts.iter().flat_map(|rollout| &rollout.stages);
+    stages
+        .map(|stage| stage.config_map_name.clone())
+        .chain(legacy::snapshots(progress))
+        .collect()
 }

@@ -64,7 +64,7 @@ async fn operator_may_only_restart_opted_in_workloads() {
     let message = world
         .wait_namespace_reason("payments", "Delivered", "RolloutBlocked")
         .await;
-    assert_contains(&message, "stages[0].workloads[0]");
+    assert_contains(&message, "stages[0].workloads");
     assert_contains(&message, "create rolebinding confman-rollout");
 
     rbac::bind(client, namespace, namespace, "ClusterRole", ROLLOUT_ROLE).await;
@@ -269,6 +269,7 @@ async fn denied_config_map_blocks_rollout_until_allowed() {
     quotas.must_create(quota).await;
     let used = json!({"status": {"hard": full, "used": full}});
     quotas.merge_status("full", &used).await.expect("it is written");
+    maps.must_delete("shop").await;
     world.publish("first", "v1").await;
     let message = world.wait_reason("first", "RolloutBlocked").await;
     assert!(

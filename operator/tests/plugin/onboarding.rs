@@ -93,7 +93,7 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let healthy = [
         "have their Kubernetes roles",
         "Deployment web mounts ConfigMap shop-live",
-"no rollout that has lost its ConfigNamespace",
+        "no rollout that has lost its ConfigNamespace",
     ];
     // It fails only because the operator and admission run without pods here.
     assert_shows(&run(doctor), 1, &healthy);
@@ -192,8 +192,15 @@ async fn stateful_set_moves_and_a_team_admin_adds_a_reader() {
     assert_shows(&run(&format!("{reader} --apply")), 0, &["nothing was changed"]);
 
     // The deployer could add no canary. Appending its stage needs no approval.
-    assert_shows(&run(&format!("{reader} --soak 1m --apply")), 0, &["confignamespace/shop patched", "is onboarded"]);
-    assert_eq!(get("confignamespace shop", "{.status.rollout.stages[*].name}"), "canary canary-2");
+    assert_shows(
+        &run(&format!("{reader} --soak 1m --apply")),
+        0,
+        &["confignamespace/shop patched", "is onboarded"],
+    );
+    assert_eq!(
+        get("confignamespace shop", "{.status.rollout.stages[*].name}"),
+        "canary canary-2"
+    );
 
     // The account has its role now, so the printed patch of a second workload is due.
     let printed = run(&format!(

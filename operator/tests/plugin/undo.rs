@@ -99,10 +99,18 @@ async fn one_user_undoes_change_within_undo_window() {
 
     // One command submits an undone request again, with or without a ConfigSet.
     for undone in [&second, &name] {
-        assert_shows(&run(&format!("kubectl confman resubmit {undone}")), 0, &["0 of 1 approvals"]);
+        assert_shows(
+            &run(&format!("kubectl confman resubmit {undone}")),
+            0,
+            &["0 of 1 approvals"],
+        );
     }
     sets.wait_reason("app", "WaitingForReviews").await;
-    assert_shows(&run(&format!("kubectl confman resubmit {first}")), 3, &["was not undone"]);
+    assert_shows(
+        &run(&format!("kubectl confman resubmit {first}")),
+        3,
+        &["was not undone"],
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

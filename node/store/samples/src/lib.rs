@@ -700,6 +700,7 @@ pub fn namespace_with_rollout() -> ConfigNamespace {
             changes: [9].into(),
         }),
         covered: Vec::new(),
+        scope: confman_core::safeguards::RolloutScope::default(),
         replaced_unproven: [5].into(),
     };
     ConfigNamespace {

@@ -1,11 +1,10 @@
 //! Decides whether a failure was caused by a change, and which requests to undo for it.
 
 use confman_api::ids::RequestId;
-use confman_api::projection::Publication;
-use confman_api::rollout::direct_write_index;
+use confman_api::rollout::RolloutChangeView;
 use confman_crds::{DeliveryState, WorkloadStatus};
 
-use super::facts::{Step, Workload};
+use super::facts::Workload;
 use super::health::find_other_cause;
 
 /// The reason given for undoing nothing when an earlier change already failed here and is still in effect.
@@ -55,29 +54,6 @@ pub(super) fn find_failure(
     failed.chain(check).min_by_key(|failure| failure.other_cause.is_some())
 }
 
-/// Returns the failure message and the IDs of the requests to undo, newest first. `suspects` must be oldest first. Only
-/// requests with `autoUndo` in the namespace `own_path` are undone, and none if `skip_reason` is given.
-pub(super) fn select_undos<'a>(
-    cause: String,
-    skip_reason: Option<&str>,
-    suspects: impl DoubleEndedIterator<Item = &'a Publication>,
-    own_path: &str,
-) -> (String, Vec<String>) {
-    let suspects: Vec<_> = suspects.rev().collect();
-    let undoable = suspects.iter().filter(|it| it.namespace.as_str() == own_path);
-    let undoable =
-        undoable.filter(|publication| publication.auto_undo && !publication.is_undone && !publication.is_replaced);
-    let ids: Vec<_> = undoable
-        .filter_map(|publication| Some(publication.request_id.as_ref()?.to_string()))
-        .collect();
-    let sources = suspects.iter().map(|it| Source::from_publication(it));
-    let nothing_to_undo = ids.is_empty().then(|| explain_no_undo(sources, own_path));
-    match skip_reason.or(nothing_to_undo.as_deref()) {
-        Some(skip_reason) => (format!("{cause}. Nothing is undone: {skip_reason}"), Vec::new()),
-        None => (cause, ids),
-    }
-}
-
 /// Where a change came from.
 pub(super) struct Source<'a> {
     pub(super) namespace: &'a str,
@@ -88,14 +64,13 @@ pub(super) struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    fn from_publication(publication: &'a Publication) -> Self {
-        let id = publication.request_id.as_ref();
-        let id = id.filter(|id| direct_write_index(id).is_none()).map(RequestId::as_str);
+    pub(super) fn of(change: &'a RolloutChangeView) -> Self {
+        let id = change.request_id.as_ref().map(RequestId::as_str);
         Self {
-            namespace: publication.namespace.as_str(),
-            request: publication.object.as_ref().map(|it| it.name.as_str()).or(id),
-            index: publication.index,
-            is_activation: publication.is_activation,
+            namespace: change.namespace.as_str(),
+            request: change.request_name.as_deref().or(id),
+            index: change.index,
+            is_activation: change.is_activation,
         }
     }
 
@@ -136,24 +111,24 @@ pub(super) fn explain_no_undo<'a>(sources: impl Iterator<Item = Source<'a>>, own
     )
 }
 
-/// Returns a step for each pending undo, and drops from `pending` those whose publication the nodes no longer list.
-pub(super) fn undo_steps(pending: &mut Vec<String>, cause: Option<&String>, publications: &[Publication]) -> Vec<Step> {
-    let undo = |id: &String| {
-        let mut changes = publications.iter().filter(|publication| !publication.is_undo);
-        let change = changes.find(|publication| {
-            publication
-                .request_id
-                .as_ref()
-                .is_some_and(|request_id| request_id.as_str() == id)
-        })?;
-        Some(Step::Undo {
-            id: change.request_id.clone()?,
-            digest: change.digest?,
-            cause: cause.cloned().unwrap_or_default(),
-        })
-    };
-    pending.retain(|id| undo(id).is_some());
-    pending.iter().filter_map(undo).collect()
+/// Tells the authors of changes that have failed together how to find out whose it was.
+pub(super) fn explain_shared_failure(changes: &[&RolloutChangeView], undone: &[String], own_path: &str) -> String {
+    let mut commands = Vec::new();
+    for change in changes.iter().take(MAX_NAMED_SOURCES) {
+        let Some(id) = change.id().map(|id| id.to_string()) else {
+            continue;
+        };
+        commands.push(match &change.request_name {
+            _ if !undone.contains(&id) => format!("`kubectl confman rollout retry {own_path} --request {id}`"),
+            Some(name) => format!("`kubectl confman resubmit {name}`"),
+            None => format!("submit the values of {id} again"),
+        });
+    }
+    format!(
+        "{} changes failed together, so some may be harmless. To try one alone: {}",
+        changes.len(),
+        commands.join(", or ")
+    )
 }
 
 /// Removes `id` from the pending undos, and appends the nodes' `rejection`, if any, to the failure message.

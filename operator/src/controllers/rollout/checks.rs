@@ -36,9 +36,10 @@ pub(super) struct ChecksOutcome {
 }
 
 /// Evaluates the `rules` that are due and updates their `statuses`, for a change that reached the pods at `started`.
+/// `baselines` has the same checks for the time before, when a restarted pod did not exist yet.
 pub(super) fn assess_checks(
     statuses: &mut Vec<CheckStatus>,
-    rules: &BTreeMap<String, CheckRule>,
+    (rules, baselines): (&BTreeMap<String, CheckRule>, &BTreeMap<String, CheckRule>),
     started: Timestamp,
     deadline: Period,
     facts: &Facts,
@@ -54,7 +55,8 @@ pub(super) fn assess_checks(
         blocked: None,
     };
     for (status, rule) in statuses.iter_mut().zip(rules.values()) {
-        let continuity = evaluate_if_due(status, rule, started, facts, actions);
+        let baseline = baseline_query(baselines.get(&status.name).unwrap_or(rule), started);
+        let continuity = evaluate_if_due(status, rule, baseline, facts, actions);
         let time_in_state = elapsed_or_start(&mut status.since, facts.now);
         let signal = match status.state {
             CheckState::Passing => HealthSignal::Healthy,
@@ -127,7 +129,7 @@ fn stored_or_new_status(all: &[CheckStatus], name: &str, rule: &CheckRule) -> Ch
 fn evaluate_if_due(
     status: &mut CheckStatus,
     rule: &CheckRule,
-    started: Timestamp,
+    baseline: Query,
     facts: &Facts,
     actions: &mut Actions,
 ) -> HealthSignal {
@@ -137,7 +139,7 @@ fn evaluate_if_due(
         return HealthSignal::Healthy;
     }
     let is_new = status.failed_before.is_none();
-    let baseline = is_new.then(|| get_or_request_samples(baseline_query(rule, started), facts, actions));
+    let baseline = is_new.then(|| get_or_request_samples(baseline, facts, actions));
     let current_query = Query {
         promql: rule.query.clone(),
         start: facts.now,

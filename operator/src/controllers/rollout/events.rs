@@ -1,57 +1,17 @@
 //! Builds the Kubernetes Events for a change in the progress of a rollout or watch.
 
-use confman_crds::{RolloutStatus, StageStatus, WatchProgress};
+use confman_crds::{WatchProgress, WorkloadStatus};
 
-use crate::rollout_phase::{RolloutPhase, phase, rollout_blockers, watch_blockers, watch_name};
+use crate::rollout_phase::{watch_blockers, watch_name};
 use crate::runtime::context::EventSpec;
 
-fn new_event(reason: &str, action: String, note: String) -> EventSpec {
+pub(super) fn new_event(reason: &str, action: String, note: String) -> EventSpec {
     EventSpec {
         is_warning: !matches!(reason, "StageStarted" | "StagePassed" | "RolloutFinished"),
         reason: reason.to_owned(),
         action,
         note,
     }
-}
-
-/// Returns an Event for each stage that started, failed, passed or was restored, and for a blocked or finished rollout.
-pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<EventSpec> {
-    let (name, revision) = (&new.config_map_name, new.revision);
-    let mut events = Vec::new();
-    for stage in &new.stages {
-        let is_same = |before: &&StageStatus| before.config_map_name == stage.config_map_name;
-        let Some(before) = old.stages.iter().find(is_same) else {
-            continue;
-        };
-        let action = || format!("Roll out revision {revision} to {}", stage.config_map_name);
-        if let (Some(failure), None) = (&stage.failure, &before.failure) {
-            events.push(new_event("RolloutFailed", action(), failure.clone()));
-        }
-        let stage_description = format!("stage {} of {name} at revision {}", stage.name, stage.revision);
-        let (reason, note) = match &stage.restart {
-            restart if *restart == before.restart => continue,
-            Some(_) if stage.digest == new.digest => ("StageStarted", format!("restarting {stage_description}")),
-            Some(_) => (
-                "StageRestored",
-                format!("returning to the last good values: {stage_description}"),
-            ),
-            None if stage.digest == new.digest => ("StagePassed", format!("{stage_description} has passed")),
-            None => continue,
-        };
-        events.push(new_event(reason, action(), note));
-    }
-    let action = format!("Roll out revision {revision} of {name}");
-    match (phase(old), phase(new)) {
-        (RolloutPhase::Running, RolloutPhase::Blocked) => {
-            events.push(new_event("RolloutBlocked", action, rollout_blockers(new).join("; ")));
-        }
-        (RolloutPhase::Running, RolloutPhase::Complete) => {
-            let note = format!("all stages of {name} run revision {revision}");
-            events.push(new_event("RolloutFinished", action, note));
-        }
-        _ => {}
-    }
-    events
 }
 
 pub(super) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<EventSpec> {
@@ -68,6 +28,19 @@ pub(super) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<Even
             format!("{} of {}", watch_name(new), sources.join(", ")),
         ));
     }
+    for workload in new.workloads.iter().filter(|workload| is_returning(workload)) {
+        if !old
+            .workloads
+            .iter()
+            .any(|before| before.name == workload.name && is_returning(before))
+        {
+            let note = format!(
+                "returning to the last good values: {:?} {}",
+                workload.kind, workload.name
+            );
+            events.push(event("StageRestored", note));
+        }
+    }
     let is_new_failure = old.failure.is_none() || before.map(|it| it.2) != after.map(|it| it.2);
     let blockers = watch_blockers(new);
     if let Some(failure) = new.failure.as_ref().filter(|_| is_new_failure) {
@@ -76,4 +49,20 @@ pub(super) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<Even
         events.push(event("RolloutBlocked", blockers.join("; ")));
     }
     events
+}
+
+fn is_returning(workload: &WorkloadStatus) -> bool {
+    workload.restart.as_ref().is_some_and(|restart| restart.returning)
+}
+
+/// Returns the Event for the end of the stage or bake that `progress` describes.
+pub(super) fn passed_event(progress: &WatchProgress) -> EventSpec {
+    let is_stage = progress.rollout.as_ref().is_some_and(|rollout| rollout.stage.is_some());
+    let reason = if is_stage { "StagePassed" } else { "RolloutFinished" };
+    let name = watch_name(progress);
+    new_event(
+        reason,
+        format!("Pass {name} at revision {}", progress.revision),
+        format!("{name} has passed"),
+    )
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::controllers::config_map::plan::ConfigMapWrite;
 use confman_api::digest::Digest;
 use confman_api::ids::RequestId;
 use confman_api::projection::FailedRollout;
@@ -15,94 +16,32 @@ use confman_translate::text::truncate;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
-use kube::api::{DeleteParams, Patch, PatchParams, Preconditions};
+use kube::api::{DeleteParams, Patch, PatchParams, PostParams, Preconditions};
 use serde_json::json;
 
-use super::contents::required_snapshots;
+use super::config_maps::record_blocked;
 use super::facts::Step;
 use super::observe::RolloutOwner;
-use super::observed::Observed;
-use super::plan::{record_blocked, record_restart, record_undo};
 use super::progress::RolloutProgress;
-use super::{blame, events};
+use super::{blame, events, health};
 use crate::controllers::config_map::{self, is_snapshot_name};
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
-use crate::runtime::context::{Context, EventSpec, ROLLOUT_ROLE};
+use crate::runtime::context::{Context, EVICT_ROLE, EventSpec, ROLLOUT_ROLE, role_binding_command};
 
 /// A field manager that owns only the restart annotation.
 const RESTART_FIELD_MANAGER: &str = "confman-rollout";
 /// Limit on the failure message that is sent with an undo. The nodes accept at most 2 KiB.
 const MAX_CAUSE_BYTES: usize = 2000;
 
-/// Stores `status` and performs the `steps` of a rollout, storing the status again after each.
-pub(super) async fn execute_rollout(
-    owner: &RolloutOwner<'_>,
-    observed: &Observed<'_>,
-    mut status: RolloutStatus,
-    steps: Vec<Step>,
-    progress: &mut RolloutProgress,
-) -> Result<(), Error> {
-    let (context, namespace) = (owner.context, owner.namespace());
-    progress.store_rollout(&status, owner).await?;
-    let events = observed
-        .stored_status
-        .as_ref()
-        .map(|old| events::rollout_events(old, &status));
-    for event in events.unwrap_or_default() {
-        context.publish_event(owner.object, event).await;
-    }
-    let mut is_denied = false;
-    for step in steps {
-        match step {
-            // After a denied `ConfigMap` write, skip further writes and restarts: pods would restart with the wrong
-            // content. Undos still proceed.
-            Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => continue,
-            // A projection's rollout moves no readers.
-            Step::Move(_) => {}
-            Step::Write(write) => {
-                if let Err(error) = config_map::write(owner.object, write, context).await {
-                    record_blocked(&mut status, config_map::classify_denial(error, owner.object, context)?);
-                    is_denied = true;
-                }
-            }
-            Step::Restart {
-                workload,
-                uid,
-                restart_annotation,
-            } => {
-                let patched = set_restart_annotation(&namespace, &workload, &uid, &restart_annotation, context).await;
-                let denial = restart_denial(&workload.to_string(), patched)?;
-                record_restart(&mut status, &workload, denial.as_deref());
-            }
-            Step::DeletePod { workload, name, uid } => {
-                let deleted = delete_pod(&namespace, &name, uid, context).await;
-                let denial = restart_denial(&format!("pod {name}"), deleted)?;
-                record_restart(&mut status, &workload, denial.as_deref());
-            }
-            Step::Undo { id, digest, cause } => {
-                let rejection = undo_request(owner, &id, digest, &cause).await?;
-                record_undo(&mut status, id.as_str(), rejection.as_deref());
-            }
-        }
-        progress.store_rollout(&status, owner).await?;
-    }
-    Ok(())
-}
-
-/// Deletes the snapshots and stage `ConfigMap`s that the rollouts in `before` used, unless a rollout in `after` or a
-/// projection in the spec still uses them.
+/// Deletes the `ConfigMap`s that are `previous` but neither `in_use` nor named in the spec. `before` is the progress that
+/// used them.
 pub(super) async fn delete_unused(
     owner: &RolloutOwner<'_>,
     before: &[RolloutStatus],
-    after: &[RolloutStatus],
+    previous: &BTreeSet<String>,
+    mut in_use: BTreeSet<String>,
 ) -> Result<(), Error> {
-    let names = |rollouts: &[RolloutStatus]| -> BTreeSet<String> {
-        let stages = rollouts.iter().flat_map(|rollout| &rollout.stages);
-        let stages = stages.map(|stage| stage.config_map_name.clone());
-        stages.chain(rollouts.iter().flat_map(required_snapshots)).collect()
-    };
-    let (previous, mut in_use) = (names(before), names(after));
     for (index, projection) in owner.object.spec.projections.iter().enumerate() {
         let stages = resolve_stages(index, projection).unwrap_or_default();
         in_use.extend(stages.is_empty().then(|| projection.config_map_name.clone()));
@@ -118,32 +57,124 @@ pub(super) async fn delete_unused(
     config_map::delete_unused(owner.object, is_unused, owner.context).await
 }
 
-/// Stores `next` and performs the `steps` of a watch or a rollout to HTTP readers. Returns whether the rollout has
-/// moved.
-pub(super) async fn execute_watch(
+/// Stores `next` and `mirrors`, and then performs `steps`. Returns whether to plan again at once.
+pub(super) async fn execute(
     owner: &RolloutOwner<'_>,
     old: &WatchProgress,
-    mut next: WatchProgress,
+    (mut next, mut mirrors): (WatchProgress, Vec<RolloutStatus>),
     steps: Vec<Step>,
     progress: &mut RolloutProgress,
 ) -> Result<bool, Error> {
-    progress.store_watch(&next, owner).await?;
+    let (context, namespace) = (owner.context, owner.namespace());
+    progress.store(Some(&next), &mirrors, owner).await?;
     for event in events::watch_events(old, &next) {
-        owner.context.publish_event(owner.object, event).await;
+        context.publish_event(owner.object, event).await;
     }
     let mut has_moved = false;
+    let mut has_written = false;
     for step in steps {
-        if let Step::Undo { id, digest, cause } = step {
-            let rejection = undo_request(owner, &id, digest, &cause).await?;
-            let rejection = rejection.as_deref();
-            blame::record_undo(&mut next.pending_undos, &mut next.failure, id.as_str(), rejection);
-        } else if let (Step::Move(step), Some(own), false) = (step, &mut next.rollout, has_moved) {
+        match step {
+            Step::Write(write) => has_written |= write_config_map(owner, write, &mut mirrors).await?,
+            Step::Restart {
+                workload,
+                uid,
+                restart_annotation,
+            } => {
+                let patched = set_restart_annotation(&namespace, &workload, &uid, &restart_annotation, context).await;
+                record_denial(&mut next, &workload, restart_denial(&workload.to_string(), patched)?);
+            }
+            Step::DeletePod { workload, name, uid } => {
+                let deleted = delete_pod(&namespace, &name, uid, context).await;
+                record_denial(&mut next, &workload, restart_denial(&format!("pod {name}"), deleted)?);
+            }
+            Step::Evict { workload, name, uid } => {
+                record_denial(&mut next, &workload, evict(owner, &name, &uid).await?);
+            }
+            Step::Undo { id, digest, cause } => {
+                let rejection = undo_request(owner, &id, digest, &cause).await?;
+                blame::record_undo(
+                    &mut next.pending_undos,
+                    &mut next.failure,
+                    id.as_str(),
+                    rejection.as_deref(),
+                );
+            }
             // After one move, the others were planned for an earlier state.
-            has_moved = move_rollout(owner, step, own).await?;
+            Step::Move(_) if has_moved => {}
+            Step::Move(step) => {
+                let passes = matches!(step, RolloutStep::Advance | RolloutStep::Finish { .. });
+                has_moved = move_rollout(owner, step, next.rollout.get_or_insert_default()).await?;
+                if passes && has_moved {
+                    context.publish_event(owner.object, events::passed_event(&next)).await;
+                }
+            }
         }
-        progress.store_watch(&next, owner).await?;
+        progress.store(Some(&next), &mirrors, owner).await?;
     }
-    Ok(has_moved)
+    Ok(has_moved || has_written)
+}
+
+/// Returns whether the write succeeded, and records a denial in the status of its projection.
+async fn write_config_map(
+    owner: &RolloutOwner<'_>,
+    write: ConfigMapWrite,
+    mirrors: &mut [RolloutStatus],
+) -> Result<bool, Error> {
+    let name = match &write {
+        ConfigMapWrite::UpToDate => return Ok(false),
+        ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map) => map.name_any(),
+    };
+    let Err(error) = config_map::write(owner.object, write, owner.context).await else {
+        return Ok(true);
+    };
+    let cause = config_map::classify_denial(error, owner.object, owner.context)?;
+    if let Some(mirror) = mirrors
+        .iter_mut()
+        .find(|mirror| mirror.stages.iter().any(|stage| stage.config_map_name == name))
+    {
+        record_blocked(mirror, cause);
+    }
+    Ok(false)
+}
+
+fn record_denial(progress: &mut WatchProgress, workload: &WorkloadRef, denial: Option<String>) {
+    let mut statuses = progress.workloads.iter_mut();
+    if let Some(status) = statuses.find(|status| status.kind == workload.kind && status.name == workload.name) {
+        health::record_denial(status, denial);
+    }
+}
+
+/// Evicts a pod. Returns a message if its disruption budget, RBAC or a policy does not allow that.
+async fn evict(owner: &RolloutOwner<'_>, name: &str, uid: &str) -> Result<Option<String>, Error> {
+    let (context, namespace) = (owner.context, owner.namespace());
+    // The UID keeps a repeated eviction from hitting a `StatefulSet`'s replacement, which has the same name.
+    let eviction = json!({
+        "apiVersion": "policy/v1",
+        "kind": "Eviction",
+        "metadata": {"name": name},
+        "deleteOptions": {"preconditions": {"uid": uid}},
+    });
+    let api = context.namespaced_api::<Pod>(&namespace);
+    let response: kube::Result<serde_json::Value> = api
+        .create_subresource("eviction", name, &PostParams::default(), &eviction)
+        .await;
+    let refusal = match response {
+        Ok(_) => return Ok(None),
+        Err(kube::Error::Api(refusal)) => refusal,
+        Err(error) => return Err(Error::kubernetes("evict a pod")(error)),
+    };
+    let fix = match refusal.code {
+        404 | 409 => return Ok(None),
+        403 => format!(
+            "Allow it: {}",
+            role_binding_command(&namespace, &context.namespace, EVICT_ROLE)
+        ),
+        _ => "It is retried; check that its PodDisruptionBudget allows one disruption".to_owned(),
+    };
+    Ok(Some(format!(
+        "pod {name} cannot be evicted: {}. {fix}",
+        refusal.message.trim_end_matches('.')
+    )))
 }
 
 /// Asks the nodes to take `step`, and records the result in `own`. Returns whether to plan again at once.
@@ -156,7 +187,7 @@ async fn move_rollout(owner: &RolloutOwner<'_>, step: RolloutStep, own: &mut Rea
     };
     let response = owner.node_client.move_rollout(&command).await;
     match (classify_response(response, "move a rollout")?, command.step) {
-        (CommandResult::Accepted(_), RolloutStep::Report { .. }) => Ok(false),
+        (CommandResult::Accepted(_), RolloutStep::Report { .. } | RolloutStep::AwaitPods { .. }) => Ok(false),
         (CommandResult::Accepted(_), RolloutStep::Retry) => {
             own.retry_annotation = owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned();
             Ok(true)
@@ -186,7 +217,7 @@ async fn move_rollout(owner: &RolloutOwner<'_>, step: RolloutStep, own: &mut Rea
 
 /// Returns a message if the API server denied restarting `target`. A denial is not returned as an error, so that other
 /// workloads and undos proceed.
-fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
+pub(super) fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<String>, Error> {
     match response {
         Ok(()) => Ok(None),
         // The object was deleted or replaced meanwhile.
@@ -202,7 +233,7 @@ fn restart_denial(target: &str, response: kube::Result<()>) -> Result<Option<Str
     }
 }
 
-async fn set_restart_annotation(
+pub(super) async fn set_restart_annotation(
     namespace: &str,
     workload: &WorkloadRef,
     uid: &str,
@@ -228,7 +259,7 @@ async fn set_restart_annotation(
     }
 }
 
-async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context) -> kube::Result<()> {
+pub(super) async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context) -> kube::Result<()> {
     let params = DeleteParams::default().preconditions(Preconditions {
         uid: Some(uid),
         resource_version: None,
@@ -238,7 +269,7 @@ async fn delete_pod(namespace: &str, name: &str, uid: String, context: &Context)
 }
 
 /// Asks the nodes to undo a request, and publishes an Event. Returns the nodes' message if they reject the undo.
-async fn undo_request(
+pub(super) async fn undo_request(
     owner: &RolloutOwner<'_>,
     id: &RequestId,
     digest: Digest,

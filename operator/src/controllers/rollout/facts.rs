@@ -16,6 +16,10 @@ use jiff::{SignedDuration, Timestamp};
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::runtime::prometheus::Query;
 
+const SHORT_UID_BYTES: usize = 8;
+/// Poll interval for a rollout that has failed or is blocked.
+pub(super) const STALLED_POLL_INTERVAL: Duration = Duration::from_secs(15);
+
 /// The state of the workloads and metrics at one point in time.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Facts {
@@ -23,6 +27,8 @@ pub(super) struct Facts {
     pub(super) workloads: BTreeMap<WorkloadRef, Result<Workload, String>>,
     /// The sample values of each Prometheus query, or its error.
     pub(super) samples: BTreeMap<Query, Result<Vec<f64>, String>>,
+    /// The `ConfigMap`s that any running pod uses. They are read only if none of the workloads exists.
+    pub(super) used_config_maps: BTreeSet<String>,
     pub(super) now: Timestamp,
 }
 
@@ -34,6 +40,8 @@ pub(super) struct Workload {
     pub(super) opted_in_to: Option<String>,
     /// The `ConfigMap`s that the pod template references.
     pub(super) config_maps: BTreeSet<String>,
+    /// Those of `config_maps` that are volumes, which the kubelet updates in running pods.
+    pub(super) mounted: BTreeSet<String>,
     /// The restart annotation (`confman.io/config-revision`) of the pod template. Changing it restarts the pods.
     pub(super) restart_annotation: Option<String>,
     /// Digest of the pod template, excluding annotations and variables that only force a restart.
@@ -64,6 +72,15 @@ pub(super) struct Workload {
 }
 
 impl Workload {
+    pub(super) fn replicas(&self) -> usize {
+        usize::try_from(self.desired).unwrap_or(0)
+    }
+
+    /// The pods that are not terminating.
+    pub(super) fn active_pods(&self) -> impl Iterator<Item = &Pod> + Clone {
+        self.pods().iter().filter(|pod| pod.state != PodState::Terminating)
+    }
+
     pub(super) fn pods(&self) -> &[Pod] {
         self.pods.as_deref().unwrap_or_default()
     }
@@ -83,11 +100,24 @@ pub(super) struct Pod {
     /// Whether the `Ready` condition is true, which it intermittently is even for a crash-looping pod.
     pub(super) is_ready: bool,
     pub(super) created_at: Timestamp,
+    /// When a container last started, and so read its `ConfigMap`s.
+    pub(super) started_at: Option<Timestamp>,
     /// Time of the latest readiness change, container start or container exit; for a terminating pod, when its deletion
     /// began.
     pub(super) changed_at: Timestamp,
     /// The most recent exit of any container.
     pub(super) last_exit: Option<ContainerExit>,
+}
+
+impl Pod {
+    /// Enough of the UID to tell the pods of one rollout apart. It keeps the status of a large one small.
+    pub(super) fn short_uid(&self) -> String {
+        self.uid.get(..SHORT_UID_BYTES).unwrap_or(&self.uid).to_owned()
+    }
+
+    pub(super) fn is_in(&self, short_uids: &[String]) -> bool {
+        short_uids.contains(&self.short_uid())
+    }
 }
 
 /// A pod's health. Only `Starting`, `LostReadiness`, `Crashing` and `Evicted` can be blamed on its configuration.
@@ -163,7 +193,13 @@ pub(super) enum Step {
         name: String,
         uid: String,
     },
-    /// Ask the nodes to move the rollout to HTTP readers.
+    /// Evict a pod, within its disruption budget, so that its replacement starts with other values.
+    Evict {
+        workload: WorkloadRef,
+        name: String,
+        uid: String,
+    },
+    /// Ask the nodes to move the rollout.
     Move(RolloutStep),
     /// Ask the nodes to undo the request `id`, whose change has `digest`.
     Undo {
@@ -186,4 +222,8 @@ pub(super) fn elapsed_or_start(start: &mut Option<String>, now: Timestamp) -> Si
 
 pub(super) fn to_duration(period: Period) -> SignedDuration {
     SignedDuration::from_secs(period.as_secs().into())
+}
+
+pub(super) fn to_time(time: confman_api::ids::Timestamp) -> Timestamp {
+    Timestamp::from_millisecond(time.as_millis()).unwrap_or_default()
 }

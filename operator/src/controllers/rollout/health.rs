@@ -123,6 +123,8 @@ pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         template: None,
         unready_since: None,
         denial: None,
+        stage: None,
+        restart: None,
     })
 }
 
@@ -167,7 +169,7 @@ pub(super) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> 
 
 /// Sets `status` to its idle state, for a workload in which no change is being monitored. A crash loop is still
 /// reported.
-pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
+pub(super) fn set_resting_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
     let crash_loop = status.crash_loop.take();
     reset_pod_history(status);
     (status.state, status.desired, status.message) = match workload {
@@ -181,8 +183,17 @@ pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Wor
         }
         Err(why) => (State::Waiting, 0, Some(why.clone())),
     };
-    (status.updated, status.was_healthy, status.was_down) = (status.desired, false, false);
-    (status.template, status.denial, status.was_updating) = (None, None, false);
+    status.updated = status.desired;
+    status.denial = None;
+}
+
+/// Like [`set_resting_status`], and forgets the baseline.
+pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
+    set_resting_status(status, workload);
+    status.template = None;
+    status.was_healthy = false;
+    status.was_down = false;
+    status.was_updating = false;
 }
 
 /// Updates `status` from the pods of `workload`, and returns the signal for the soak timer. If `workload` is an error,
@@ -251,7 +262,7 @@ fn is_unready(pod: &Pod) -> bool {
     matches!(pod.state, PodState::Starting | PodState::LostReadiness)
 }
 
-fn describe_pod(pod: &Pod) -> String {
+pub(super) fn describe_pod(pod: &Pod) -> String {
     format!("pod {}: {}", pod.name, pod.message)
 }
 
@@ -412,4 +423,13 @@ fn find_blocking_pod<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w
     let lacks_pods = usize::try_from(workload.desired).is_ok_and(|desired| others.len() < desired);
     let oldest = terminating.into_iter().min_by_key(|pod| pod.changed_at);
     waiting.or(oldest.filter(|_| lacks_pods))
+}
+
+/// Records whether the API server denied the restart of a workload. A denial sets the workload to `Waiting`, unless it
+/// has already failed.
+pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
+    if denial.is_some() && status.state != State::Failed {
+        (status.state, status.message, status.unready_since) = (State::Waiting, denial.clone(), None);
+    }
+    status.denial = denial;
 }

@@ -1,32 +1,26 @@
 //! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planners.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use confman_api::client::{ClientError, OperatorClient};
-use confman_api::cluster_version::STAGED_READS_VERSION;
-use confman_api::ids::{NamespacePath, Period};
-use confman_api::projection::{Projection as Files, Publication};
-use confman_api::rollout::RolloutView;
-use confman_crds::{ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WorkloadKind, WorkloadRef};
-use confman_translate::rollout::Stage;
+use confman_api::client::OperatorClient;
+use confman_api::ids::NamespacePath;
+use confman_api::rollout::{RolloutState, RolloutView};
+use confman_api::safeguards::RolloutPlan;
+use confman_crds::{
+    ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef,
+};
 use futures::future::join_all;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use kube::api::ListParams;
 
-use super::contents::required_snapshots;
 use super::facts::{Actions, Facts, MissingFacts, PodState, Workload};
-use super::failed::LeftOut;
-use super::observed::Observed;
-use super::readers::{Canary, is_running};
-use super::{diagnostics, failed, pod, workload};
-use crate::controllers::config_map::plan::{content_digest, to_projection};
-use crate::controllers::config_map::{self, snapshot_name, source};
+use super::observed::{Canary, Content, Observed, StagedProjection, is_running};
+use super::{diagnostics, groups, pod, workload};
+use crate::controllers::config_map::{self, source};
 use crate::controllers::delivery;
 use crate::error::{Error, is_forbidden};
-use crate::names::cluster_version;
-use crate::reason::Cause;
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
 
@@ -46,93 +40,103 @@ impl<'a> RolloutOwner<'a> {
         self.object.namespace().unwrap_or_default()
     }
 
-    /// Reads the content, publications and `ConfigMap`s for the rollout of `projection`. The inner error is a permanent
-    /// error from the nodes, to report in the status; the outer one is retried.
-    pub(super) async fn observe_rollout(
+    /// Reads what the planner needs, apart from workloads and metrics. `None` while the object's status lacks a projection
+    /// that the nodes already know of.
+    pub(super) async fn observe_ledger(
         &self,
-        projection: &'a Projection,
-        stages: &'a [Stage],
-        bake: Period,
-        mut stored_status: Option<RolloutStatus>,
-    ) -> Result<Result<Observed<'a>, Cause>, Error> {
-        let name = &projection.config_map_name;
-        let can_leave_out = cluster_version(self.cluster) >= STAGED_READS_VERSION;
-        let mut left_out = LeftOut::default();
-        if let Some(stored) = stored_status.as_ref().filter(|_| can_leave_out) {
-            match self.list_publications(projection, stored).await {
-                Ok(found) => left_out = LeftOut::choose(self.object, stored, &found),
-                Err(error) => return source::classify_error(name, error).map(Err),
-            }
-        }
-        let fetched =
-            source::fetch_files_without(self.object, projection, &left_out.indexes(), self.node_client).await?;
-        let (live_content, render_failure) = match (fetched, &stored_status) {
-            (Ok(live_content), _) => (live_content, None),
-            // Keep monitoring the previous change even though the newest cannot be rendered.
-            (Err(failure), Some(stored_status)) => {
-                let empty = Files {
-                    index: stored_status.revision.unsigned_abs(),
-                    ..Files::default()
-                };
-                (empty, Some(failure))
-            }
-            (Err(failure), None) => return Ok(Err(failure)),
-        };
-        let (mut held, mut publications) = (Vec::new(), Vec::new());
-        if let Some(stored) = &mut stored_status {
-            let all = match self.list_publications(projection, stored).await {
-                Ok(found) => found,
-                Err(error) => return source::classify_error(name, error).map(Err),
-            };
-            if can_leave_out && LeftOut::choose(self.object, stored, &all) != left_out {
-                return Err(Error::Incomplete(
-                    "content without the held changes, since a publish came between",
-                ));
-            }
-            (held, publications) = left_out.split(stored, all);
-        }
-        let mut config_maps = BTreeMap::new();
-        for stage in stages {
-            let found = config_map::read(self.object, &stage.config_map, self.context).await?;
-            config_maps.extend(found.map(|map| (stage.config_map.clone(), map)));
-        }
-        // Read every snapshot that the plan may need: for the stored status, the stages' current contents and the live
-        // content.
-        let mut names = stored_status.as_ref().map(required_snapshots).unwrap_or_default();
-        let stage_digests = config_maps.values().map(|map| content_digest(&to_projection(map)));
-        let digests = stage_digests.chain([content_digest(&live_content)]);
-        names.extend(digests.map(|digest| snapshot_name(name, &digest)));
-        for name in names {
-            let found = config_map::read(self.object, &name, self.context).await?;
-            config_maps.extend(found.map(|map| (name, map)));
-        }
-        Ok(Ok(Observed {
+        plan: RolloutPlan,
+        state: RolloutState,
+        stored_progress: WatchProgress,
+        stored_rollouts: &[RolloutStatus],
+    ) -> Result<Option<Observed<'a>>, Error> {
+        let mut observed = Observed {
             owner: self.object,
-            projection_name: name,
-            stages,
-            bake,
-            live_content,
-            render_failure,
-            stored_status,
-            publications,
-            held,
-            config_maps,
-        }))
+            groups: groups::from_plan(&plan, &self.object.spec),
+            canaries: self.observe_canaries(&state.view).await?,
+            publications: Vec::new(),
+            projections: Vec::new(),
+            plan,
+            state,
+            stored_progress,
+        };
+        let declared = &self.object.spec.projections;
+        let mut planned = observed.plan.stages.iter().flat_map(|stage| stage.config_maps.keys());
+        if !planned.all(|name| {
+            declared
+                .iter()
+                .any(|found| found.config_map_name == *name && found.rollout.is_some())
+        }) {
+            return Ok(None);
+        }
+        let has_restart_stage = self
+            .object
+            .spec
+            .rollout
+            .iter()
+            .flat_map(|rollout| &rollout.stages)
+            .any(|stage| stage.restart);
+        if has_restart_stage != observed.plan.has_restart_stage() {
+            return Ok(None);
+        }
+        for projection in declared {
+            let name = &projection.config_map_name;
+            let stages = observed
+                .plan
+                .stages
+                .iter()
+                .filter_map(|stage| stage.config_maps.get(name));
+            let mut config_maps: Vec<_> = stages.map(|stage| stage.config_map.clone()).collect();
+            config_maps.extend((projection.rollout.is_none() && has_restart_stage).then(|| name.clone()));
+            if !config_maps.is_empty() {
+                let mut found = self
+                    .observe_projection(projection, config_maps, &observed.state)
+                    .await?;
+                found.stored = stored_rollouts
+                    .iter()
+                    .find(|stored| stored.config_map_name == *name)
+                    .cloned();
+                observed.projections.push(found);
+            }
+        }
+        if let Some(oldest) = observed.state.view.changes.first()
+            && (observed.plan.watch.is_some() || !observed.projections.is_empty())
+        {
+            let after = oldest.first_index.unwrap_or(oldest.index).saturating_sub(1);
+            let listed = self
+                .node_client
+                .list_publications(&self.path, true, after, u64::MAX)
+                .await;
+            observed.publications = listed.map_err(Error::node("list what was published"))?;
+        }
+        Ok(Some(observed))
     }
 
-    async fn list_publications(
+    /// Reads the `ConfigMap`s `names` of `projection`, and has the nodes render each distinct view of the stages.
+    async fn observe_projection(
         &self,
         projection: &Projection,
-        status: &RolloutStatus,
-    ) -> Result<Vec<Publication>, ClientError> {
-        let (effective, after) = (
-            projection.effective.unwrap_or(false),
-            failed::publications_start(status),
-        );
-        let listed = self
-            .node_client
-            .list_all_publications(&self.path, effective, after.unsigned_abs(), u64::MAX);
-        listed.await
+        names: Vec<String>,
+        state: &RolloutState,
+    ) -> Result<StagedProjection, Error> {
+        let mut found = StagedProjection {
+            name: projection.config_map_name.clone(),
+            ..StagedProjection::default()
+        };
+        for name in names {
+            let existing = match config_map::read(self.object, &name, self.context).await {
+                Ok(existing) => Ok(existing),
+                Err(error) => Err(config_map::classify_denial(error, self.object, self.context)?),
+            };
+            found.config_maps.push((name, existing));
+        }
+        let views: BTreeSet<_> = state.stage_views.iter().map(|view| &view.changes).collect();
+        for changes in views {
+            let files =
+                source::fetch_stage_files(self.object, projection, state.view.revision, changes, self.node_client)
+                    .await?;
+            found.contents.insert(changes.clone(), files.map(Content::from));
+        }
+        Ok(found)
     }
 
     /// Reads how far the descendants that the running stages select have got with the running changes.
@@ -186,6 +190,9 @@ impl<'a> RolloutOwner<'a> {
             };
             facts.workloads.extend(found.map(|found| (name.clone(), found)));
         }
+        if !names.is_empty() && facts.workloads.is_empty() && !self.object.spec.projections.is_empty() {
+            facts.used_config_maps = self.list_used_config_maps().await?;
+        }
         facts.now = jiff::Timestamp::now();
         loop {
             let (status, actions) = plan(&facts);
@@ -205,6 +212,21 @@ impl<'a> RolloutOwner<'a> {
                     .extend(queries.iter().cloned().zip(join_all(results).await));
             }
         }
+    }
+
+    async fn list_used_config_maps(&self) -> Result<BTreeSet<String>, Error> {
+        let params = ListParams::default().fields("status.phase=Running");
+        let pods = self
+            .context
+            .namespaced_api::<Pod>(&self.namespace())
+            .list(&params)
+            .await;
+        let pods = pods.map_err(Error::kubernetes("list the pods that may use a ConfigMap"))?;
+        Ok(pods
+            .iter()
+            .filter_map(|pod| pod.spec.as_ref())
+            .flat_map(workload::referenced_config_maps)
+            .collect())
     }
 
     async fn get_workload(&self, name: &WorkloadRef) -> kube::Result<Option<Workload>> {

@@ -1,222 +1,287 @@
-//! The state machine of a rollout: which stage is active, when the bake ends, and which stages revert to the last good
-//! content.
+//! The planner of every rollout.
+//!
+//! The nodes hold its ledger, so that they all serve alike and publishers can move it without the operator. The planner
+//! supplies what they cannot know: which pods to choose, and whether those stay healthy.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+use confman_api::rollout::{RolloutObservation, RolloutStep};
+use confman_crds::{DeliveryState, ROLLOUT_RETRY_ANNOTATION, RolloutStatus, WatchProgress};
+use confman_translate::text::truncate;
+use jiff::SignedDuration;
+use kube::ResourceExt as _;
 
-use confman_api::ids::Period;
-use confman_api::projection::{Projection as Files, Publication};
-use confman_api::publish_request::Terms;
-use confman_crds::{DeliveryState, GoodContent, ProjectionProblem, RolloutStatus, StageStatus, WorkloadRef};
-
-use super::facts::{Actions, Facts};
-use super::health::HealthSignal;
-use super::history::History;
+use super::facts::{Actions, Facts, Pod, PodState, STALLED_POLL_INTERVAL, Step, parse_time};
+use super::health::{self, HealthSignal, RECOVERY_PERIOD};
+use super::members::{self, Exposure, Member};
+use super::monitor::{Soak, assess_member};
 use super::observed::Observed;
-use super::stage::{self, StageTarget};
-use super::target::{self, last_good_content};
-use super::{contents, failed};
-use crate::controllers::config_map::DENIAL_REASONS;
-use crate::reason::{Cause, Reason};
-use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase, saturating_i64};
+use super::pass::{MAX_MESSAGE_BYTES, Pass};
+use super::selection::{self, UNKNOWN_POD_HINT};
+use super::{baseline, checks, config_maps, mirror, restarts};
+use crate::rollout_phase::watch_blockers;
 
-/// Limit on the soak of a new change that is rolled out together with an undo, so that later stages get the undo soon.
-const MAX_SOAK_WITH_UNDO: Period = Period::from_secs(30);
-/// Poll interval for a rollout that has failed or is blocked.
-pub(super) const STALLED_POLL_INTERVAL: Duration = Duration::from_secs(15);
+/// After a failure, the next attempt waits at most this long for pods and checks to recover.
+const MAX_COOL_DOWN: SignedDuration = SignedDuration::from_mins(7);
+/// A pod that has been ready for this long should have read.
+const FIRST_READ_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 
-pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (RolloutStatus, Actions) {
-    let contents = contents::available_contents(observed);
-    let mut status = target::starting_status(observed, &contents);
+/// What a plan stores and reports. It is empty while pods have yet to be listed.
+#[derive(Default)]
+pub(super) struct Planned {
+    pub(super) progress: WatchProgress,
+    /// The entries of `status.rollouts`.
+    pub(super) mirrors: Vec<RolloutStatus>,
+    pub(super) observation: Option<RolloutObservation>,
+}
+
+pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions) {
     let mut actions = Actions::default();
-    let signal = plan_stages(observed, facts, &mut status, &mut actions);
-    failed::record_failed(observed, &mut status);
-    if revert_failed_stages(observed, facts, &contents, &mut status)
-        || try_finish_rollout(observed, facts, signal, &mut status, &mut actions)
-    {
-        actions.steps.clear();
-        plan_stages(observed, facts, &mut status, &mut actions);
-        // Reconcile again at once, since a queued publish may be able to start now.
-        actions.requeue_within(Duration::ZERO);
-    }
-    failed::forget_resolved(observed, &mut status);
-    let (writes, mut failures) = contents::plan_writes(observed, &status, &contents);
-    failures.splice(..0, observed.render_failure.clone());
-    // A denied write is retried, and the denial stays in the status until it succeeds.
-    let problem = status.problem.as_ref();
-    let is_denied = problem.is_some_and(|it| DENIAL_REASONS.contains(&Reason::from(it.reason.as_str())));
-    if !is_denied || writes.is_empty() {
-        // Lost content does not block the rollout: the stage is written again at its next turn.
-        let blocking = failures.iter().find(|cause| cause.reason != Reason::ContentLost);
-        status.blocked = blocking.map(|cause| cause.message.clone());
-        status.problem = Cause::combine(&failures).map(to_problem);
-    }
-    actions.steps.splice(..0, writes);
-    if status.problem.is_some() || matches!(phase(&status), RolloutPhase::Failed | RolloutPhase::Blocked) {
-        actions.requeue_within(STALLED_POLL_INTERVAL);
-    }
-    (status, actions)
-}
-
-/// Whether the content that is being rolled out results only from undos, with no new change.
-fn is_pure_undo(observed: &Observed<'_>, status: &RolloutStatus) -> bool {
-    let history = History::between(&observed.publications, last_good_revision(status), status.revision);
-    // If the range holds only changes and their own undos, the content must equal the last good one. Any difference has
-    // another cause, such as a key that became final, and is a new change.
-    history.has_only_undos() && (history.undoes_earlier_change() || status.digest == last_good_content(status).digest)
-}
-
-/// Advances every stage, and returns the combined health of those that run the change.
-fn plan_stages(
-    observed: &Observed<'_>,
-    facts: &Facts,
-    status: &mut RolloutStatus,
-    actions: &mut Actions,
-) -> HealthSignal {
-    let (last_good, is_undo_only) = (last_good_content(status), is_pure_undo(observed, status));
-    let unprojected_changes = [status.unprojected.as_slice(), &status.withheld].concat();
-    let is_behind = |stage: &StageStatus| stage.digest != status.digest;
-    let has_undone_change = |stage: &StageStatus| {
-        let newer = History::between(&observed.publications, stage.revision, status.revision);
-        is_behind(stage) && newer.undoes_earlier_change()
-    };
-    let is_urgent = |it: &Publication| it.is_urgent && status.changes.contains(&saturating_i64(it.index));
-    let urgent_soak = observed
-        .publications
-        .iter()
-        .any(is_urgent)
-        .then_some(Terms::URGENT_SOAK);
-    let mut stages = status.stages.clone();
-    let is_halted = stages.iter().any(|stage| stage.failure.is_some() && is_behind(stage));
-    let (mut earlier_have_passed, mut signal) = (true, HealthSignal::Healthy);
-    for (index, spec) in observed.stages.iter().enumerate() {
-        let (stage_status, later_stages) = (&stages[index], &stages[index + 1..]);
-        let shortens_soak =
-            later_stages.iter().any(has_undone_change) || (is_undo_only && !later_stages.iter().any(is_behind));
-        // An undo does not wait for earlier stages to pass, unless a new change comes with it.
-        let is_undone = status.digest == last_good.digest
-            || (is_undo_only && (has_undone_change(stage_status) || !is_behind(stage_status)));
-        let soak_with_undo = shortens_soak.then_some(if is_undo_only { Period::ZERO } else { MAX_SOAK_WITH_UNDO });
-        let target = StageTarget {
-            digest: &status.digest,
-            revision: status.revision,
-            retries: status.retries,
-            last_good: &last_good,
-            is_due: !is_halted && (earlier_have_passed || is_undone),
-            max_soak: urgent_soak.into_iter().chain(soak_with_undo).min(),
-            earlier_health: signal,
-            unprojected_changes: &unprojected_changes,
-            write_failure: contents::plan_config_map_write(observed, &spec.config_map, &observed.live_content).err(),
-        };
-        signal = signal.max(stage::plan(observed, facts, spec, &target, &mut stages[index], actions));
-        earlier_have_passed &= has_passed(status, &stages[index]) && stages[index].failure.is_none();
-    }
-    status.stages = stages;
-    signal
-}
-
-/// After a failure, reverts stages to the last good content, and returns whether any was reverted. If the change is to
-/// blame, all stages are reverted. Otherwise only a stage that failed while active is, or one whose pods crash on
-/// content that has since been superseded.
-fn revert_failed_stages(
-    observed: &Observed<'_>,
-    facts: &Facts,
-    contents: &BTreeMap<String, Files>,
-    status: &mut RolloutStatus,
-) -> bool {
-    let last_good = last_good_content(status);
-    // Nothing can be reverted without a copy of the last good content. An undo is never reverted, as that would bring
-    // back the change that was undone.
-    if !contents.contains_key(&last_good.digest) || is_pure_undo(observed, status) {
-        return false;
-    }
-    let is_blamed = status.stages.iter().any(|stage| stage.change_blamed);
-    let annotation = stage::restart_annotation(status.revision, &last_good.digest, status.retries);
-    let is_activation = |index: &i64| failed::is_activation(&observed.publications, *index);
-    let has_only_activations = !status.changes.is_empty() && status.changes.iter().all(is_activation);
-    let mut has_reverted = false;
-    for (stage, spec) in status.stages.iter_mut().zip(observed.stages) {
-        // An activation stays in the stages that it has reached.
-        if has_only_activations && stage.digest == status.digest {
-            continue;
+    for (name, workload) in &facts.workloads {
+        if let Ok(workload) = workload {
+            actions.request_pods(name, workload);
         }
-        let was_down = stage.workloads.iter().any(|workload| workload.was_down);
-        let has_failed_while_active = stage.failure.is_some() && stage.restart.is_some() && !was_down;
-        let has_crashed = stage.workloads.iter().any(|it| it.state == DeliveryState::Failed);
-        let crashes_on_superseded_content = stage.digest != status.digest && has_crashed;
-        if stage.digest == last_good.digest || !(is_blamed || has_failed_while_active || crashes_on_superseded_content)
+    }
+    if !actions.missing.pods.is_empty() {
+        return (Planned::default(), actions);
+    }
+    let mut maps = Vec::new();
+    let mut mirrors = Vec::new();
+    for projection in &observed.projections {
+        mirrors.push(config_maps::plan(observed, facts, projection, &mut maps, &mut actions));
+    }
+    let mut progress = observed.stored_progress.clone();
+    let mut own = progress.rollout.take().unwrap_or_default();
+    let members = members::describe(observed, facts, &maps, &mut own);
+    let mut pass = Pass {
+        observed,
+        facts,
+        members,
+        progress,
+        own,
+        actions,
+    };
+    pass.follow_nodes();
+    let write_blocker = mirrors.iter().find_map(|status| status.blocked.clone());
+    let is_written = maps.iter().all(|map| map.is_written);
+    let soak = pass.deliver(is_written);
+    // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
+    pass.plan_moves(is_written || write_blocker.is_some(), write_blocker.is_some());
+    pass.plan_undos();
+    pass.report(&soak, write_blocker);
+    for (status, projection) in mirrors.iter_mut().zip(&observed.projections) {
+        mirror::fill_projection(&pass, projection, status);
+    }
+    let observation = Some(mirror::observation(&pass));
+    (
+        Planned {
+            progress: pass.progress,
+            mirrors,
+            observation,
+        },
+        pass.actions,
+    )
+}
+
+impl Pass<'_> {
+    /// Brings the pods in line with the ledger, and monitors them.
+    fn deliver(&mut self, is_written: bool) -> Soak {
+        let observed = self.observed;
+        if self.failing().next().is_some() {
+            return Soak::default();
+        }
+        if !observed.is_urgent() && self.members.iter().any(restarts::would_spread_canary) {
+            self.requeue("all pods must first restart without a change that has ended");
+            return Soak::default();
+        }
+        let mut shortfalls = Vec::new();
+        for member in &mut self.members {
+            shortfalls.push(restarts::plan(
+                observed,
+                member,
+                &self.own,
+                self.facts.now,
+                &mut self.actions,
+            ));
+        }
+        if let Some(attempt) = observed.attempt() {
+            return self.monitor(attempt, &shortfalls, is_written);
+        }
+        self.rest();
+        Soak::default()
+    }
+
+    /// Sets the status while no attempt is running, and reports pods that would block the next one.
+    fn rest(&mut self) {
+        let (observed, now) = (self.observed, self.facts.now);
+        for member in self
+            .members
+            .iter_mut()
+            .filter(|member| member.exposure() == Exposure::None)
         {
-            continue;
+            if member.is_restarting() {
+                assess_member(observed, member, &self.own, now, &mut self.actions);
+                continue;
+            }
+            health::set_resting_status(&mut member.status, member.workload.as_ref());
+            let is_settled = |pod: &Pod| {
+                pod.state == PodState::Ready && now.duration_since(pod.changed_at) > FIRST_READ_GRACE_PERIOD
+            };
+            let mut pods = member.pods().iter();
+            if member.is_polling
+                && pods.clone().any(is_settled)
+                && pods.all(|pod| observed.reads_of(pod).next().is_none())
+            {
+                self.progress.blocked = Some(format!(
+                    "the nodes have seen no read by a pod of {}. {UNKNOWN_POD_HINT}",
+                    member.name
+                ));
+            }
         }
-        (stage.digest, stage.restart) = (last_good.digest.clone(), Some(annotation.clone()));
-        (stage.revision, stage.delivered_revision) = (last_good.revision, last_good.revision);
-        stage.restored_at = Some(facts.now.to_string());
-        stage::reset_monitoring(stage);
-        let will_retry = has_failed_while_active && !is_blamed;
-        for (workload_status, name) in stage.workloads.iter_mut().zip(&spec.workloads).filter(|_| will_retry) {
-            let found = facts.workloads.get(name).and_then(|found| found.as_ref().ok());
-            (workload_status.was_healthy, workload_status.template) =
-                (false, found.map(|found| found.template_digest.clone()));
+        self.own.untested &= self
+            .members
+            .iter()
+            .any(|member| !member.pods().iter().any(|pod| pod.is_ready));
+        self.own.outage.take_if(|_| !observed.state.can_start);
+    }
+
+    fn plan_moves(&mut self, may_start: bool, is_unwritable: bool) {
+        let observed = self.observed;
+        let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);
+        if self.failing().next().is_some() {
+            let cause = truncate(self.progress.failure.as_deref().unwrap_or_default(), MAX_MESSAGE_BYTES);
+            self.actions.steps = vec![Step::Move(RolloutStep::Blame {
+                changes: self.failing().collect(),
+                cause,
+            })];
+        } else if observed.state.starts_activation
+            || (observed.state.starts_urgent && self.progress.pending_undos.is_empty())
+        {
+            self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
+        } else if retry.is_some() && retry != self.own.retry_annotation.as_ref() {
+            self.own.outage = None;
+            self.actions.steps.insert(0, Step::Move(RolloutStep::Retry));
+        } else if observed.state.can_start {
+            if may_start && self.progress.pending_undos.is_empty() && self.is_ready_to_start() {
+                self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
+            }
+        } else if self.should_make_way(is_unwritable) {
+            self.requeue("a newer change joins them");
         }
-        has_reverted = true;
     }
-    if has_reverted {
-        (status.baking_since, status.retries) = (None, status.retries.saturating_add(1));
-    }
-    has_reverted
-}
 
-/// Promotes the content to last good once all stages have passed and the bake is over. Returns whether it did.
-fn try_finish_rollout(
-    observed: &Observed<'_>,
-    facts: &Facts,
-    signal: HealthSignal,
-    status: &mut RolloutStatus,
-    actions: &mut Actions,
-) -> bool {
-    let content = GoodContent {
-        digest: status.digest.clone(),
-        revision: status.revision,
-    };
-    let last_good = last_good_content(status);
-    let is_done = |stage: &StageStatus| has_passed(status, stage) && stage.failure.is_none();
-    if last_good == content || !status.stages.iter().all(is_done) {
-        status.baking_since = None;
-        return false;
+    /// Whether the running changes should start again together with a newer one: it replaces them in their first stage,
+    /// or may be the fix without which they stay blocked.
+    fn should_make_way(&self, is_unwritable: bool) -> bool {
+        let observed = self.observed;
+        let is_replaced = |change| observed.publication(change).is_some_and(|found| found.is_replaced);
+        let is_outdated = observed.position() == Some(0) && observed.running().any(is_replaced);
+        let is_down = |member: &Member<'_>| member.status.was_down && member.status.state == DeliveryState::Failed;
+        let is_stuck = is_unwritable || self.members.iter().any(is_down);
+        let can_return = observed.attempt().is_some() && !observed.is_urgent() && !observed.is_watch();
+        can_return && (is_outdated || is_stuck) && self.has_newer_change()
     }
-    let is_untested = status.stages.iter().all(|stage| stage.untested);
-    let needs_bake = last_good.digest != content.digest && !is_untested && !is_pure_undo(observed, status);
-    if needs_bake && !signal.advance_timer(observed.bake, &mut status.baking_since, facts.now, actions) {
-        return false;
+
+    /// Whether ordinary changes could be tested now, and be blamed if they fail.
+    fn is_ready_to_start(&mut self) -> bool {
+        let observed = self.observed;
+        if observed.is_watch() || observed.attempt().is_some() {
+            return true;
+        }
+        if self
+            .members
+            .iter()
+            .any(|member| member.group.position == 0 && member.workload.is_err())
+            || self.awaits_end_of_outage()
+        {
+            return false;
+        }
+        let since = parse_time(self.own.failed_at.as_ref()).map(|at| self.facts.now.duration_since(at));
+        let is_recent = since.is_some_and(|since| since < MAX_COOL_DOWN);
+        let is_returning = |member: &Member<'_>| {
+            let is_restarting =
+                member.is_restarting() && member.status.state != DeliveryState::Failed && !member.status.was_down;
+            let is_recovering = member
+                .pods()
+                .iter()
+                .any(|pod| pod.message == baseline::RECOVERING || pod.state == PodState::Starting);
+            is_restarting || (is_recent && is_recovering && member.status.was_down)
+        };
+        let rules = selection::resolve_checks(observed, observed.groups.iter(), &self.members, |_| false);
+        let message = if self.members.iter().any(is_returning) {
+            "waiting for pods to return to the last good values"
+        } else if is_recent && checks::is_baseline_failing(&rules, self.facts, &mut self.actions) {
+            "waiting for the checks to recover from the last failure"
+        } else {
+            return true;
+        };
+        self.own.message = Some(message.to_owned());
+        self.actions.requeue_within(health::SOAK_POLL_INTERVAL);
+        false
     }
-    (status.last_good, status.baking_since) = (Some(content), None);
-    for stage in &mut status.stages {
-        stage.failed_revision = None;
+
+    /// Changes that were queued again for another cause wait until the workloads are healthy, or something may mend them.
+    fn awaits_end_of_outage(&mut self) -> bool {
+        let Some(outage) = self.own.outage.clone() else {
+            return false;
+        };
+        let mut workloads = self.members.iter().flat_map(|member| &member.workload);
+        let is_healthy = workloads.all(|workload| health::is_healthy(workload, self.facts.now));
+        let signal = if is_healthy {
+            HealthSignal::Healthy
+        } else {
+            HealthSignal::Unhealthy
+        };
+        let has_recovered = signal.advance_timer(
+            RECOVERY_PERIOD,
+            &mut self.progress.healthy_since,
+            self.facts.now,
+            &mut self.actions,
+        );
+        let mut pairs = self.members.iter().zip(&self.observed.stored_progress.workloads);
+        let has_new_template = pairs.any(|(member, stored)| member.status.template != stored.template);
+        if has_recovered || has_new_template || self.has_newer_change() {
+            self.own.outage = None;
+            return false;
+        }
+        self.actions.requeue_within(health::SOAK_POLL_INTERVAL);
+        self.progress.blocked = Some(format!("{outage}. It starts again once the workloads are healthy"));
+        true
     }
-    true
-}
 
-/// Records that the content cannot be read or written, which blocks the rollout.
-pub(super) fn record_blocked(status: &mut RolloutStatus, cause: Cause) {
-    status.blocked = Some(cause.message.clone());
-    status.problem = Some(to_problem(cause));
-}
-
-fn to_problem(Cause { reason, message }: Cause) -> ProjectionProblem {
-    let reason = reason.to_string();
-    ProjectionProblem { reason, message }
-}
-
-/// Records whether the API server denied the restart of `workload`.
-pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef, denial: Option<&str>) {
-    let all = status.stages.iter_mut().flat_map(|stage| &mut stage.workloads);
-    for workload_status in all.filter(|it| it.kind == workload.kind && it.name == workload.name) {
-        stage::record_denial(workload_status, denial.map(str::to_owned));
+    fn plan_undos(&mut self) {
+        let find = |id: &String| self.observed.state.undos.iter().find(|undo| undo.id.as_str() == id);
+        self.progress.pending_undos.retain(|id| find(id).is_some());
+        for undo in self.progress.pending_undos.iter().filter_map(find) {
+            self.actions.steps.push(Step::Undo {
+                id: undo.id.clone(),
+                digest: undo.digest,
+                cause: self.progress.failure.clone().unwrap_or_default(),
+            });
+        }
     }
-}
 
-pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, rejection: Option<&str>) {
-    for stage in &mut status.stages {
-        super::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, rejection);
+    /// Completes the status, and tells the nodes what the rollout waits for if they do not know it yet.
+    fn report(&mut self, soak: &Soak, write_blocker: Option<String>) {
+        let view = &self.observed.state.view;
+        self.progress.blocked = self.progress.blocked.take().or_else(|| self.own.refusal.clone());
+        self.progress.workloads = self.members.iter().map(|member| member.status.clone()).collect();
+        self.progress.rollout = Some(self.own.clone());
+        let mut blockers = watch_blockers(&self.progress);
+        blockers.extend(write_blocker);
+        let blocked = (!blockers.is_empty()).then(|| truncate(&blockers.join("; "), MAX_MESSAGE_BYTES));
+        let has_crash_loop = self.progress.workloads.iter().any(|status| status.crash_loop.is_some());
+        if blocked.is_some() || has_crash_loop || !view.changes.is_empty() {
+            self.actions.requeue_within(STALLED_POLL_INTERVAL);
+        }
+        let known = view
+            .attempt
+            .as_ref()
+            .map_or((None, false), |attempt| (attempt.ends_at, attempt.has_soaked));
+        if blocked != view.blocked || known != (soak.ends_at, soak.is_over) {
+            self.propose(RolloutStep::Report {
+                ends_at: soak.ends_at,
+                has_soaked: soak.is_over,
+                blocked,
+            });
+        }
     }
 }

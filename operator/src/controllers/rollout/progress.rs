@@ -31,41 +31,65 @@ impl RolloutProgress {
         self.rollouts.iter().find(|found| found.config_map_name == name)
     }
 
-    pub(super) async fn store_rollout(
+    /// Stores `watch` if it is given, and replaces or adds each of `rollouts`.
+    pub(super) async fn store(
         &mut self,
-        status: &RolloutStatus,
+        watch: Option<&WatchProgress>,
+        rollouts: &[RolloutStatus],
         owner: &RolloutOwner<'_>,
     ) -> Result<(), Error> {
         let edit = |next: &mut Self| {
-            let mut all = next.rollouts.iter_mut();
-            match all.find(|old| old.config_map_name == status.config_map_name) {
-                Some(old) => old.clone_from(status),
-                None => next.rollouts.push(status.clone()),
+            next.watch_progress = watch.cloned().or(next.watch_progress.take());
+            for status in rollouts {
+                match next
+                    .rollouts
+                    .iter_mut()
+                    .find(|old| old.config_map_name == status.config_map_name)
+                {
+                    Some(old) => old.clone_from(status),
+                    None => next.rollouts.push(status.clone()),
+                }
             }
         };
         self.update_and_store(edit, owner).await
     }
 
-    pub(super) async fn store_watch(
+    pub(super) async fn store_rollout(
         &mut self,
-        progress: &WatchProgress,
+        status: &RolloutStatus,
         owner: &RolloutOwner<'_>,
     ) -> Result<(), Error> {
-        self.update_and_store(|next| next.watch_progress = Some(progress.clone()), owner)
-            .await
+        self.store(None, std::slice::from_ref(status), owner).await
+    }
+
+    /// Whether the nodes' ledger runs the projections' rollouts and the watch too.
+    pub(super) fn covers_all(&self) -> bool {
+        self.watch_progress
+            .iter()
+            .flat_map(|progress| &progress.rollout)
+            .any(|own| own.covers_all)
     }
 
     /// Removes the progress of rollouts and a watch that `owner` no longer configures.
     pub(super) async fn prune(&mut self, owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let spec = &owner.object.spec;
+        let has_restart_stage = spec
+            .rollout
+            .iter()
+            .flat_map(|rollout| &rollout.stages)
+            .any(|stage| stage.restart);
+        let has_other_kind = spec.watch.is_some() || spec.projections.iter().any(|found| found.rollout.is_some());
         let edit = |next: &mut Self| {
-            next.watch_progress.take_if(|it| match it.rollout {
+            next.watch_progress.take_if(|progress| match &progress.rollout {
+                Some(own) if own.covers_all && has_other_kind => false,
                 Some(_) => spec.rollout.is_none(),
                 None => spec.watch.is_none(),
             });
             next.rollouts.retain(|status| {
                 let mut projections = spec.projections.iter();
-                projections.any(|found| found.rollout.is_some() && found.config_map_name == status.config_map_name)
+                projections.any(|found| {
+                    (found.rollout.is_some() || has_restart_stage) && found.config_map_name == status.config_map_name
+                })
             });
         };
         self.update_and_store(edit, owner).await

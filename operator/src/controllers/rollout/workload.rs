@@ -87,6 +87,7 @@ fn common_fields(
         uid: metadata.uid.clone().unwrap_or_default(),
         opted_in_to: annotation(metadata, ROLLOUT_OPT_IN_ANNOTATION),
         config_maps: template.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
+        mounted: template.spec.as_ref().map(mounted_config_maps).unwrap_or_default(),
         restart_annotation: template
             .metadata
             .as_ref()
@@ -138,14 +139,19 @@ fn seconds_for_two_liveness_kills(spec: &PodSpec) -> u32 {
     })
 }
 
-fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
+pub(super) fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
+    let mut names = mounted_config_maps(spec);
     for container in spec.containers.iter().chain(spec.init_containers.iter().flatten()) {
         let env_sources = container.env_from.iter().flatten();
         names.extend(env_sources.filter_map(|from| Some(from.config_map_ref.as_ref()?.name.clone())));
         let value_sources = container.env.iter().flatten().filter_map(|env| env.value_from.as_ref());
         names.extend(value_sources.filter_map(|from| Some(from.config_map_key_ref.as_ref()?.name.clone())));
     }
+    names
+}
+
+fn mounted_config_maps(spec: &PodSpec) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
     for volume in spec.volumes.iter().flatten() {
         names.extend(volume.config_map.iter().map(|source| source.name.clone()));
         let sources = volume.projected.iter().flat_map(|it| it.sources.iter().flatten());

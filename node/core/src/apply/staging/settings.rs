@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::unsettled::check_rollout_can_go;
-use crate::namespace::{ConfigNamespace, iter_lineage};
+use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::StateView;
@@ -17,6 +17,14 @@ pub(super) fn follow_settings<V: StateView>(
     let scope = wanted_scope(context, namespace)?;
     if scope != namespace.rollout_or_watch().map(|rollout| rollout.scope) {
         namespace.rollout = Some(Arc::new(with_scope(context, namespace, scope)?));
+    }
+    let stored = context.view.namespace(&namespace.path).map_err(ApplyError::Storage)?;
+    let inherits = |found: &ConfigNamespace| Some(found.rolls_out_inherited(found.active_rollout()?.scope));
+    if stored.as_deref().and_then(inherits) == Some(false)
+        && inherits(namespace) == Some(true)
+        && let Some(rollout) = namespace.active_rollout().cloned()
+    {
+        namespace.rollout = Some(Arc::new(with_withheld_above(context, namespace, rollout)?));
     }
     if let Some(plan) = namespace.rollout_plan()
         && let Some(rollout) = &mut namespace.rollout
@@ -60,7 +68,16 @@ pub(in crate::apply) fn with_scope<V: StateView>(
             scope,
             ..rollout.clone()
         },
-        (Some(scope), None) => new_rollout(context, namespace, scope)?,
+        (Some(scope), None) => {
+            let earlier = namespace.rollout.iter().flat_map(|earlier| &earlier.covered);
+            let new = Rollout {
+                enabled_at: Some(context.position.index),
+                scope,
+                covered: earlier.cloned().collect(),
+                ..Rollout::default()
+            };
+            with_withheld_above(context, namespace, new)?
+        }
         (None, Some(removed)) => {
             // An undo must not bring back a failed change, even without the rollout.
             let failed = removed.covered.iter().filter(|change| change.has_failed());
@@ -76,28 +93,18 @@ pub(in crate::apply) fn with_scope<V: StateView>(
     Ok(rollout)
 }
 
-/// Builds a rollout that withholds what an ancestor's has so far withheld from the readers of `namespace`.
-fn new_rollout<V: StateView>(
+/// Adds to `rollout` what an ancestor's has so far withheld from the readers of `namespace`.
+fn with_withheld_above<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
-    scope: RolloutScope,
+    mut rollout: Rollout,
 ) -> ApplyResult<Rollout, V> {
     let path = &namespace.path;
     let index = context.position.index;
-    let mut rollout = Rollout {
-        enabled_at: Some(index),
-        scope,
-        covered: namespace
-            .rollout
-            .iter()
-            .flat_map(|earlier| &earlier.covered)
-            .cloned()
-            .collect(),
-        ..Rollout::default()
-    };
     let lineage = context.lineage(path)?;
     let ancestors = iter_lineage(&lineage).filter(|ancestor| ancestor.path != *path);
-    let Some((_, governing)) = governing_rollout([namespace].into_iter().chain(ancestors)) else {
+    let providers = inheritance_chain([namespace].into_iter().chain(ancestors));
+    let Some((_, governing)) = governing_rollout(providers.skip(1)) else {
         return Ok(rollout);
     };
     let is_selected = governing
@@ -108,9 +115,10 @@ fn new_rollout<V: StateView>(
     let served = governing.indexes(|change| change.is_paused() || (is_selected && change.is_running()));
     governing.accept(&served, index);
     for change in governing.entries() {
-        let is_known = rollout.covered.iter().any(|known| known.index == change.index);
+        let is_known = rollout.entries().any(|known| known.index == change.index);
         if !is_known
-            && (change.namespace == *path || (path.is_below(&change.namespace) && namespace.rolls_out_inherited(scope)))
+            && (change.namespace == *path
+                || (path.is_below(&change.namespace) && namespace.rolls_out_inherited(rollout.scope)))
         {
             rollout.changes.push(HeldChange {
                 state: HeldState::Queued,

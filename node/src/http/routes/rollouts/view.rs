@@ -81,6 +81,7 @@ pub(super) fn load(
         enabled_at: rollout.enabled_at.unwrap_or(0),
         // The rows may be newer than `lineage`, and a change that its ledgers lack would count as delivered.
         content_revision: content_revision.min(state.applied_position().map_or(0, |it| it.index)),
+        scope: rollout.scope,
         can_start: next.is_some(),
         starts_activation: rollout
             .changes

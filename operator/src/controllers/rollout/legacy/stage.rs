@@ -21,12 +21,13 @@ use confman_translate::rollout::Stage;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
-use super::facts::{Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration};
-use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::History;
 use super::observed::Observed;
-use super::{blame, checks};
+use super::undos;
 use crate::controllers::config_map::short_digest;
+use crate::controllers::rollout::facts::{Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration};
+use crate::controllers::rollout::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
+use crate::controllers::rollout::{blame, checks};
 use crate::reason::Cause;
 use crate::rollout_phase::saturating_i64;
 
@@ -90,15 +91,6 @@ pub(super) fn reset_monitoring(status: &mut StageStatus) {
     status.workloads.iter_mut().for_each(health::reset_pod_history);
 }
 
-/// Records whether the API server denied the restart of a workload. A denial sets the workload to `Waiting`, unless it
-/// has already failed.
-pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
-    if denial.is_some() && status.state != State::Failed {
-        (status.state, status.message, status.unready_since) = (State::Waiting, denial.clone(), None);
-    }
-    status.denial = denial;
-}
-
 /// Advances `status`, and returns the stage's health, which gates the timers of later stages and of the bake.
 pub(super) fn plan(
     observed: &Observed<'_>,
@@ -122,7 +114,7 @@ pub(super) fn plan(
         .collect();
     let signal = planner.advance(status, actions);
     let cause = status.failure.as_ref();
-    let undos = blame::undo_steps(&mut status.pending_undos, cause, &observed.publications);
+    let undos = undos::undo_steps(&mut status.pending_undos, cause, &observed.publications);
     actions.steps.extend(undos);
     signal
 }
@@ -412,7 +404,14 @@ impl StagePlanner<'_> {
             let started = parse_time(status.started_at.as_ref()).unwrap_or(self.facts.now);
             status.started_at = Some(started.to_string());
             let (rules, deadline) = (&self.spec.checks, self.spec.deadline);
-            let outcome = checks::assess_checks(&mut status.checks, rules, started, deadline, self.facts, actions);
+            let outcome = checks::assess_checks(
+                &mut status.checks,
+                (rules, rules),
+                started,
+                deadline,
+                self.facts,
+                actions,
+            );
             (signal, failed_check, status.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
         }
         if let Some(failure) = blame::find_failure(&status.workloads, &self.workloads, failed_check) {
@@ -456,7 +455,7 @@ impl StagePlanner<'_> {
                 found.and_then(|(workload, restart)| restart_step(name, workload, restart, &unfinished_revisions));
             // A denied restart is retried, and the denial stays in the status until no restart step is left.
             let denial = workload_status.denial.take().filter(|_| step.is_some());
-            record_denial(workload_status, denial);
+            health::record_denial(workload_status, denial);
             actions.steps.extend(step);
         }
         let mut pods = self
@@ -492,7 +491,7 @@ impl StagePlanner<'_> {
         });
         let cause = format!("stage {} failed: {}", status.name, failure.message);
         let own_path = &self.observed.owner.spec.path;
-        let (message, undos) = blame::select_undos(cause, failure.other_cause.or(skip_reason), suspects, own_path);
+        let (message, undos) = undos::select_undos(cause, failure.other_cause.or(skip_reason), suspects, own_path);
         (status.failure, status.pending_undos) = (Some(message), undos);
         (status.change_blamed, status.failed_pods) = (failure.other_cause.is_none(), failure.is_of_pods);
         if status.change_blamed && !has_failed_before {

@@ -10,11 +10,12 @@ use confman_crds::{DeliveryState as State, WatchProgress, WorkloadStatus};
 use confman_translate::rollout::WatchSettings;
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
-use super::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
 use super::history::{History, record_indexes};
-use super::plan::STALLED_POLL_INTERVAL;
-use super::{blame, checks};
+use super::undos;
+use crate::controllers::rollout::facts::STALLED_POLL_INTERVAL;
+use crate::controllers::rollout::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
+use crate::controllers::rollout::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
+use crate::controllers::rollout::{blame, checks};
 use crate::rollout_phase::saturating_i64;
 
 /// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.
@@ -71,7 +72,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (WatchProgress, Ac
         planner.advance_bake(&mut progress, &mut actions);
     }
     let cause = progress.failure.as_ref();
-    let undos = blame::undo_steps(&mut progress.pending_undos, cause, &observed.publications);
+    let undos = undos::undo_steps(&mut progress.pending_undos, cause, &observed.publications);
     actions.steps.extend(undos);
     if progress.workloads.iter().any(|it| it.state == State::Waiting) {
         actions.requeue_within(STALLED_POLL_INTERVAL);
@@ -201,7 +202,14 @@ impl WatchPlanner<'_> {
         if has_reader || (is_scaled_down && !self.has_no_readers()) {
             let started = parse_time(progress.started_at.as_ref()).unwrap_or(now);
             let (rules, deadline) = (&settings.checks, settings.deadline);
-            let outcome = checks::assess_checks(&mut progress.checks, rules, started, deadline, self.facts, actions);
+            let outcome = checks::assess_checks(
+                &mut progress.checks,
+                (rules, rules),
+                started,
+                deadline,
+                self.facts,
+                actions,
+            );
             (signal, failed_check, progress.blocked) = (signal.max(outcome.signal), outcome.failure, outcome.blocked);
         }
         let failure = blame::find_failure(&progress.workloads, &self.workloads, failed_check);
@@ -217,7 +225,7 @@ impl WatchPlanner<'_> {
                 .or(earlier.iter().any(has_failed).then_some(blame::EARLIER_FAILURE_MESSAGE));
             let cause = format!("watch failed: {}", failure.message);
             let (message, undos) =
-                blame::select_undos(cause, skip_reason, suspects.iter().copied(), self.observed.path);
+                undos::select_undos(cause, skip_reason, suspects.iter().copied(), self.observed.path);
             let blamed = suspects.into_iter().filter(|_| skip_reason.is_none());
             record_indexes(&mut progress.failed, blamed);
             (progress.failure, progress.pending_undos) = (Some(message), undos);

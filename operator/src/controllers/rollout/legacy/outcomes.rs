@@ -14,9 +14,9 @@ use confman_crds::{ConfigNamespaceStatus, PendingOutcome, RolloutStatus, WatchPr
 use confman_translate::text::truncate;
 use tokio::time::{Instant, timeout_at};
 
-use super::observe::RolloutOwner;
-use super::progress::RolloutProgress;
 use crate::controllers::delivery::{PublishedChange, ValueOrigin, change_report};
+use crate::controllers::rollout::observe::RolloutOwner;
+use crate::controllers::rollout::progress::RolloutProgress;
 use crate::error::Error;
 use crate::names::cluster_version;
 use crate::rollout_phase::saturating_i64;
@@ -115,7 +115,7 @@ pub(super) async fn send_all(owner: &RolloutOwner<'_>, progress: &mut RolloutPro
     }
     if let Some(mut watch) = progress.watch_progress.clone() {
         has_more |= send(owner, "watch", &mut watch.pending_outcomes, deadline).await;
-        progress.store_watch(&watch, owner).await?;
+        progress.store(Some(&watch), &[], owner).await?;
     }
     Ok(has_more)
 }

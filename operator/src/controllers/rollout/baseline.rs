@@ -1,0 +1,153 @@
+//! Records how a workload was doing before it got a change, so that the change is not blamed for an outage that began
+//! earlier, for a new image, or for what a change that was taken back has left behind.
+
+use confman_crds::{DeliveryState, ReaderProgress};
+use jiff::{SignedDuration, Timestamp};
+
+use super::facts::{Pod, PodState, parse_time, to_time};
+use super::health;
+use super::members::{Exposure, Member};
+use super::observed::Observed;
+
+/// A pod counts as healthy again this long after a restart, which is also when the kubelet resets its back-off.
+const RESTART_MEMORY: SignedDuration = SignedDuration::from_mins(10);
+/// A container that starts this soon after a change was taken back may still have got it.
+const RETURN_DELAY: SignedDuration = SignedDuration::from_secs(3);
+/// If a change is noticed later than this, the pod template from the last poll before it is the baseline.
+const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
+/// Stands for the digest of a pod template that was replaced, so that rolling the image back does not shift the blame.
+const REPLACED_TEMPLATE: &str = "replaced";
+pub(super) const RECOVERING: &str = "it is recovering from earlier values";
+
+/// The last time at which a container could start with a change that was then taken back.
+fn returned_at(own: &ReaderProgress) -> Option<Timestamp> {
+    parse_time(own.failed_at.as_ref())?.checked_add(RETURN_DELAY).ok()
+}
+
+/// Whether `pod` is failing or has restarted recently, other than for a change that was taken back.
+pub(super) fn is_troubled(pod: &Pod, own: &ReaderProgress, now: Timestamp) -> bool {
+    let has_exited = pod
+        .last_exit
+        .as_ref()
+        .is_some_and(|exit| Some(exit.started_at) > returned_at(own));
+    health::is_failing(pod, now) || (has_exited && now.duration_since(pod.changed_at) < RESTART_MEMORY)
+}
+
+/// Stops counting the crashes of containers that started no later than `until`, since those ran other values.
+fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
+    let pods = member
+        .workload
+        .iter_mut()
+        .flat_map(|workload| workload.pods.iter_mut().flatten());
+    for pod in pods.filter(|pod| pod.state == PodState::Crashing) {
+        if pod
+            .last_exit
+            .as_ref()
+            .is_some_and(|exit| Some(exit.started_at) <= until)
+        {
+            pod.state = if pod.is_ready {
+                PodState::Ready
+            } else {
+                PodState::Waiting
+            };
+            RECOVERING.clone_into(&mut pod.message);
+        }
+    }
+}
+
+/// Updates the baseline of `member`. `began_at` is set when the planner first sees that it may have new changes.
+pub(super) fn update(
+    observed: &Observed<'_>,
+    member: &mut Member<'_>,
+    began_at: Option<Timestamp>,
+    own: &mut ReaderProgress,
+    now: Timestamp,
+) {
+    forgive_crashes(member, returned_at(own));
+    let has_overtaken = observed.running().count() > observed.tested().count();
+    let is_returning = member.is_restarting() && member.status.state != DeliveryState::Failed;
+    let is_unexposed = member.exposure() == Exposure::None && !has_overtaken;
+    if member.status.template.is_none() || ((is_unexposed || began_at.is_some()) && !is_returning) {
+        record(member, began_at.filter(|_| member.live == Exposure::All), own, now);
+    } else if member
+        .workload
+        .iter()
+        .any(|workload| member.status.template.as_ref() != Some(&workload.template_digest))
+    {
+        member.status.template = Some(REPLACED_TEMPLATE.to_owned());
+    }
+    if member.exposure() != Exposure::All && !has_overtaken {
+        // These pods have no change yet, so a failing one does not count once it gets it.
+        for pod in member
+            .pods()
+            .iter()
+            .filter(|pod| !observed.is_selected(pod) && !member.is_exposed(pod))
+        {
+            set_excluded(own, pod, !member.status.was_down && health::is_failing(pod, now));
+        }
+    }
+    exclude_for_activation(observed, member, own, now);
+    if let Some(attempt) = observed
+        .attempt()
+        .filter(|_| !member.status.was_healthy && !is_unexposed)
+    {
+        forgive_crashes(member, Some(to_time(attempt.since)));
+    }
+}
+
+fn set_excluded(own: &mut ReaderProgress, pod: &Pod, is_excluded: bool) {
+    if is_excluded != pod.is_in(&own.excluded) {
+        own.excluded.retain(|uid| *uid != pod.short_uid());
+        own.excluded.extend(is_excluded.then(|| pod.short_uid()));
+    }
+}
+
+/// Records the health of `member` now or, if its pods have had a change since `exposed_at`, as it was until then.
+fn record(member: &mut Member<'_>, exposed_at: Option<Timestamp>, own: &ReaderProgress, now: Timestamp) {
+    let Ok(workload) = &member.workload else {
+        member.status.template = None;
+        return;
+    };
+    let status = &mut member.status;
+    let is_earlier =
+        |pod: &Pod| !status.was_healthy || exposed_at.is_none_or(|at| pod.changed_at.as_second() < at.as_second());
+    let troubled: Vec<_> = workload
+        .active_pods()
+        .filter(|pod| is_earlier(pod) && is_troubled(pod, own, now))
+        .collect();
+    // A single failing pod is excluded instead, unless it is about to be replaced by one that would fail like it.
+    let has_outage = troubled.len() * 2 >= workload.active_pods().count().max(1)
+        || (member.values.is_some() && troubled.iter().any(|pod| health::is_failing(pod, now)));
+    let was_down = health::is_down(workload) && workload.active_pods().all(is_earlier);
+    // A restart that leaves the template's digest as it is, as by Reloader, is no new image.
+    let has_same_template = status.template.as_ref() == Some(&workload.template_digest);
+    status.was_updating = !health::is_fully_updated(workload) && (status.was_updating || !has_same_template);
+    status.was_down = was_down;
+    status.was_healthy = !(has_outage || was_down || status.was_updating);
+    if status.template.is_none() || exposed_at.is_none_or(|at| now.duration_since(at) < MAX_BASELINE_DELAY) {
+        status.template = Some(workload.template_digest.clone());
+    }
+}
+
+/// An activation is meant to end an outage, so it is judged only by the pods that were healthy before they got it.
+fn exclude_for_activation(observed: &Observed<'_>, member: &Member<'_>, own: &mut ReaderProgress, now: Timestamp) {
+    let Some((attempt, stored)) = observed.attempt().zip(observed.stored_progress.rollout.as_ref()) else {
+        return;
+    };
+    let enters_bake = attempt.stage.is_none() && stored.stage.is_some();
+    for pod in member.pods() {
+        if observed.tests_only_activations() {
+            let is_new = pod.created_at.as_second() >= to_time(attempt.since).as_second();
+            let lacks_it =
+                !is_new && member.exposure() != Exposure::All && !observed.is_selected(pod) && !member.is_exposed(pod);
+            let is_unwell = pod.state != PodState::Ready || is_troubled(pod, own, now);
+            if ((stored.attempt != own.attempt || lacks_it) && is_unwell) || (is_new && own.began_in_outage) {
+                set_excluded(own, pod, true);
+            }
+        } else if enters_bake && observed.running().any(|change| change.is_activation) && !health::is_failing(pod, now)
+        {
+            // The changes that join it for the bake are judged by the ordinary rule.
+            set_excluded(own, pod, false);
+        }
+    }
+}

@@ -1,0 +1,146 @@
+//! Gives each `ConfigMap` of a rollout the view of its stage, as the nodes render it.
+
+use confman_api::safeguards::DEFAULT_SOAK;
+use confman_crds::{DeliveryState, ProjectionProblem, RolloutStatus, StageStatus};
+use jiff::Timestamp;
+
+use super::facts::{Actions, Facts, STALLED_POLL_INTERVAL, Step, parse_time, to_duration};
+use super::groups::Group;
+use super::health::SOAK_POLL_INTERVAL;
+use super::observed::{Observed, StagedProjection};
+use crate::controllers::config_map::DENIAL_REASONS;
+use crate::controllers::config_map::plan::{ConfigMapWrite, content_digest, plan_write, to_projection};
+use crate::reason::{Cause, Reason};
+use crate::rollout_phase::saturating_i64;
+
+/// One `ConfigMap` of a rollout.
+pub(super) struct StagedMap<'a> {
+    pub(super) name: &'a String,
+    pub(super) projection: &'a StagedProjection,
+    /// Position of the stage whose view it holds.
+    pub(super) position: usize,
+    /// Digest of the files that it has now; `None` if it does not exist.
+    pub(super) current: Option<String>,
+    /// Whether it has that view. Until then, no pod is restarted for it.
+    pub(super) is_written: bool,
+    /// A time just before it got that view.
+    pub(super) written_at: Option<Timestamp>,
+}
+
+/// Plans the writes of `projection`, adds its `ConfigMap`s to `maps`, and returns its status.
+pub(super) fn plan<'a>(
+    observed: &Observed<'_>,
+    facts: &Facts,
+    projection: &'a StagedProjection,
+    maps: &mut Vec<StagedMap<'a>>,
+    actions: &mut Actions,
+) -> RolloutStatus {
+    let mut status = projection.stored.clone().unwrap_or_default();
+    status.config_map_name.clone_from(&projection.name);
+    let stored_stages = std::mem::take(&mut status.stages);
+    let stored_revision = observed.stored_progress.rollout.as_ref().map(|own| own.revision);
+    let has_moved = stored_revision != Some(saturating_i64(observed.state.view.revision));
+    let steps_before = actions.steps.len();
+    let mut problems = Vec::new();
+    let mut are_earlier_settled = true;
+    for (name, existing) in &projection.config_maps {
+        let group = first_user(observed, facts, name);
+        let position = group.map_or(observed.bake(), |group| group.position);
+        let stored = stored_stages.iter().find(|stage| stage.config_map_name == *name);
+        let mut stage = stored.cloned().unwrap_or_default();
+        stage.config_map_name.clone_from(name);
+        group.map_or("all", |group| &group.name).clone_into(&mut stage.name);
+        let current = existing
+            .iter()
+            .flatten()
+            .next()
+            .map(|map| content_digest(&to_projection(map)));
+        let mut is_written = false;
+        match (observed.content(projection, position), existing) {
+            (None, _) => {}
+            (Some(Err(cause)), _) | (_, Err(cause)) => problems.push(cause.clone()),
+            // New files without a move of the ledger come from a setting, such as the format. They follow the stages too.
+            (Some(Ok(content)), Ok(_))
+                if content.digest != stage.digest
+                    && current.as_ref() == Some(&stage.digest)
+                    && !has_moved
+                    && !are_earlier_settled =>
+            {
+                actions.requeue_within(SOAK_POLL_INTERVAL);
+            }
+            (Some(Ok(content)), Ok(existing)) => {
+                match plan_write(observed.owner, name, &content.files, existing.as_ref()) {
+                    Ok(ConfigMapWrite::UpToDate) => {}
+                    Ok(write) => actions.steps.push(Step::Write(write)),
+                    Err(cause) => problems.push(cause),
+                }
+                is_written = current.as_ref() == Some(&content.digest);
+                if stage.digest != content.digest {
+                    stage.digest.clone_from(&content.digest);
+                    stage.revision = saturating_i64(content.files.index);
+                }
+                // Each change of the status causes a reconcile, so a write that keeps failing renews this only now and then.
+                let age = parse_time(stage.started_at.as_ref()).map(|at| facts.now.duration_since(at).unsigned_abs());
+                let is_new = stored.is_none_or(|stored| stored.digest != content.digest);
+                if !is_written && (is_new || age.is_none_or(|age| age > SOAK_POLL_INTERVAL)) {
+                    stage.started_at = Some(facts.now.to_string());
+                }
+            }
+        }
+        are_earlier_settled &= is_written && has_settled(&stage, group, facts.now);
+        let written_at = parse_time(stage.started_at.as_ref());
+        maps.push(StagedMap {
+            name,
+            projection,
+            position,
+            current,
+            is_written,
+            written_at,
+        });
+        status.stages.push(stage);
+    }
+    // A denied write is retried, and the denial stays in the status until it succeeds.
+    let is_denial = |problem: &ProjectionProblem| DENIAL_REASONS.contains(&Reason::from(problem.reason.as_str()));
+    if !status.problem.as_ref().is_some_and(is_denial) || actions.steps.len() == steps_before {
+        problems.dedup();
+        status.blocked = problems.first().map(|cause| cause.message.clone());
+        status.problem = Cause::combine(&problems).map(to_problem);
+    }
+    if status.problem.is_some() {
+        actions.requeue_within(STALLED_POLL_INTERVAL);
+    }
+    status
+}
+
+/// Finds the stage that owns the `ConfigMap` `name`, or else the first that restarts a workload which uses it.
+fn first_user<'o>(observed: &'o Observed<'_>, facts: &Facts, name: &String) -> Option<&'o Group> {
+    let restarts_user = |group: &&Group| {
+        let mut workloads = group
+            .workloads
+            .iter()
+            .filter_map(|listed| facts.workloads.get(listed))
+            .flatten();
+        group.has_restart() && workloads.any(|workload| workload.config_maps.contains(name))
+    };
+    let owner = observed.groups.iter().find(|group| group.config_map() == Some(name));
+    owner.or_else(|| observed.groups.iter().find(restarts_user))
+}
+
+/// Whether the pods of `stage` have been replaced, and are healthy a soak after its `ConfigMap` was written.
+fn has_settled(stage: &StageStatus, group: Option<&Group>, now: Timestamp) -> bool {
+    let soak = to_duration(group.and_then(|group| group.soak).unwrap_or(DEFAULT_SOAK));
+    let has_soaked = parse_time(stage.started_at.as_ref()).is_none_or(|at| now.duration_since(at) >= soak);
+    let mut workloads = stage.workloads.iter().filter(|workload| workload.desired > 0);
+    workloads.all(|workload| has_soaked && workload.state == DeliveryState::Delivered && workload.crash_loop.is_none())
+}
+
+/// Records that the content cannot be read or written, which blocks the rollout.
+pub(super) fn record_blocked(status: &mut RolloutStatus, cause: Cause) {
+    status.blocked = Some(cause.message.clone());
+    status.problem = Some(to_problem(cause));
+}
+
+pub(super) fn to_problem(Cause { reason, message }: Cause) -> ProjectionProblem {
+    let reason = reason.to_string();
+    ProjectionProblem { reason, message }
+}

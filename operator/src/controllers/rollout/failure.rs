@@ -1,0 +1,154 @@
+//! Decides what a failed workload or check means for the changes: which of them fail, or whether none is to blame.
+
+use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView};
+use confman_crds::DeliveryState;
+
+use super::baseline;
+use super::blame::{self, HealthFailure, Source};
+use super::members::Member;
+use super::observed::Observed;
+use super::pass::Pass;
+use crate::rollout_phase::saturating_i64;
+
+/// Handles a failure of the rollout's own workloads or checks, and returns whether it ends the attempt.
+pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: HealthFailure) -> bool {
+    let observed = pass.observed;
+    let suspects = find_suspects(pass, &failure);
+    if pass.own.began_in_outage && suspects.iter().all(|change| change.is_urgent) {
+        failure.other_cause.get_or_insert("pods were failing before it");
+    }
+    if is_of_watch(pass, &failure) && has_live_failure(observed) {
+        failure.other_cause.get_or_insert(blame::EARLIER_FAILURE_MESSAGE);
+    }
+    let Some(why) = failure.other_cause else {
+        record(pass, &failure, &suspects);
+        return true;
+    };
+    // Readers keep the changes where returning would not help, or would hold up an incident's fix.
+    let was_down = pass
+        .members
+        .iter()
+        .any(|member| member.status.was_down && member.status.updated > 0);
+    if was_down || attempt.is_for_everyone || attempt.is_urgent {
+        pass.progress.blocked = Some(format!("{}. The change stays, since {why}", failure.message));
+        return false;
+    }
+    let cause = format!(
+        "{} failed: {}. Nothing is undone: {why}",
+        name(pass, &failure),
+        failure.message
+    );
+    for member in &mut pass.members {
+        member.status.template = member
+            .workload
+            .iter()
+            .next()
+            .map(|workload| workload.template_digest.clone());
+    }
+    pass.own.outage = Some(cause.clone());
+    pass.requeue(&cause);
+    true
+}
+
+/// Whether watched applications still have a change that has failed, since a watch withholds nothing.
+fn has_live_failure(observed: &Observed<'_>) -> bool {
+    let mut failed = observed
+        .state
+        .view
+        .changes
+        .iter()
+        .filter(|change| change.state == RolloutChangeState::Failed);
+    failed.any(|change| observed.publication(change).is_some_and(|found| !found.is_replaced))
+}
+
+fn is_of_watch(pass: &Pass<'_>, failure: &HealthFailure) -> bool {
+    let Some(watch) = &pass.observed.plan.watch else {
+        return false;
+    };
+    if failure.is_of_pods {
+        return pass
+            .members
+            .iter()
+            .any(|member| member.is_watched && member.status.state == DeliveryState::Failed);
+    }
+    let mut breaching = pass.progress.checks.iter().filter(|check| check.breaches > 0);
+    breaching.any(|check| watch.checks.values().any(|rule| rule.query == check.query))
+}
+
+fn name(pass: &Pass<'_>, failure: &HealthFailure) -> String {
+    match &pass.own.stage {
+        _ if is_of_watch(pass, failure) => "watch".to_owned(),
+        Some(stage) => format!("stage {stage}"),
+        None => "bake".to_owned(),
+    }
+}
+
+/// Lists the changes that `failure` counts against, oldest first.
+///
+/// Where ordinary and urgent changes run together, the ordinary ones fail first, and activations last. The others go on,
+/// and fail in their turn if pods do not recover.
+pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec<&'a RolloutChangeView> {
+    let observed = pass.observed;
+    let watched = observed.watched();
+    let mut suspects: Vec<_> = if is_of_watch(pass, failure) && !watched.is_empty() {
+        watched.into_iter().map(|(change, _)| change).collect()
+    } else if failure.is_of_pods && !are_only_canaries_failing(pass) {
+        observed.running().collect()
+    } else {
+        observed.tested().collect()
+    };
+    let rank = |change: &RolloutChangeView| {
+        let reaches_no_pod = pass.own.secret.contains(&saturating_i64(change.index));
+        (reaches_no_pod, change.is_activation, change.is_urgent)
+    };
+    let first = suspects.iter().map(|change| rank(change)).min();
+    suspects.retain(|change| Some(rank(change)) == first);
+    suspects
+}
+
+/// Whether some pods lack the tested changes, and all of those are healthy. That clears a change which every pod has.
+fn are_only_canaries_failing(pass: &Pass<'_>) -> bool {
+    let are_others_troubled = |member: &Member<'_>| {
+        let others = member
+            .pods()
+            .iter()
+            .filter(|pod| !member.has_change(pod, pass.observed, &pass.own) && !pod.is_in(&pass.own.excluded));
+        others
+            .map(|pod| baseline::is_troubled(pod, &pass.own, pass.facts.now))
+            .max()
+    };
+    !pass.own.began_in_outage && pass.members.iter().filter_map(are_others_troubled).max() == Some(false)
+}
+
+/// Records that `suspects` have failed, and which of them to undo.
+pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&RolloutChangeView]) {
+    let state = &pass.observed.state;
+    let path = state.view.namespace.as_str();
+    let is_blamed = failure.other_cause.is_none();
+    let undos = state
+        .undos
+        .iter()
+        .filter(|undo| is_blamed && suspects.iter().any(|change| change.index == undo.index));
+    let undos: Vec<_> = undos.map(|undo| undo.id.to_string()).collect();
+    let mut sentences = vec![format!("{} failed: {}", name(pass, failure), failure.message)];
+    if suspects.len() > 1 {
+        sentences.push(blame::explain_shared_failure(suspects, &undos, path));
+    }
+    if pass.observed.running().any(|change| change.is_urgent) && suspects.iter().all(|change| !change.is_urgent) {
+        sentences.push("An urgent change ran beside it, and goes on alone".to_owned());
+    }
+    if undos.is_empty() {
+        let sources = suspects.iter().rev().map(|change| Source::of(change));
+        let why = failure
+            .other_cause
+            .map_or_else(|| blame::explain_no_undo(sources, path), str::to_owned);
+        sentences.push(format!("Nothing is undone: {why}"));
+    }
+    pass.progress.failure = Some(sentences.join(". "));
+    pass.progress.pending_undos = undos;
+    pass.progress.change_blamed = is_blamed;
+    pass.progress.failed_pods = failure.is_of_pods;
+    pass.progress.failed = suspects.iter().map(|change| saturating_i64(change.index)).collect();
+    pass.own.failed_attempt = pass.own.attempt;
+    pass.own.failed_at = Some(pass.facts.now.to_string());
+}

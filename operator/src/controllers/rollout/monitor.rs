@@ -1,0 +1,490 @@
+//! Monitors the running stage or bake, and decides whether it passes or fails.
+
+use std::time::Duration;
+
+use confman_api::ids::{NamespacePath, Period};
+use confman_api::publish_request::Terms;
+use confman_api::rollout::{AttemptView, RolloutResult, RolloutStep};
+use confman_api::safeguards::{DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK};
+use confman_crds::{DeliveryState, ReaderProgress};
+use jiff::{SignedDuration, Timestamp};
+
+use super::blame::{self, HealthFailure};
+use super::facts::{Actions, Pod, PodState, Step, Workload, elapsed_or_start, parse_time};
+use super::groups::Group;
+use super::health::{self, ChangeScope, HealthSignal};
+use super::members::{Exposure, Member};
+use super::observed::{Canary, Observed};
+use super::pass::{Pass, set_listed};
+use super::restarts::Shortfall;
+use super::selection::{self, UNKNOWN_POD_HINT};
+use super::{checks, failure};
+use crate::runtime::conditions::DeliveryReason;
+
+const FETCH_POLL_INTERVAL: Duration = Duration::from_secs(2);
+const MAX_NAMED_READERS: usize = 3;
+/// A kill switch waits this long for a canary to be replaced, which a disruption budget may forbid during an outage.
+const MAX_ACTIVATION_WAIT: SignedDuration = SignedDuration::from_secs(30);
+
+/// The state of the timer of a stage or bake.
+#[derive(Default)]
+pub(super) struct Soak {
+    pub(super) ends_at: Option<confman_api::ids::Timestamp>,
+    pub(super) is_over: bool,
+}
+
+impl<'a> Pass<'a> {
+    /// `shortfalls` has an entry for each member, and `is_written` tells whether every `ConfigMap` has its view.
+    pub(super) fn monitor(
+        &mut self,
+        attempt: &AttemptView,
+        shortfalls: &[Option<Shortfall>],
+        is_written: bool,
+    ) -> Soak {
+        let observed = self.observed;
+        self.actions.requeue_within(health::SOAK_POLL_INTERVAL);
+        let unfetched = selection::record_fetches(observed, attempt, &self.members, &mut self.own);
+        let mut pod_signal = HealthSignal::Healthy;
+        let mut statuses = Vec::new();
+        let mut workloads = Vec::new();
+        for member in &mut self.members {
+            pod_signal = pod_signal.max(assess_member(
+                observed,
+                member,
+                &self.own,
+                self.facts.now,
+                &mut self.actions,
+            ));
+            if member.exposure() != Exposure::None {
+                statuses.push(member.status.clone());
+                workloads.push(member.workload.clone());
+            }
+        }
+        let (canary_signal, canary_failure) = self.assess_canaries();
+        // A metric cannot tell an activation from the outage that it is meant to end.
+        let is_activation = observed.tests_only_activations();
+        let (check_signal, failed_check) = if is_activation {
+            (HealthSignal::Healthy, None)
+        } else {
+            self.assess_checks()
+        };
+        let workloads: Vec<_> = workloads
+            .iter()
+            .map(|found| found.as_ref().map_err(Clone::clone))
+            .collect();
+        let counts = |failure: &HealthFailure| !is_activation || (failure.is_of_pods && failure.other_cause.is_none());
+        if let Some(failure) = blame::find_failure(&statuses, &workloads, failed_check) {
+            if !counts(&failure) || (is_activation && self.own.began_in_outage) {
+                pod_signal = HealthSignal::Healthy;
+            } else if failure::handle(self, attempt, failure) {
+                return Soak::default();
+            }
+        }
+        if let Some(failure) = canary_failure.filter(counts) {
+            let suspects = failure::find_suspects(self, &failure);
+            failure::record(self, &failure, &suspects);
+            return Soak::default();
+        }
+        let selection_signal = self.update_selection(attempt, shortfalls);
+        let arrival_signal = self.assess_arrival(attempt, &unfetched, shortfalls);
+        let write_signal = if is_written {
+            HealthSignal::Healthy
+        } else {
+            HealthSignal::Unconfirmed
+        };
+        let signals = [
+            canary_signal,
+            check_signal,
+            selection_signal,
+            arrival_signal,
+            write_signal,
+        ];
+        self.advance(attempt, signals.into_iter().fold(pod_signal, Ord::max))
+    }
+
+    fn members_of<'s>(&'s self, group: &'s Group) -> impl Iterator<Item = &'s Member<'a>> + Clone {
+        // A stage without workloads is about those of the others.
+        self.members
+            .iter()
+            .filter(|member| group.workloads.is_empty() || group.workloads.contains(&member.name))
+    }
+
+    /// Whether `group` could show a failure. It cannot before the application is installed, or if the changes alter
+    /// nothing that it reads. At zero replicas its checks still can, since another controller may run its pods.
+    fn can_fail(&self, group: &Group) -> bool {
+        let is_tested = |member: &Member<'_>| {
+            let has_checks = !group.health.checks.is_empty() && self.facts.workloads.contains_key(&member.name);
+            member.exposure() != Exposure::None && (member.replicas() > 0 || has_checks)
+        };
+        group.selects_others() || self.members.is_empty() || self.members_of(group).any(is_tested)
+    }
+
+    /// A selected descendant must pass its own stages. A failure of its pods counts against the change; one of its checks
+    /// does only if a stage accepts them.
+    fn assess_canaries(&mut self) -> (HealthSignal, Option<HealthFailure>) {
+        let (mut signal, mut failures) = (HealthSignal::Healthy, Vec::new());
+        let stages = self.observed.plan.reader_stages(usize::MAX).collect::<Vec<_>>();
+        for canary in &self.observed.canaries {
+            let report = match canary {
+                Canary::Reported(report) => report,
+                Canary::Unmonitored(path) => {
+                    let mut selecting = stages.iter().filter(|stage| stage.namespaces.contains(path));
+                    if selecting.any(|stage| stage.health.checks.is_empty() && stage.health.workloads.is_empty()) {
+                        let why =
+                            format!("nothing monitors {path}. Give it a rollout or a watch, or this stage a check");
+                        (signal, self.progress.blocked) = (HealthSignal::Unhealthy, Some(why));
+                    }
+                    continue;
+                }
+            };
+            let message = format!("{}: {}", report.path, report.message);
+            if report.reason == DeliveryReason::RolloutFailed {
+                let selects = |it: &NamespacePath| report.path == *it || report.path.is_below(it);
+                let accepts = stages
+                    .iter()
+                    .any(|it| it.accepts_checks && it.namespaces.iter().any(selects));
+                let counts = report.failed_pods || (accepts && report.is_blamed);
+                failures.push(HealthFailure {
+                    message,
+                    other_cause: (!counts).then_some("no pod has failed, and the stage has no acceptChecks"),
+                    is_of_pods: report.failed_pods,
+                });
+            } else if report.reason == DeliveryReason::RolloutBlocked {
+                (signal, self.progress.blocked) = (HealthSignal::Unhealthy, Some(message));
+            } else if report.reason.is_in_progress() && report.reason != DeliveryReason::Baking {
+                (signal, self.own.message) = (HealthSignal::Unhealthy, Some(format!("waiting for {message}")));
+            }
+        }
+        (signal, failures.into_iter().min_by_key(|it| it.other_cause.is_some()))
+    }
+
+    fn assess_checks(&mut self) -> (HealthSignal, Option<String>) {
+        let observed = self.observed;
+        // A stage's checks begin once one of its pods has the changes, and go on while that pod is replaced.
+        let has_begun = |group: &&Group| {
+            let has_pod = |member: &Member<'_>| {
+                let mut running = member
+                    .pods()
+                    .iter()
+                    .filter(|pod| pod.state == PodState::Ready || member.values.is_none());
+                running.any(|pod| member.has_change(pod, observed, &self.own))
+            };
+            let mut members = self.members_of(group);
+            group.selects_others() || members.clone().all(|member| member.replicas() == 0) || members.any(has_pod)
+        };
+        let is_installed = self.members.is_empty() || !self.facts.workloads.is_empty();
+        let groups = observed
+            .reached_groups()
+            .filter(|group| is_installed && self.can_fail(group))
+            .filter(has_begun);
+        let is_narrowed = |member: &Member<'_>| member.exposure() == Exposure::Selected && member.replicas() > 0;
+        let rules = selection::resolve_checks(observed, groups.clone(), &self.members, is_narrowed);
+        if rules.is_empty() {
+            return (HealthSignal::Healthy, None);
+        }
+        let baselines = selection::resolve_checks(observed, groups, &self.members, |member| {
+            is_narrowed(member) && member.values.is_none()
+        });
+        for status in &mut self.progress.checks {
+            // The breaches of a lost pod still count once `$pods` names its successor.
+            if let Some(rule) = rules.get(&status.name) {
+                status.query.clone_from(&rule.query);
+            }
+        }
+        let started = parse_time(self.progress.started_at.as_ref()).unwrap_or(self.facts.now);
+        let statuses = &mut self.progress.checks;
+        let outcome = checks::assess_checks(
+            statuses,
+            (&rules, &baselines),
+            started,
+            observed.deadline(),
+            self.facts,
+            &mut self.actions,
+        );
+        self.progress.blocked = self.progress.blocked.take().or(outcome.blocked);
+        (outcome.signal, outcome.failure)
+    }
+
+    /// Asks the nodes for other pods if the selection is incomplete or outdated, and to let first reads wait for it.
+    fn update_selection(&mut self, attempt: &AttemptView, shortfalls: &[Option<Shortfall>]) -> HealthSignal {
+        let is_unreadable = |member: &Member<'_>| member.workload.is_err() && member.live != Exposure::None;
+        if attempt.is_for_everyone || self.members.iter().any(is_unreadable) {
+            return HealthSignal::Healthy;
+        }
+        let pods = selection::select(self.observed, &self.members, self.facts.now);
+        let is_current = pods
+            .iter()
+            .map(|pod| &pod.uid)
+            .eq(attempt.pods.iter().map(|pod| &pod.uid))
+            && !self
+                .members
+                .iter()
+                .flat_map(Member::pods)
+                .any(|pod| selection::has_new_address(attempt, pod));
+        let mut lacking = self
+            .members
+            .iter()
+            .zip(shortfalls)
+            .filter(|(_, shortfall)| shortfall.is_some());
+        let is_waiting = lacking.any(|(member, _)| !member.reads_config_map());
+        // The place opens before a pod is evicted, and closes only after its replacement has been selected.
+        if is_waiting != attempt.awaits_pods && (is_waiting || is_current) {
+            self.actions
+                .steps
+                .insert(0, Step::Move(RolloutStep::AwaitPods { is_waiting }));
+        }
+        if is_current {
+            return HealthSignal::Healthy;
+        }
+        self.own.fetching_since = None;
+        self.propose(RolloutStep::Select { pods });
+        HealthSignal::Unhealthy
+    }
+
+    /// The soak begins only once the stage's readers have the changes.
+    fn assess_arrival(
+        &mut self,
+        attempt: &AttemptView,
+        unfetched: &[String],
+        shortfalls: &[Option<Shortfall>],
+    ) -> HealthSignal {
+        let mut lacking = self.members.iter().zip(shortfalls);
+        let lacking = lacking.find_map(|(member, shortfall)| Some((&member.name, shortfall.as_ref()?)));
+        if unfetched.is_empty() && lacking.is_none() {
+            self.own.fetching_since = None;
+            return HealthSignal::Healthy;
+        }
+        self.actions.requeue_within(FETCH_POLL_INTERVAL);
+        let waited = elapsed_or_start(&mut self.own.fetching_since, self.facts.now);
+        let is_overdue = waited > health::grace_period(self.observed.deadline());
+        let (message, blocked) = match lacking {
+            Some(_) if self.observed.tests_only_activations() && waited > MAX_ACTIVATION_WAIT => {
+                return HealthSignal::Healthy;
+            }
+            Some((name, Shortfall::Blocked(why))) => {
+                let message = format!("{name}: {why}");
+                (
+                    message.clone(),
+                    Some(format!("{message}. {UNKNOWN_POD_HINT}. Delete a pod to try again")),
+                )
+            }
+            Some((name, Shortfall::Waiting(why))) => {
+                let message = format!("waiting for a new pod of {name}: {why}");
+                (message.clone(), is_overdue.then_some(message))
+            }
+            None => {
+                let mut names: Vec<_> = unfetched.iter().take(MAX_NAMED_READERS).cloned().collect();
+                let more = unfetched.len() - names.len();
+                names.extend((more > 0).then(|| format!("{more} more")));
+                let message = format!("waiting for {} to fetch the change", names.join(", "));
+                (
+                    message.clone(),
+                    is_overdue.then(|| format!("{message}. {UNKNOWN_POD_HINT}")),
+                )
+            }
+        };
+        self.own.message = Some(message);
+        self.progress.blocked = self.progress.blocked.take().or(blocked);
+        // A pod that starts during the bake is no reason to begin it anew.
+        if attempt.is_for_everyone {
+            HealthSignal::Unconfirmed
+        } else {
+            HealthSignal::Unhealthy
+        }
+    }
+
+    /// The soak or bake. It is zero if nothing could show a failure.
+    fn period(&self, attempt: &AttemptView) -> Period {
+        let observed = self.observed;
+        let mut groups = observed.reached_groups().filter(|group| self.can_fail(group));
+        if attempt.stage.is_none() {
+            return groups.next().map_or(Period::ZERO, |_| observed.plan.bake);
+        }
+        let soaks = groups
+            .filter(|group| Some(group.position) == observed.position())
+            .map(|group| {
+                let workloads = self.members_of(group).flat_map(|member| &member.workload);
+                let probes = workloads.map(|workload| Period::from_secs(workload.min_default_soak_seconds));
+                group.soak.unwrap_or_else(|| probes.fold(DEFAULT_SOAK, Period::max))
+            });
+        let soak = soaks.max().unwrap_or(Period::ZERO);
+        if attempt.is_urgent {
+            soak.min(Terms::URGENT_SOAK)
+        } else {
+            soak
+        }
+    }
+
+    fn advance(&mut self, attempt: &AttemptView, signal: HealthSignal) -> Soak {
+        let observed = self.observed;
+        let period = self.period(attempt);
+        // A watch runs across attempts, and a change's bake counts from its own publish.
+        let published_at = observed
+            .running()
+            .next_back()
+            .and_then(|newest| observed.published_at(newest));
+        let since = parse_time(self.progress.healthy_since.as_ref());
+        self.progress.healthy_since = since
+            .and(since.max(published_at.filter(|_| observed.is_watch())))
+            .map(|at| at.to_string());
+        let is_over = signal.advance_timer(
+            period,
+            &mut self.progress.healthy_since,
+            self.facts.now,
+            &mut self.actions,
+        );
+        let since = parse_time(self.progress.healthy_since.as_ref());
+        let ends_at =
+            since.map(|since| period.end_from(confman_api::ids::Timestamp::from_millis(since.as_second() * 1000)));
+        let position = observed.position().unwrap_or(0);
+        let mut next = self
+            .members
+            .iter()
+            .filter(|member| member.group.position == position + 1);
+        let is_manual = observed
+            .plan
+            .reader_stage(position)
+            .is_some_and(|stage| stage.is_manual);
+        if !is_over {
+            self.own.message = self
+                .own
+                .message
+                .take()
+                .or(ends_at.map(|end| format!("healthy so far; it ends at {end}")));
+        } else if let Some(why) = next.find_map(|member| member.workload.as_ref().err()) {
+            self.progress.blocked = Some(why.clone());
+        } else if is_manual && !attempt.is_urgent {
+            let path = &observed.state.view.namespace;
+            self.own.message = Some(format!(
+                "waiting for a publisher: kubectl confman rollout promote {path}"
+            ));
+        } else if attempt.stage.is_some() {
+            self.propose(RolloutStep::Advance);
+        } else {
+            self.finish();
+        }
+        Soak { ends_at, is_over }
+    }
+
+    fn finish(&mut self) {
+        let is_unaffected = |member: &Member<'_>| member.values.is_some() && member.exposure() == Exposure::None;
+        let is_unprojected = !self.members.is_empty() && self.members.iter().all(is_unaffected);
+        let ran_no_pod =
+            |group: &Group| !group.workloads.is_empty() && self.members_of(group).all(|member| member.replicas() == 0);
+        self.own.untested = !is_unprojected && self.observed.groups.iter().any(ran_no_pod);
+        let mut results = Vec::new();
+        for change in self.own.changes.iter().filter(|change| change.running) {
+            let index = change.revision;
+            set_listed(
+                &mut self.own.unprojected,
+                index,
+                is_unprojected && !self.observed.is_urgent(),
+            );
+            if self.own.secret.contains(&index) {
+                results.push((index.unsigned_abs(), RolloutResult::Skipped));
+            } else if self.progress.replaced.contains(&index) {
+                results.push((index.unsigned_abs(), RolloutResult::Replaced));
+            } else if self.own.untested {
+                results.push((index.unsigned_abs(), RolloutResult::Untested));
+            }
+        }
+        self.propose(RolloutStep::Finish { results });
+    }
+}
+
+/// Updates the status of `member` from its pods that have the changes, and returns the signal for the timer.
+pub(super) fn assess_member(
+    observed: &Observed<'_>,
+    member: &mut Member<'_>,
+    own: &ReaderProgress,
+    now: Timestamp,
+    actions: &mut Actions,
+) -> HealthSignal {
+    let exposure = member.exposure();
+    let is_reached = Some(member.group.position) <= observed.position();
+    let mut status = member.status.clone();
+    let restart = member.status.restart.clone().unwrap_or_default();
+    // An old pod has run the change if a container started after it, unless the pod is from an abandoned restart.
+    let has_reloaded = |pod: &Pod| {
+        let has_restarted = pod
+            .last_exit
+            .as_ref()
+            .zip(parse_time(restart.since.as_ref()))
+            .is_some_and(|(exit, since)| exit.started_at > since);
+        exposure == Exposure::All && has_restarted && pod.restart_annotation == restart.good_annotation
+    };
+    let is_written = member
+        .values
+        .as_ref()
+        .is_none_or(|values| values.available_since.is_some());
+    let scope = ChangeScope {
+        restart_annotation: restart
+            .annotation
+            .as_deref()
+            .filter(|_| exposure != Exposure::Selected && is_written),
+        has_reloaded: &has_reloaded,
+        deadline: member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE),
+        now,
+    };
+    let has_change = |pod: &Pod| member.has_change(pod, observed, own);
+    let updated = member
+        .pods()
+        .iter()
+        .filter(|pod| has_change(pod) && pod.state != PodState::Terminating)
+        .count();
+    let updated = i32::try_from(updated).unwrap_or(i32::MAX);
+    if updated > status.updated && exposure == Exposure::Selected {
+        // A pod that has joined is compared with its own timestamps, not with those of the others.
+        status.ready_pods = None;
+    }
+    let is_rolling = scope.restart_annotation.is_some();
+    let counts = |pod: &Pod| (is_rolling || has_change(pod)) && !pod.is_in(&own.excluded);
+    let judged = match &member.workload {
+        Ok(workload) => Ok(with_pods(
+            workload,
+            counts,
+            is_rolling || (exposure == Exposure::All && is_written),
+        )),
+        Err(why) if is_reached || observed.attempt().is_none() => Err(why),
+        Err(_) => Ok(health::NOT_INSTALLED_WORKLOAD.clone()),
+    };
+    let signal = health::assess_workload(&mut status, judged.as_ref().map_err(|why| *why), &scope, actions);
+    status.desired = member.workload.as_ref().map_or(0, |workload| workload.desired);
+    if !is_rolling {
+        status.updated = updated.min(status.desired);
+    }
+    if status.state == DeliveryState::Soaking && updated == 0 && (status.desired > 0 || !is_reached) {
+        status.state = DeliveryState::RollingOut;
+        status.message = None;
+    } else if status.state == DeliveryState::Soaking && exposure == Exposure::Selected && member.reads_config_map() {
+        status
+            .message
+            .get_or_insert_with(|| format!("{updated} pods have started with the change"));
+    }
+    health::record_denial(&mut status, member.status.denial.clone());
+    member.status = status;
+    // A workload that is returning from an earlier change does not hold up the others.
+    if exposure == Exposure::None && member.workload.is_ok() {
+        HealthSignal::Healthy
+    } else {
+        signal
+    }
+}
+
+/// Returns `workload` as if it had only the pods that satisfy `counts`. If it `is_whole`, missing pods still count.
+fn with_pods(workload: &Workload, counts: impl Fn(&Pod) -> bool, is_whole: bool) -> Workload {
+    let (counted, others): (Vec<_>, Vec<_>) = workload.active_pods().partition(|pod| counts(pod));
+    let desired = if is_whole {
+        workload.replicas().saturating_sub(others.len())
+    } else {
+        counted.len()
+    };
+    let desired = i32::try_from(desired).unwrap_or(i32::MAX);
+    Workload {
+        desired,
+        available: workload.available.max(desired),
+        evicted: workload.evicted.iter().filter(|pod| counts(pod)).cloned().collect(),
+        pods: Some(workload.pods().iter().filter(|pod| counts(pod)).cloned().collect()),
+        ..workload.clone()
+    }
+}
