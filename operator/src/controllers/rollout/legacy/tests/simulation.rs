@@ -14,12 +14,13 @@ use serde_json::json;
 use super::workloads::{BAD, ERRORS, FakeWorkload, HANGS, Values, at};
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
+use crate::controllers::rollout::blame;
 use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Workload};
 use crate::controllers::rollout::legacy::contents::required_snapshots;
 use crate::controllers::rollout::legacy::failed::LeftOut;
 use crate::controllers::rollout::legacy::observed::Observed;
 use crate::controllers::rollout::legacy::plan::{plan, record_restart, record_undo};
-use crate::controllers::rollout::{blame, failed, outcomes, watch};
+use crate::controllers::rollout::legacy::{failed, outcomes, watch};
 use crate::reason::Reason;
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::prometheus::Query;
@@ -283,8 +284,8 @@ impl World {
         };
         let mut facts = Facts {
             workloads: all.iter().map(|(name, it)| (name.clone(), Ok(unlisted(it)))).collect(),
-            samples: BTreeMap::new(),
             now: at(self.now),
+            ..Facts::default()
         };
         loop {
             let (status, actions) = plan(&facts);
@@ -341,7 +342,7 @@ impl World {
             }
             writes += 1;
             match step {
-                Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) => {}
+                Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) | Step::Evict { .. } => {}
                 Step::Write(
                     ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map),
                 ) => {

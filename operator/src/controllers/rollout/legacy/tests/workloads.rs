@@ -124,6 +124,7 @@ impl FakeWorkload {
             message: why.to_owned(),
             is_ready: pod.is_ready,
             created_at: at(pod.created),
+            started_at: pod.started.map(at),
             changed_at: at(pod.changed),
             last_exit: (pod.exits > 0).then(|| ContainerExit {
                 started_at: at(pod.exited_run),

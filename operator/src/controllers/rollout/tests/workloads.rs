@@ -1,0 +1,311 @@
+//! Simulates Kubernetes' workload controllers, the kubelet and the applications, in steps of one second.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv4Addr};
+
+use confman_crds::{WorkloadKind, WorkloadRef};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+
+use super::nodes::{Nodes, Values};
+use crate::controllers::rollout::facts::{ContainerExit, Pod, PodState, Workload};
+
+/// A value or image that makes containers exit at once. So does a value that is the name of their workload.
+pub(super) const BAD: &str = "bad";
+/// A value that makes containers exit after 7 s, within a soak.
+pub(super) const SLOW: &str = "slow";
+/// A value that makes containers exit after 40 s, during the bake.
+pub(super) const LATE: &str = "late";
+/// A value with which containers are never ready.
+pub(super) const HANGS: &str = "hangs";
+/// A value with which containers lose readiness every few seconds.
+pub(super) const FLAPS: &str = "flaps";
+/// A value with which containers run but raise the error rate.
+pub(super) const ERRORS: &str = "errors";
+const FIRST_READ_WAIT_SECONDS: i64 = 8;
+
+pub(super) fn at(second: i64) -> Timestamp {
+    Timestamp::from_second(second).expect("in range")
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Reads {
+    Polling,
+    /// Over HTTP, once for each container.
+    AtStart,
+    EnvFrom(&'static str),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fault {
+    Quota,
+    NoNode,
+    /// A disruption budget or a policy denies evictions and restarts.
+    Denied,
+    /// A first read does not wait for the operator's choice.
+    Impatient,
+    /// The pods cannot reach the nodes.
+    CutOff,
+    /// Containers exit after this many seconds, whatever their values.
+    Outage(i64),
+}
+
+#[derive(Default)]
+pub(super) struct FakePod {
+    /// What Kubernetes reports.
+    pub(super) seen: Pod,
+    /// What the container has read; `None` until it has.
+    pub(super) values: Option<Values>,
+    pub(super) exits: usize,
+    address: u32,
+    pub(super) image: String,
+    was_ready: bool,
+    harmed_seconds: i64,
+}
+
+impl FakePod {
+    pub(super) fn has(&self, value: &str) -> bool {
+        self.values
+            .as_ref()
+            .is_some_and(|values| values.values().any(|found| found == value))
+    }
+
+    /// Ends the container. The next one starts a second later.
+    pub(super) fn exit(&mut self, now: i64) {
+        let message = "it exited".to_owned();
+        self.seen.last_exit = self
+            .seen
+            .started_at
+            .map(|started_at| ContainerExit { started_at, message });
+        self.exits += 1;
+        self.harmed_seconds = 0;
+        self.values = None;
+        self.seen.changed_at = at(now);
+        self.set_ready(false, now);
+    }
+
+    fn start(&mut self, now: i64) {
+        self.seen.started_at = Some(at(now));
+        self.seen.changed_at = at(now);
+        self.seen.addresses = vec![IpAddr::V4(Ipv4Addr::from(self.address))];
+    }
+
+    fn uptime(&self, now: i64) -> i64 {
+        self.seen.started_at.map_or(0, |started| now - started.as_second())
+    }
+
+    fn set_ready(&mut self, is_ready: bool, now: i64) {
+        if is_ready != self.seen.is_ready {
+            self.seen.is_ready = is_ready;
+            self.seen.changed_at = at(now);
+        }
+        self.was_ready |= is_ready;
+        let (state, message) = if self.exits >= 2 && self.uptime(now) <= 60 {
+            (PodState::Crashing, "crash-looping")
+        } else if is_ready {
+            (PodState::Ready, "")
+        } else if self.was_ready {
+            (PodState::LostReadiness, "it has lost readiness")
+        } else {
+            (PodState::Starting, "not ready")
+        };
+        self.seen.state = state;
+        message.clone_into(&mut self.seen.message);
+    }
+}
+
+pub(super) struct FakeWorkload {
+    pub(super) name: WorkloadRef,
+    pub(super) reads: Reads,
+    /// The fields other than counts and pods. The template's digest is its image.
+    pub(super) spec: Workload,
+    pub(super) pods: Vec<FakePod>,
+    terminating: Vec<Pod>,
+    pub(super) fault: Option<Fault>,
+    pub(super) restarts: usize,
+    pub(super) evictions: usize,
+    /// The UID and values of everything that has run.
+    pub(super) runs: Vec<(String, Values)>,
+    /// The seconds in which the error rate was high.
+    pub(super) errors: BTreeSet<i64>,
+    last_uid: u32,
+}
+
+impl FakeWorkload {
+    /// The initial of `name` keeps its UIDs and addresses apart from those of other workloads.
+    pub(super) fn new(kind: WorkloadKind, name: &str, reads: Reads, desired: i32) -> Self {
+        let mut spec = Workload {
+            opted_in_to: Some("shop".to_owned()),
+            desired,
+            ..Workload::default()
+        };
+        if let Reads::EnvFrom(map) = reads {
+            spec.config_maps.insert(map.to_owned());
+        }
+        Self {
+            name: WorkloadRef {
+                kind,
+                name: name.to_owned(),
+            },
+            reads,
+            spec,
+            pods: Vec::new(),
+            terminating: Vec::new(),
+            fault: None,
+            restarts: 0,
+            evictions: 0,
+            runs: Vec::new(),
+            errors: BTreeSet::new(),
+            last_uid: u32::from(name.as_bytes()[0] - b'a') * 1000,
+        }
+    }
+
+    /// How many pods have ever run `value`.
+    pub(super) fn reached(&self, value: &str) -> usize {
+        let runs = self
+            .runs
+            .iter()
+            .filter(|(_, values)| values.values().any(|found| found == value));
+        runs.map(|(uid, _)| uid).collect::<BTreeSet<_>>().len()
+    }
+
+    pub(super) fn deploy(&mut self, image: &str) {
+        image.clone_into(&mut self.spec.template_digest);
+        self.spec.is_generation_observed = false;
+    }
+
+    pub(super) fn delete(&mut self, position: usize, now: i64) {
+        let seen = self.pods.remove(position).seen;
+        self.terminating.push(Pod {
+            state: PodState::Terminating,
+            changed_at: at(now),
+            ..seen
+        });
+    }
+
+    fn is_updated(&self, pod: &FakePod) -> bool {
+        pod.seen.restart_annotation == self.spec.restart_annotation && pod.image == self.spec.template_digest
+    }
+
+    fn count(&self, is_counted: impl Fn(&FakePod) -> bool) -> i32 {
+        self.pods.iter().map(|pod| i32::from(is_counted(pod))).sum()
+    }
+
+    pub(super) fn observed(&self) -> Workload {
+        let updated = self.count(|pod| self.is_updated(pod));
+        let is_over_quota = self.fault == Some(Fault::Quota) && updated < self.spec.desired;
+        Workload {
+            total: self.count(|_| true),
+            updated,
+            available: self.count(|pod| pod.seen.is_ready),
+            create_error: is_over_quota.then(|| "exceeded quota".to_owned()),
+            pods: Some(
+                self.pods
+                    .iter()
+                    .map(|pod| &pod.seen)
+                    .chain(&self.terminating)
+                    .cloned()
+                    .collect(),
+            ),
+            ..self.spec.clone()
+        }
+    }
+
+    pub(super) fn tick(&mut self, nodes: &mut Nodes, maps: &BTreeMap<String, ConfigMap>, now: i64) {
+        let mut pods = std::mem::take(&mut self.pods);
+        for pod in &mut pods {
+            if pod.seen.started_at.is_none() && self.fault == Some(Fault::NoNode) {
+                continue;
+            }
+            if pod.seen.started_at == pod.seen.last_exit.as_ref().map(|exit| exit.started_at) {
+                pod.start(now);
+            }
+            let may_wait = pod.uptime(now) < FIRST_READ_WAIT_SECONDS && self.fault != Some(Fault::Impatient);
+            let read = match self.reads {
+                _ if self.fault == Some(Fault::CutOff) || (pod.values.is_some() && self.reads != Reads::Polling) => {
+                    None
+                }
+                Reads::Polling | Reads::AtStart => nodes.read(pod.seen.addresses[0], may_wait),
+                Reads::EnvFrom(name) => maps.get(name).and_then(|map| map.data.clone()),
+            };
+            if let Some(values) = read.filter(|values| pod.values.as_ref() != Some(values)) {
+                self.runs.push((pod.seen.uid.clone(), values.clone()));
+                pod.values = Some(values);
+            }
+            self.errors.extend(pod.has(ERRORS).then_some(now));
+            self.run(pod, now);
+        }
+        self.pods = pods;
+        self.terminating.retain(|pod| now - pod.changed_at.as_second() < 2);
+        self.spec.is_generation_observed = true;
+        self.remove_pods(now);
+        self.create_pods(now);
+    }
+
+    fn run(&self, pod: &mut FakePod, now: i64) {
+        let is_fatal = pod.image == BAD || pod.has(BAD) || pod.has(&self.name.name);
+        let lifetime = if let Some(Fault::Outage(seconds)) = self.fault {
+            Some(seconds)
+        } else {
+            let lifetimes = [(is_fatal, 2), (pod.has(SLOW), 7), (pod.has(LATE), 40)];
+            lifetimes
+                .into_iter()
+                .find_map(|(applies, seconds)| applies.then_some(seconds))
+        };
+        pod.harmed_seconds = lifetime.map_or(0, |_| pod.harmed_seconds + 1);
+        if lifetime.is_some_and(|seconds| pod.harmed_seconds >= seconds) {
+            return pod.exit(now);
+        }
+        let is_unwell = is_fatal || pod.has(HANGS) || (pod.has(FLAPS) && pod.uptime(now) % 8 >= 6);
+        pod.set_ready(pod.values.is_some() && pod.uptime(now) > 0 && !is_unwell, now);
+    }
+
+    /// A `StatefulSet` rolls one pod once all are ready. A `Deployment` lets a quarter be unavailable.
+    fn remove_pods(&mut self, now: i64) {
+        let desired = self.spec.desired;
+        while self.count(|pod| self.is_updated(pod)) > desired {
+            self.delete(self.pods.len() - 1, now);
+        }
+        let spare = if self.name.kind == WorkloadKind::StatefulSet {
+            i32::from(self.count(|pod| pod.seen.is_ready) >= desired)
+        } else {
+            self.count(|pod| pod.seen.is_ready || !self.is_updated(pod)) - (desired - desired / 4)
+        };
+        for _ in 0..spare {
+            let old = (0..self.pods.len()).filter(|position| !self.is_updated(&self.pods[*position]));
+            if let Some(position) = old.min_by_key(|position| self.pods[*position].seen.is_ready) {
+                self.delete(position, now);
+            }
+        }
+    }
+
+    fn create_pods(&mut self, now: i64) {
+        let desired = self.spec.desired;
+        let is_ordered = self.name.kind == WorkloadKind::StatefulSet;
+        if self.fault == Some(Fault::Quota)
+            || self.spec.update_blocker.is_some()
+            || (is_ordered && !self.terminating.is_empty())
+        {
+            return;
+        }
+        let surge = if is_ordered { 0 } else { (desired + 3) / 4 };
+        while self.count(|pod| self.is_updated(pod)) < desired && self.count(|_| true) < desired + surge {
+            self.last_uid += 1;
+            let seen = Pod {
+                name: format!("{}-{}", self.name.name, self.last_uid),
+                uid: self.last_uid.to_string(),
+                restart_annotation: self.spec.restart_annotation.clone(),
+                message: "not scheduled".to_owned(),
+                created_at: at(now),
+                changed_at: at(now),
+                ..Pod::default()
+            };
+            self.pods.push(FakePod {
+                seen,
+                address: self.last_uid,
+                image: self.spec.template_digest.clone(),
+                ..FakePod::default()
+            });
+        }
+    }
+}
