@@ -149,6 +149,7 @@ pub struct FailedChange {
 /// The progress of one stage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct StageStatus {
     /// Name of the stage.
     pub name: String,
@@ -195,6 +196,9 @@ pub struct StageStatus {
     /// Whether the stage passed although none of its pods ran the change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub untested: bool,
+    /// Whether the `ConfigMap` keeps its files until the earlier stages are healthy with a new setting, such as a format.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub deferred: bool,
     /// Results of the stage's checks, while a change is being monitored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<CheckStatus>,
@@ -273,6 +277,9 @@ pub struct RestartStatus {
     /// Time since which a starting container can get the newest of these values.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<String>,
+    /// Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub confirmed_at: Option<String>,
     /// The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub annotation: Option<String>,

@@ -210,7 +210,7 @@ spec:
                       type: string
                     rollout:
                       description: |-
-                        Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
+                        Restarts workloads in stages when the values change; see `docs/reference/rollouts.md`. Default: nothing is
                         restarted.
                       nullable: true
                       properties:
@@ -460,6 +460,11 @@ spec:
                             type: string
                           maxItems: 16
                           type: array
+                        perWorkload:
+                          description: |-
+                            Whether `pods` counts for each workload, so that each has its own canary. Default: false, which counts them
+                            together.
+                          type: boolean
                         pods:
                           description: |-
                             How many pods of `workloads` get the change: a number, or a percentage such as `25%`, which is rounded up.
@@ -484,6 +489,11 @@ spec:
                             type: string
                           maxItems: 16
                           type: array
+                        restart:
+                          description: |-
+                            Whether `workloads` read only at start-up, over HTTP or from a projected `ConfigMap`. The stage then evicts its
+                            number of pods, and the others get a rolling restart at the end. Default: false.
+                          type: boolean
                         soak:
                           description: |-
                             How long the stage must stay healthy once its readers have fetched the change. Default: the time that its slowest
@@ -493,7 +503,7 @@ spec:
                           pattern: ^([0-9]+[dhms])+$
                           type: string
                         workloads:
-                          description: 'The workloads whose pods must stay healthy: at most 16. Nothing is restarted.'
+                          description: 'The workloads whose pods must stay healthy: at most 16.'
                           items:
                             description: A workload in the same Kubernetes namespace.
                             properties:
@@ -1136,7 +1146,7 @@ spec:
                       type: string
                     rollout:
                       description: |-
-                        Restarts workloads in stages when the values change; see `docs/guides/rollouts.md`. Default: nothing is
+                        Restarts workloads in stages when the values change; see `docs/reference/rollouts.md`. Default: nothing is
                         restarted.
                       nullable: true
                       properties:
@@ -1478,6 +1488,11 @@ spec:
                             type: string
                           maxItems: 16
                           type: array
+                        perWorkload:
+                          description: |-
+                            Whether `pods` counts for each workload, so that each has its own canary. Default: false, which counts them
+                            together.
+                          type: boolean
                         pods:
                           description: |-
                             How many pods of `workloads` get the change: a number, or a percentage such as `25%`, which is rounded up.
@@ -1502,6 +1517,11 @@ spec:
                             type: string
                           maxItems: 16
                           type: array
+                        restart:
+                          description: |-
+                            Whether `workloads` read only at start-up, over HTTP or from a projected `ConfigMap`. The stage then evicts its
+                            number of pods, and the others get a rolling restart at the end. Default: false.
+                          type: boolean
                         soak:
                           description: |-
                             How long the stage must stay healthy once its readers have fetched the change. Default: the time that its slowest
@@ -1511,7 +1531,7 @@ spec:
                           pattern: ^([0-9]+[dhms])+$
                           type: string
                         workloads:
-                          description: 'The workloads whose pods must stay healthy: at most 16. Nothing is restarted.'
+                          description: 'The workloads whose pods must stay healthy: at most 16.'
                           items:
                             description: A workload in the same Kubernetes namespace.
                             properties:
@@ -1782,6 +1802,9 @@ spec:
                           configMapName:
                             description: Name of the stage's `ConfigMap`.
                             type: string
+                          deferred:
+                            description: Whether the `ConfigMap` keeps its files until the earlier stages are healthy with a new setting, such as a format.
+                            type: boolean
                           deliveredRevision:
                             description: Log index of the last content that passed this stage.
                             format: int64
@@ -1891,6 +1914,62 @@ spec:
                                   - changedAt
                                   - createdAt
                                   type: object
+                                restart:
+                                  description: Which values its pods have started with, if it reads only at start-up.
+                                  nullable: true
+                                  properties:
+                                    annotation:
+                                      description: The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+                                      nullable: true
+                                      type: string
+                                    canaryValues:
+                                      description: Identifies the values that a stage tries on some of the pods.
+                                      nullable: true
+                                      type: string
+                                    configMaps:
+                                      description: The `ConfigMap`s that hold the values; none if they come over HTTP.
+                                      items:
+                                        type: string
+                                      type: array
+                                    confirmedAt:
+                                      description: Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+                                      nullable: true
+                                      type: string
+                                    evicting:
+                                      description: Beginnings of the UIDs of the pods to evict.
+                                      items:
+                                        type: string
+                                      type: array
+                                    exposed:
+                                      description: Beginnings of the UIDs of the pods that have started with `canaryValues`.
+                                      items:
+                                        type: string
+                                      type: array
+                                    goodAnnotation:
+                                      description: The value of that annotation when the pods last had only good values.
+                                      nullable: true
+                                      type: string
+                                    returning:
+                                      description: Whether pods are being replaced to take a change from them.
+                                      type: boolean
+                                    since:
+                                      description: Time since which a starting container can get the newest of these values.
+                                      nullable: true
+                                      type: string
+                                    tries:
+                                      description: How many times in a row pods were replaced without one of them getting `canaryValues`.
+                                      format: int32
+                                      type: integer
+                                    values:
+                                      description: Identifies the values that all pods have, or are being restarted for.
+                                      type: string
+                                  required:
+                                  - values
+                                  type: object
+                                stage:
+                                  description: Name of the first stage that lists the workload, or `watch`.
+                                  nullable: true
+                                  type: string
                                 state:
                                   description: 'State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                                   enum:
@@ -2190,6 +2269,9 @@ spec:
                         description: Log index at which the running attempt began; 0 if none is running.
                         format: int64
                         type: integer
+                      beganInOutage:
+                        description: Whether pods were already failing when the running urgent change began.
+                        type: boolean
                       changes:
                         description: The changes that have not finished their bake, oldest first.
                         items:
@@ -2222,6 +2304,9 @@ spec:
                           - source
                           type: object
                         type: array
+                      coversAll:
+                        description: Whether this progress covers the projections and the watch too, so that `status.rollouts` only mirrors it.
+                        type: boolean
                       excluded:
                         description: Beginnings of the UIDs of the pods that were failing before they got the changes. They do not count.
                         items:
@@ -2244,14 +2329,43 @@ spec:
                         description: Time since which the stage has waited for readers to fetch.
                         nullable: true
                         type: string
+                      latest:
+                        description: Log indexes of the changes that ran last.
+                        items:
+                          format: int64
+                          type: integer
+                        type: array
                       message:
                         description: What the running stage or bake waits for, and until when.
                         nullable: true
                         type: string
+                      missing:
+                        description: The workloads that do not exist, such as `Deployment shop`.
+                        items:
+                          type: string
+                        type: array
+                      missingBlocks:
+                        description: Whether the missing workloads block ordinary changes, because the namespace has readers.
+                        type: boolean
+                      outage:
+                        description: Why changes that were not to blame for a failure were queued again. They start once the workloads are healthy.
+                        nullable: true
+                        type: string
+                      partlySecret:
+                        description: Like `secret`, for changes that have other keys too.
+                        items:
+                          format: int64
+                          type: integer
+                        type: array
                       refusal:
                         description: Why the nodes do not start the queued changes.
                         nullable: true
                         type: string
+                      requeuedAt:
+                        description: Log index of the newest change at the time when the running ones were last queued again.
+                        format: int64
+                        nullable: true
+                        type: integer
                       retryAnnotation:
                         description: The last value of the annotation `confman.io/retry-rollout` that was acted on.
                         nullable: true
@@ -2260,10 +2374,27 @@ spec:
                         description: Log index of the rollout's last move.
                         format: int64
                         type: integer
+                      secret:
+                        description: |-
+                          Log indexes of the most recent changes that reached no pod, since their keys are secrets and pods read
+                          `ConfigMap`s.
+                        items:
+                          format: int64
+                          type: integer
+                        type: array
                       stage:
                         description: Name of the running stage; absent during the bake.
                         nullable: true
                         type: string
+                      unprojected:
+                        description: Log indexes of the most recent changes that altered nothing that the workloads read.
+                        items:
+                          format: int64
+                          type: integer
+                        type: array
+                      untested:
+                        description: Whether a stage of the latest changes ran no pod.
+                        type: boolean
                     required:
                     - attempt
                     - failedAttempt
@@ -2337,6 +2468,62 @@ spec:
                           - changedAt
                           - createdAt
                           type: object
+                        restart:
+                          description: Which values its pods have started with, if it reads only at start-up.
+                          nullable: true
+                          properties:
+                            annotation:
+                              description: The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+                              nullable: true
+                              type: string
+                            canaryValues:
+                              description: Identifies the values that a stage tries on some of the pods.
+                              nullable: true
+                              type: string
+                            configMaps:
+                              description: The `ConfigMap`s that hold the values; none if they come over HTTP.
+                              items:
+                                type: string
+                              type: array
+                            confirmedAt:
+                              description: Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+                              nullable: true
+                              type: string
+                            evicting:
+                              description: Beginnings of the UIDs of the pods to evict.
+                              items:
+                                type: string
+                              type: array
+                            exposed:
+                              description: Beginnings of the UIDs of the pods that have started with `canaryValues`.
+                              items:
+                                type: string
+                              type: array
+                            goodAnnotation:
+                              description: The value of that annotation when the pods last had only good values.
+                              nullable: true
+                              type: string
+                            returning:
+                              description: Whether pods are being replaced to take a change from them.
+                              type: boolean
+                            since:
+                              description: Time since which a starting container can get the newest of these values.
+                              nullable: true
+                              type: string
+                            tries:
+                              description: How many times in a row pods were replaced without one of them getting `canaryValues`.
+                              format: int32
+                              type: integer
+                            values:
+                              description: Identifies the values that all pods have, or are being restarted for.
+                              type: string
+                          required:
+                          - values
+                          type: object
+                        stage:
+                          description: Name of the first stage that lists the workload, or `watch`.
+                          nullable: true
+                          type: string
                         state:
                           description: 'State of the workload: `Waiting` (blocked), `RollingOut`, `Soaking`, `Delivered` or `Failed`.'
                           enum:

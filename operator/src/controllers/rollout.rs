@@ -31,6 +31,8 @@ mod pod_names;
 mod progress;
 mod restarts;
 mod selection;
+#[cfg(test)]
+mod tests;
 mod workload;
 
 use std::collections::BTreeSet;
@@ -210,7 +212,7 @@ async fn advance(
         .await?;
     let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
     if has_older_nodes {
-        actions.steps.iter_mut().for_each(legacy::downgrade);
+        legacy::downgrade(&observed, &mut actions.steps);
     }
     let statuses = (planned.progress, planned.mirrors);
     let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_crds::PublishRequest;
-pub use confman_translate::cluster_roles::{CLUSTER_HOST_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
+pub use confman_translate::cluster_roles::{
+    CLUSTER_HOST_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE,
+};
 use confman_translate::text::truncate;
 use k8s_openapi::NamespaceResourceScope;
 use kube::runtime::controller::Error as ControllerError;
@@ -38,8 +40,6 @@ use crate::node_client::result_cache::ResultCache;
 use crate::telemetry::metrics::{ControllerKind, Metrics};
 use crate::uid_map::Forget;
 
-/// `ClusterRole` that the operator needs to evict the pods of a stage with `restart`.
-pub(crate) const EVICT_ROLE: &str = "confman-evict";
 /// API group of `SecurityContextConstraints`, which assign each Kubernetes namespace its own UID and GID ranges.
 const OPENSHIFT_SECURITY_GROUP: &str = "security.openshift.io";
 /// Read and write timeout for API server requests other than watches.

@@ -34,16 +34,20 @@ pub(super) fn is_troubled(pod: &Pod, own: &ReaderProgress, now: Timestamp) -> bo
 }
 
 /// Stops counting the crashes of containers that started no later than `until`, since those ran other values.
+/// An unready pod gets a new deadline from then on.
 fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
     let pods = member
         .workload
         .iter_mut()
         .flat_map(|workload| workload.pods.iter_mut().flatten());
-    for pod in pods.filter(|pod| pod.state == PodState::Crashing) {
-        if pod
-            .last_exit
-            .as_ref()
-            .is_some_and(|exit| Some(exit.started_at) <= until)
+    for pod in pods {
+        if matches!(pod.state, PodState::Starting | PodState::LostReadiness) {
+            pod.changed_at = until.map_or(pod.changed_at, |until| until.max(pod.changed_at));
+        } else if pod.state == PodState::Crashing
+            && pod
+                .last_exit
+                .as_ref()
+                .is_some_and(|exit| Some(exit.started_at) <= until)
         {
             pod.state = if pod.is_ready {
                 PodState::Ready
@@ -76,7 +80,7 @@ pub(super) fn update(
     {
         member.status.template = Some(REPLACED_TEMPLATE.to_owned());
     }
-    if member.exposure() != Exposure::All && !has_overtaken {
+    if is_unexposed || (member.live == Exposure::Selected && member.values.is_none() && !has_overtaken) {
         // These pods have no change yet, so a failing one does not count once it gets it.
         for pod in member
             .pods()
@@ -109,8 +113,12 @@ fn record(member: &mut Member<'_>, exposed_at: Option<Timestamp>, own: &ReaderPr
         return;
     };
     let status = &mut member.status;
-    let is_earlier =
-        |pod: &Pod| !status.was_healthy || exposed_at.is_none_or(|at| pod.changed_at.as_second() < at.as_second());
+    let is_earlier = |pod: &Pod| {
+        // A pod in a crash loop had exited before its last run began.
+        let loop_run = pod.last_exit.as_ref().filter(|_| pod.state == PodState::Crashing);
+        let began_at = loop_run.map_or(pod.changed_at, |exit| exit.started_at);
+        !status.was_healthy || exposed_at.is_none_or(|at| began_at.as_second() < at.as_second())
+    };
     let troubled: Vec<_> = workload
         .active_pods()
         .filter(|pod| is_earlier(pod) && is_troubled(pod, own, now))

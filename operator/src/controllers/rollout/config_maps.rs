@@ -23,6 +23,8 @@ pub(super) struct StagedMap<'a> {
     pub(super) current: Option<String>,
     /// Whether it has that view. Until then, no pod is restarted for it.
     pub(super) is_written: bool,
+    /// Whether it keeps its files for now, while an earlier stage tries a new setting.
+    pub(super) is_deferred: bool,
     /// A time just before it got that view.
     pub(super) written_at: Option<Timestamp>,
 }
@@ -56,16 +58,16 @@ pub(super) fn plan<'a>(
             .next()
             .map(|map| content_digest(&to_projection(map)));
         let mut is_written = false;
+        let was_deferred = std::mem::take(&mut stage.deferred);
+        let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && observed.position() < Some(position);
         match (observed.content(projection, position), existing) {
             (None, _) => {}
             (Some(Err(cause)), _) | (_, Err(cause)) => problems.push(cause.clone()),
             // New files without a move of the ledger come from a setting, such as the format. They follow the stages too.
             (Some(Ok(content)), Ok(_))
-                if content.digest != stage.digest
-                    && current.as_ref() == Some(&stage.digest)
-                    && !has_moved
-                    && !are_earlier_settled =>
+                if content.digest != stage.digest && current.as_ref() == Some(&stage.digest) && may_wait =>
             {
+                stage.deferred = true;
                 actions.requeue_within(SOAK_POLL_INTERVAL);
             }
             (Some(Ok(content)), Ok(existing)) => {
@@ -95,6 +97,7 @@ pub(super) fn plan<'a>(
             position,
             current,
             is_written,
+            is_deferred: stage.deferred,
             written_at,
         });
         status.stages.push(stage);

@@ -92,7 +92,7 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
     let watched = observed.watched();
     let mut suspects: Vec<_> = if is_of_watch(pass, failure) && !watched.is_empty() {
         watched.into_iter().map(|(change, _)| change).collect()
-    } else if failure.is_of_pods && !are_only_canaries_failing(pass) {
+    } else if !are_only_canaries_failing(pass, failure) {
         observed.running().collect()
     } else {
         observed.tested().collect()
@@ -107,7 +107,21 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
 }
 
 /// Whether some pods lack the tested changes, and all of those are healthy. That clears a change which every pod has.
-fn are_only_canaries_failing(pass: &Pass<'_>) -> bool {
+fn are_only_canaries_failing(pass: &Pass<'_>, failure: &HealthFailure) -> bool {
+    if !failure.is_of_pods {
+        // In `spec.rollout`, a query without `$pods` is about the whole service.
+        let groups = pass
+            .observed
+            .reached_groups()
+            .filter(|group| group.pod_count().is_some());
+        let mut rules = groups.flat_map(|group| group.health.checks.values());
+        return !rules.any(|rule| {
+            pass.progress
+                .checks
+                .iter()
+                .any(|check| check.breaches > 0 && check.query == rule.query)
+        });
+    }
     let are_others_troubled = |member: &Member<'_>| {
         let others = member
             .pods()

@@ -24,6 +24,7 @@ mod watch;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use super::observed::Observed;
 use confman_api::cluster_version::Feature;
 use confman_api::rollout::{MoveRollout, RolloutStep};
 use confman_crds::{RolloutStatus, Watch, WatchProgress};
@@ -131,7 +132,19 @@ pub(super) fn snapshots(progress: &RolloutProgress) -> BTreeSet<String> {
 }
 
 /// Replaces a move that needs cluster version 5 with the nearest one that older nodes know.
-pub(super) fn downgrade(step: &mut Step) {
+pub(super) fn downgrade(observed: &Observed<'_>, steps: &mut Vec<Step>) {
+    // They can fail only all tested changes at once. If just some are blamed and can be undone, the undo is enough.
+    let has_undo = steps.iter().any(|step| matches!(step, Step::Undo { .. }));
+    steps.retain(|step| {
+        let Step::Move(RolloutStep::Blame { changes, .. }) = step else {
+            return true;
+        };
+        !has_undo || observed.tested().all(|change| changes.contains(&change.index))
+    });
+    steps.iter_mut().for_each(downgrade_step);
+}
+
+fn downgrade_step(step: &mut Step) {
     if let Step::Move(RolloutStep::Blame { cause, .. } | RolloutStep::Requeue { cause }) = step {
         *step = Step::Move(RolloutStep::Fail { cause: cause.clone() });
     } else if matches!(step, Step::Move(RolloutStep::Finish { .. })) {

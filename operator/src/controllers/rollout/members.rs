@@ -83,7 +83,7 @@ impl Member<'_> {
 
     pub(super) fn is_restarting(&self) -> bool {
         let restart = self.status.restart.as_ref();
-        restart.is_some_and(|restart| restart.annotation.is_some() || !restart.evicting.is_empty())
+        restart.is_some_and(|restart| restart.returning || restart.annotation.is_some() || !restart.evicting.is_empty())
     }
 
     /// Whether `pod` has started with the canary's values or, over HTTP, has been chosen for them.
@@ -135,10 +135,11 @@ pub(super) fn describe<'a>(
         let restarting = groups
             .iter()
             .find(|group| group.has_restart() || group.config_map().is_some());
+        let mut status = health::stored_or_new_status(&observed.stored_progress.workloads, &name);
         let mut values = None;
         let workload = match (facts.workloads.get(&name), restarting) {
             (Some(Ok(workload)), Some(group)) => find_maps(observed, (&name, workload), group, maps).map(|used| {
-                values = Some(identify_values(observed, workload, group, &used, facts.now));
+                values = Some(identify_values(observed, (workload, &status), group, &used, facts.now));
                 workload.clone()
             }),
             (Some(found), _) => found.clone(),
@@ -147,7 +148,7 @@ pub(super) fn describe<'a>(
             }
             (None, _) => Ok(health::NOT_INSTALLED_WORKLOAD.clone()),
         };
-        let mut status = health::stored_or_new_status(&observed.stored_progress.workloads, &name);
+
         status.stage = Some(group.name.clone());
         status
             .restart
@@ -253,7 +254,7 @@ fn find_maps<'m>(
 
 fn identify_values(
     observed: &Observed<'_>,
-    workload: &Workload,
+    (workload, status): (&Workload, &WorkloadStatus),
     group: &Group,
     maps: &[&StagedMap<'_>],
     now: Timestamp,
@@ -268,7 +269,10 @@ fn identify_values(
         let contents = maps
             .iter()
             .map(|map| observed.content(map.projection, position.max(map.position)));
-        join(contents.map(|content| Some(&content?.as_ref().ok()?.digest)).collect())
+        let digests: Vec<_> = contents.map(|content| Some(&content?.as_ref().ok()?.digest)).collect();
+        // Where the nodes cannot render a view, the pods keep what they have.
+        let kept = status.restart.as_ref().filter(|_| digests.contains(&None));
+        kept.map_or_else(|| join(digests), |restart| restart.values.clone())
     };
     let first = maps.iter().map(|map| map.position).min().unwrap_or(group.position);
     // The kubelet updates a mounted `ConfigMap` in every pod, so such a workload cannot have a canary of its own.

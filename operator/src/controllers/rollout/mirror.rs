@@ -66,6 +66,8 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
             restart: None,
             ..member.status.clone()
         };
+        // A refused eviction blocks the stage, but says nothing against the projection.
+        status.denial.take_if(|_| member.annotation().is_none());
         let is_unreached = member.exposure() == Exposure::None && member.workload.is_ok() && !member.is_restarting();
         if is_unreached || (status.state == DeliveryState::Soaking && !is_active) {
             status.state = DeliveryState::Delivered;

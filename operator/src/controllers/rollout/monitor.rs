@@ -10,7 +10,7 @@ use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
 
 use super::blame::{self, HealthFailure};
-use super::facts::{Actions, Pod, PodState, Step, Workload, elapsed_or_start, parse_time};
+use super::facts::{Actions, Pod, PodState, Step, Workload, elapsed_or_start, parse_time, to_time};
 use super::groups::Group;
 use super::health::{self, ChangeScope, HealthSignal};
 use super::members::{Exposure, Member};
@@ -23,7 +23,8 @@ use crate::runtime::conditions::DeliveryReason;
 
 const FETCH_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_NAMED_READERS: usize = 3;
-/// A kill switch waits this long for a canary to be replaced, which a disruption budget may forbid during an outage.
+/// A kill switch waits this long in a stage for pods to be replaced, or for an urgent change beside it. During an outage,
+/// either may never happen.
 const MAX_ACTIVATION_WAIT: SignedDuration = SignedDuration::from_secs(30);
 
 /// The state of the timer of a stage or bake.
@@ -99,7 +100,21 @@ impl<'a> Pass<'a> {
             arrival_signal,
             write_signal,
         ];
-        self.advance(attempt, signals.into_iter().fold(pod_signal, Ord::max))
+        let signal = signals.into_iter().fold(pod_signal, Ord::max);
+        let is_overdue =
+            attempt.stage.is_some() && self.facts.now.duration_since(to_time(attempt.since)) > MAX_ACTIVATION_WAIT;
+        if is_overdue && attempt.is_urgent && canary_signal == HealthSignal::Healthy {
+            if is_activation && observed.plan.restarts_pods() {
+                self.actions.steps.insert(0, Step::Move(RolloutStep::Advance));
+            } else if !is_activation
+                && signal != HealthSignal::Healthy
+                && observed.tested().any(|change| change.is_activation)
+            {
+                self.requeue("an activation goes first");
+                return Soak::default();
+            }
+        }
+        self.advance(attempt, signal)
     }
 
     fn members_of<'s>(&'s self, group: &'s Group) -> impl Iterator<Item = &'s Member<'a>> + Clone {
@@ -258,9 +273,6 @@ impl<'a> Pass<'a> {
         let waited = elapsed_or_start(&mut self.own.fetching_since, self.facts.now);
         let is_overdue = waited > health::grace_period(self.observed.deadline());
         let (message, blocked) = match lacking {
-            Some(_) if self.observed.tests_only_activations() && waited > MAX_ACTIVATION_WAIT => {
-                return HealthSignal::Healthy;
-            }
             Some((name, Shortfall::Blocked(why))) => {
                 let message = format!("{name}: {why}");
                 (
@@ -360,7 +372,7 @@ impl<'a> Pass<'a> {
             ));
         } else if attempt.stage.is_some() {
             self.propose(RolloutStep::Advance);
-        } else {
+        } else if !self.members.iter().any(Member::is_restarting) {
             self.finish();
         }
         Soak { ends_at, is_over }
@@ -459,7 +471,7 @@ pub(super) fn assess_member(
     } else if status.state == DeliveryState::Soaking && exposure == Exposure::Selected && member.reads_config_map() {
         status
             .message
-            .get_or_insert_with(|| format!("{updated} pods have started with the change"));
+            .get_or_insert_with(|| format!("pods that have started with the change: {updated}"));
     }
     health::record_denial(&mut status, member.status.denial.clone());
     member.status = status;

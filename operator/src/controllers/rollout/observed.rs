@@ -10,7 +10,7 @@ use confman_crds::{ConfigNamespace, RolloutStatus, WatchProgress, WorkloadRef};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use super::facts::{Pod, to_duration, to_time};
+use super::facts::{Pod, parse_time, to_duration, to_time};
 use super::groups::Group;
 use crate::controllers::config_map::plan::content_digest;
 use crate::controllers::delivery::InheritedReport;
@@ -147,7 +147,7 @@ impl Observed<'_> {
     }
 
     /// The changes that a failure of the watch is blamed on, oldest first and with their times: the newest, and each that
-    /// was followed by the next before a default soak was over.
+    /// had not been healthy for a default soak when the next was published.
     pub(super) fn watched(&self) -> Vec<(&RolloutChangeView, Timestamp)> {
         let mut watched: Vec<(_, Timestamp)> = Vec::new();
         for change in self.state.view.changes.iter().filter(|_| self.plan.watch.is_some()) {
@@ -157,10 +157,14 @@ impl Observed<'_> {
             else {
                 continue;
             };
-            if watched
+            let healthy_since = parse_time(self.stored_progress.healthy_since.as_ref());
+            let proving_since = watched
                 .last()
-                .is_some_and(|(_, last)| at.duration_since(*last) >= to_duration(DEFAULT_SOAK))
-            {
+                .zip(healthy_since)
+                .map(|((_, last), healthy)| healthy.max(*last));
+            let are_earlier_proven =
+                proving_since.is_some_and(|since| at.duration_since(since) >= to_duration(DEFAULT_SOAK));
+            if are_earlier_proven || change.index <= self.stored_progress.suspects_after.unsigned_abs() + 1 {
                 watched.clear();
             }
             watched.push((change, at));

@@ -61,8 +61,8 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     };
     pass.follow_nodes();
     let write_blocker = mirrors.iter().find_map(|status| status.blocked.clone());
-    let is_written = maps.iter().all(|map| map.is_written);
-    let soak = pass.deliver(is_written);
+    let is_written = maps.iter().all(|map| map.is_written || map.is_deferred);
+    let soak = pass.deliver(is_written, write_blocker.is_some());
     // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
     pass.plan_moves(is_written || write_blocker.is_some(), write_blocker.is_some());
     pass.plan_undos();
@@ -83,12 +83,12 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
 
 impl Pass<'_> {
     /// Brings the pods in line with the ledger, and monitors them.
-    fn deliver(&mut self, is_written: bool) -> Soak {
+    fn deliver(&mut self, is_written: bool, is_unwritable: bool) -> Soak {
         let observed = self.observed;
         if self.failing().next().is_some() {
             return Soak::default();
         }
-        if !observed.is_urgent() && self.members.iter().any(restarts::would_spread_canary) {
+        if !observed.is_urgent() && !is_unwritable && self.members.iter().any(restarts::would_spread_canary) {
             self.requeue("all pods must first restart without a change that has ended");
             return Soak::default();
         }
@@ -146,6 +146,8 @@ impl Pass<'_> {
     fn plan_moves(&mut self, may_start: bool, is_unwritable: bool) {
         let observed = self.observed;
         let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);
+        // An urgent change would share the stages of an activation, and could hold it up.
+        let can_start = observed.state.can_start && !(observed.tests_only_activations() && self.own.stage.is_some());
         if self.failing().next().is_some() {
             let cause = truncate(self.progress.failure.as_deref().unwrap_or_default(), MAX_MESSAGE_BYTES);
             self.actions.steps = vec![Step::Move(RolloutStep::Blame {
@@ -153,13 +155,13 @@ impl Pass<'_> {
                 cause,
             })];
         } else if observed.state.starts_activation
-            || (observed.state.starts_urgent && self.progress.pending_undos.is_empty())
+            || (can_start && observed.state.starts_urgent && self.progress.pending_undos.is_empty())
         {
             self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
         } else if retry.is_some() && retry != self.own.retry_annotation.as_ref() {
             self.own.outage = None;
             self.actions.steps.insert(0, Step::Move(RolloutStep::Retry));
-        } else if observed.state.can_start {
+        } else if can_start {
             if may_start && self.progress.pending_undos.is_empty() && self.is_ready_to_start() {
                 self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
             }
@@ -197,8 +199,11 @@ impl Pass<'_> {
         let since = parse_time(self.own.failed_at.as_ref()).map(|at| self.facts.now.duration_since(at));
         let is_recent = since.is_some_and(|since| since < MAX_COOL_DOWN);
         let is_returning = |member: &Member<'_>| {
-            let is_restarting =
-                member.is_restarting() && member.status.state != DeliveryState::Failed && !member.status.was_down;
+            let is_written = member.values.iter().all(|values| values.available_since.is_some());
+            let is_restarting = member.is_restarting()
+                && is_written
+                && member.status.state != DeliveryState::Failed
+                && !member.status.was_down;
             let is_recovering = member
                 .pods()
                 .iter()

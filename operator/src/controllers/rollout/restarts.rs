@@ -20,6 +20,7 @@ const MAX_TRIES: i32 = 3;
 const EVICTION_DIVISOR: usize = 10;
 /// A replacement's first read waits only a few seconds to be chosen.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const REPORT_DELAY: SignedDuration = SignedDuration::from_secs(4);
 /// An application may read several times while it starts, so a read without the changes is a miss only after this time.
 const MISS_DELAY: SignedDuration = SignedDuration::from_secs(2);
 
@@ -69,9 +70,32 @@ pub(super) fn plan(
         now,
     };
     restarts.track_pods(own);
-    let Some(since) = values.available_since else {
+    // The kubelet reports a container's start a little later, so the list of exposed pods is not complete at once.
+    let withdrawn = restarts
+        .status
+        .canary_values
+        .as_ref()
+        .filter(|old| **old != values.all && values.canary.is_none());
+    let is_listing = withdrawn.is_some()
+        && !restarts.reads_over_http()
+        && values
+            .available_since
+            .is_some_and(|since| now.duration_since(since) < REPORT_DELAY);
+    if is_listing {
+        actions.requeue_within(POLL_INTERVAL);
+    }
+    let Some(since) = values.available_since.filter(|_| !is_listing) else {
+        // Containers can get the canary's values from the write on, even if the operator stops right after it.
+        if status.canary_values.is_none() && values.canary.is_some() {
+            status.canary_values.clone_from(&values.canary);
+            status.since = Some(now.to_string());
+            status.tries = 0;
+        }
+        status
+            .confirmed_at
+            .take_if(|_| status.canary_values != values.canary || status.exposed.is_empty());
         status.returning |=
-            values.exposure == Exposure::None && (status.values != values.all || !status.exposed.is_empty());
+            values.exposure == Exposure::None && (status.values != values.all || status.canary_values != values.canary);
         return None;
     };
     restarts.follow_values(since);
@@ -126,7 +150,7 @@ impl Restarts<'_> {
                 let has_started =
                     self.status.canary_values.is_some() && pod.started_at.is_some_and(|at| self.is_recent(at));
                 exposed.extend((was_exposed || has_started).then(|| pod.short_uid()));
-                has_started && !was_exposed
+                has_started && !was_exposed && Some(pod.created_at) > parse_time(self.status.confirmed_at.as_ref())
             };
             if is_first_success {
                 self.status.tries = 0;
@@ -197,8 +221,13 @@ impl Restarts<'_> {
     /// the container that restarted may not be the one that reads them.
     fn fill(&mut self, quota: usize) -> Option<Shortfall> {
         let active = self.workload.active_pods();
-        let is_canary = |pod: &&Pod| pod.is_in(&self.status.exposed) && self.is_recent(pod.created_at);
+        let confirmed_at = parse_time(self.status.confirmed_at.as_ref()).unwrap_or(self.now);
+        self.status.confirmed_at = Some(confirmed_at.to_string());
+        let reads_over_http = self.reads_over_http();
+        let is_confirmed = |time: Timestamp| reads_over_http || time.as_second() > confirmed_at.as_second();
+        let is_canary = |pod: &&Pod| pod.is_in(&self.status.exposed) && is_confirmed(pod.created_at);
         let (canaries, mut others): (Vec<_>, Vec<_>) = active.clone().partition(is_canary);
+        others.retain(|pod| pod.started_at.is_some() || self.is_recent(pod.created_at));
         let mut open = quota.saturating_sub(canaries.len());
         let mut starting = None;
         for pod in others.iter().filter(|pod| !pod.is_in(&self.status.evicting)) {
@@ -227,7 +256,7 @@ impl Restarts<'_> {
         let is_stuck = |pod: &Pod| pod.state == PodState::Crashing && pod.restart_annotation == self.status.annotation;
         let is_rolling = self.status.annotation.is_some() && !active.clone().any(is_stuck);
         let is_replacing = is_rolling || !self.status.evicting.is_empty() || active.count() < self.workload.replicas();
-        if !is_replacing {
+        if !is_replacing && is_confirmed(self.now) {
             if self.status.tries >= MAX_TRIES {
                 return Some(Shortfall::Blocked(format!(
                     "{MAX_TRIES} replacement pods in a row have started without the change"

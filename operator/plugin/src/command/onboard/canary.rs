@@ -7,10 +7,10 @@ use confman_crds::{ConfigNamespace, ConfigNamespaceSpec, ReaderRollout, ReaderSt
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::Value;
 
+use super::config_namespace::Undo;
 use super::config_namespace::turn_on_undo;
 use super::input::Input;
 use super::observe::State;
-use super::undo::Undo;
 use super::workload::Workload;
 use crate::failure::Failure;
 use crate::objects::json_patch::{JsonPatch, add, test};

@@ -9,7 +9,6 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::input::Input;
-use super::undo::Undo;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, add, test};
 
@@ -143,4 +142,14 @@ fn unusable_projection(input: &Input, why: &str) -> Failure {
 fn parse<T: DeserializeOwned>(value: Value) -> Result<T, Failure> {
     serde_json::from_value(value)
         .map_err(|error| FailureKind::Runtime.with_message(format!("the ConfigNamespace is not valid: {error}")))
+}
+
+/// Where to turn automatic undo on, and with which window.
+#[derive(Clone, Copy)]
+pub(super) enum Undo {
+    Unchanged,
+    /// In `spec.workflow` of the `ConfigNamespace`, for every change.
+    Workflow(Period),
+    /// In the `ConfigSet`, for its edits only.
+    ConfigSet(Period),
 }

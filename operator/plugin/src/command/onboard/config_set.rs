@@ -12,10 +12,10 @@ use confman_translate::config_set::desired_values;
 use kube::ResourceExt as _;
 use serde_json::json;
 
+use super::config_namespace::Undo;
 use super::input::Input;
 use super::observe::State;
 use super::sources::Sources;
-use super::undo::Undo;
 use super::workload::Workload;
 use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};

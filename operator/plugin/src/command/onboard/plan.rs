@@ -7,10 +7,11 @@ use kube::ResourceExt as _;
 use serde_json::Value;
 
 use super::canary::{self, Canary};
+use super::config_namespace::Undo;
 use super::input::Input;
 use super::observe::State;
 use super::sources::{self, Sources, is_own_projection};
-use super::undo::{self, Undo};
+use super::undo;
 use super::workload::Workload;
 use super::write::{Write, manifest};
 use super::{bindings, config_namespace, config_set, extra_keys, reader, switch};

@@ -3,6 +3,7 @@
 //! It begins with the first rollout. Not earlier, since undoing the move would delete every value; and not later, so
 //! that the team can turn it off.
 
+use super::config_namespace::Undo;
 use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_api::ids::Period;
 use confman_api::safeguards::{DEFAULT_BAKE, DEFAULT_SOAK};
@@ -12,16 +13,6 @@ use super::canary::Canary;
 use super::input::Input;
 use super::observe::{MIN_UNDO_WINDOW, State};
 use super::workload::Workload;
-
-/// Where to turn automatic undo on, and with which window.
-#[derive(Clone, Copy)]
-pub(super) enum Undo {
-    Unchanged,
-    /// In `spec.workflow` of the `ConfigNamespace`, for every change.
-    Workflow(Period),
-    /// In the `ConfigSet`, for its edits only.
-    ConfigSet(Period),
-}
 
 /// `object` is the `ConfigNamespace` before `workload` joins its rollout.
 pub(super) fn choose(

@@ -15,8 +15,8 @@ use crate::runtime::conditions::DeliveryReason::{
     Undone, Untested,
 };
 
-fn workload(stage: &str, state: &str, updated: i32) -> Value {
-    json!({"kind": "Deployment", "name": stage, "stage": stage, "state": state, "updated": updated, "desired": 2,
+fn workload(name: &str, state: &str, updated: i32) -> Value {
+    json!({"kind": "Deployment", "name": name, "stage": name, "state": state, "updated": updated, "desired": 2,
         "restart": {"values": "a"}})
 }
 
@@ -46,12 +46,12 @@ fn report(status: &ConfigNamespaceStatus, revision: i64) -> DeliveryReport {
 
 fn summary(status: &ConfigNamespaceStatus, revision: i64) -> String {
     let report = report(status, revision);
-    let states: Vec<_> = report
+    let workloads: Vec<_> = report
         .workloads
         .iter()
         .map(|found| format!("{} {:?}", found.stage, found.state))
         .collect();
-    format!("{:?}: {}", report.reason, states.join(", "))
+    format!("{:?}: {}", report.reason, workloads.join(", "))
 }
 
 #[test]

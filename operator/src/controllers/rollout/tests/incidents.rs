@@ -59,7 +59,10 @@ fn pending_undo_does_not_delay_activation() {
     world.run_until(|world| world.nodes.ledger.changes[0].has_failed());
     assert_eq!(world.progress().pending_undos.len(), 1);
     world.publish_as(Publish::Activation, "switch", "on");
-    assert_eq!(world.plan().1.steps[0], Step::Move(RolloutStep::Start));
+    assert!(matches!(
+        world.plan().1.steps[0],
+        Step::Move(RolloutStep::Select { .. })
+    ));
 }
 
 #[test]

@@ -31,7 +31,7 @@ pub(super) fn adopt<V: StateView>(
         if rollout.scope == scope {
             return Ok(StateUpdate::unchanged(moved(rollout.revision)));
         }
-        if rollout.attempt.is_some() {
+        if !rollout.changes.is_empty() {
             Err(refuse("an earlier change is still being rolled out"))?;
         }
     }
