@@ -139,6 +139,7 @@ mod tests {
             message: Some("x".repeat(MAX_BYTES / 2)),
             workloads: Vec::new(),
             checks: Vec::new(),
+            unstaged_config_maps: Vec::new(),
         };
         let first = Instant::now();
         let second = first + Duration::from_secs(1);

@@ -19,7 +19,7 @@ fn full_safeguards() -> Value {
         json!({"max": {"query": "up", "threshold": {"max": 1}}, "min": {"query": "up", "threshold": {"min": 1}}});
     let health = json!({"workloads": ["Deployment shop"], "checks": checks, "deadline": "5m"});
     let canary = json!({"name": "canary", "pods": {"number": 1}, "readers": ["key:canary"], "namespaces": ["/a/b"],
-        "acceptsChecks": true, "soak": "5m", "isManual": true, "health": health});
+        "acceptsChecks": true, "soak": "5m", "isManual": true, "restart": true, "perWorkload": true, "health": health});
     let projected = json!({"name": "all", "configMap": "shop", "soak": "5m", "health": health});
     json!({
         "rollout": {"stages": [canary, {"name": "half", "pods": {"percent": 50}}], "bake": "5m"},

@@ -23,6 +23,9 @@ pub struct RolloutObservation {
     pub workloads: Vec<ObservedWorkload>,
     /// The checks that are being evaluated.
     pub checks: Vec<ObservedCheck>,
+    /// The projected `ConfigMap`s that belong to no stage, and so get each change when it is published.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unstaged_config_maps: Vec<String>,
 }
 
 /// A Deployment, `StatefulSet` or `DaemonSet` of a rollout.

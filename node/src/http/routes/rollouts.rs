@@ -132,6 +132,12 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
         view::load(view, &owner, records, Audience::Public)
     });
     let mut view = state.await?.ok_or_else(|| no_rollout(path))?.view;
+    // Only the operator knows of a projection without stages beside one that has some.
+    if !view.unstaged.iter().any(|name| name == view::ALL_CONFIG_MAPS) {
+        let names = latest.iter().flat_map(|latest| &latest.unstaged_config_maps);
+        view.unstaged
+            .extend(names.map(|name| format!("the users of ConfigMap {name}")));
+    }
     view.observed = latest;
     view.readers.truncate(limits::PAGE_SIZE.value);
     Ok(view)

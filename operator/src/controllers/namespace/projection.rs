@@ -218,7 +218,8 @@ fn restart_denial(object: &ConfigNamespace) -> Option<Cause> {
     let workloads = status.watch_progress.iter().flat_map(|progress| &progress.workloads);
     let projected = workloads.filter(|workload| {
         let restart = workload.restart.as_ref();
-        restart.is_some_and(|restart| !restart.config_maps.is_empty())
+        // A refused eviction blocks its stage, but says nothing against the projection.
+        restart.is_some_and(|restart| !restart.config_maps.is_empty() && restart.evicting.is_empty())
     });
     let legacy_stages = legacy_rollouts(status).iter().flat_map(|rollout| &rollout.stages);
     let mut all = projected.chain(legacy_stages.flat_map(|stage| &stage.workloads));

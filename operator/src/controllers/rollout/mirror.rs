@@ -66,8 +66,6 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
             restart: None,
             ..member.status.clone()
         };
-        // A refused eviction blocks the stage, but says nothing against the projection.
-        status.denial.take_if(|_| member.annotation().is_none());
         let is_unreached = member.exposure() == Exposure::None && member.workload.is_ok() && !member.is_restarting();
         if is_unreached || (status.state == DeliveryState::Soaking && !is_active) {
             status.state = DeliveryState::Delivered;
@@ -121,12 +119,21 @@ pub(super) fn observation(pass: &Pass<'_>) -> RolloutObservation {
             at: to_api(parse_time(check.checked_at.as_ref())?),
         })
     });
+    let declared = pass
+        .observed
+        .owner
+        .spec
+        .projections
+        .iter()
+        .map(|projection| &projection.config_map_name);
+    let unstaged = declared.filter(|name| pass.observed.projections.iter().all(|staged| staged.name != **name));
     RolloutObservation {
         at: to_api(pass.facts.now),
         revision: pass.observed.state.view.revision,
         message: pass.own.message.clone(),
         workloads: pass.members.iter().map(|member| observe_member(pass, member)).collect(),
         checks: checks.collect(),
+        unstaged_config_maps: unstaged.cloned().collect(),
     }
 }
 

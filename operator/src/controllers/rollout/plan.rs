@@ -210,10 +210,16 @@ impl Pass<'_> {
                 .any(|pod| pod.message == baseline::RECOVERING || pod.state == PodState::Starting);
             is_restarting || (is_recent && is_recovering && member.status.was_down)
         };
+        // Changes that were queued again have breached no check, so there is nothing to recover from.
+        let were_requeued = self
+            .own
+            .changes
+            .iter()
+            .any(|change| !change.failed && Some(change.revision) <= self.own.requeued_at);
         let rules = selection::resolve_checks(observed, observed.groups.iter(), &self.members, |_| false);
         let message = if self.members.iter().any(is_returning) {
             "waiting for pods to return to the last good values"
-        } else if is_recent && checks::is_baseline_failing(&rules, self.facts, &mut self.actions) {
+        } else if is_recent && !were_requeued && checks::is_baseline_failing(&rules, self.facts, &mut self.actions) {
             "waiting for the checks to recover from the last failure"
         } else {
             return true;

@@ -67,6 +67,12 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
             let command = serde_json::from_value(command).expect("a command");
             drop(client.move_rollout(&command).await);
         }
+        RouteId::ObserveRollout => {
+            let seen =
+                serde_json::json!({"at": "2026-01-01T00:00:00.000Z", "revision": 1, "workloads": [], "checks": []});
+            let seen = serde_json::from_value(seen).expect("an observation");
+            drop(client.report_observation(&sample_key().0, &seen).await);
+        }
         RouteId::Publications => drop(client.list_publications(&sample_key().0, true, 0, 9).await),
         RouteId::Follow => drop(client.watch(None).next().await),
         RouteId::ReleaseNamespace => {

@@ -22,6 +22,7 @@ use crate::readers::ReaderRecord;
 use crate::time::now;
 
 const MAX_LISTED_KEYS: usize = 10;
+pub(super) const ALL_CONFIG_MAPS: &str = "ConfigMaps";
 const KEPT: &str = "stays with the readers that it has reached";
 
 /// Who asks for a rollout.
@@ -131,7 +132,7 @@ fn unstaged(owner: &ConfigNamespace, scope: RolloutScope, plan: &RolloutPlan) ->
         names.push("HTTP readers".to_owned());
     }
     if owner.is_projected() && !plan.has_restart_stage() && owner.settings.safeguards().rollouts.is_empty() {
-        names.push("ConfigMaps".to_owned());
+        names.push(ALL_CONFIG_MAPS.to_owned());
     }
     names
 }

@@ -31,6 +31,24 @@ pub(super) fn check(golden: &mut Golden) {
         golden.check(&format!("rests-on-{number}"), &event);
     }
     golden.check("ledger", &namespace_with_ledger());
+    let mut joined = namespace_with_rollout();
+    let rollout = Arc::make_mut(joined.rollout.as_mut().expect("a rollout"));
+    rollout.scope = confman_core::safeguards::RolloutScope::ReadersAndConfigMaps;
+    let attempt = rollout.attempt.as_mut().expect("an attempt");
+    attempt.awaits_pods = true;
+    attempt.stages_entered = 2;
+    golden.check("joined-ledger", &joined);
+    for (name, fields) in [
+        ("blame", json!({"changes": [4], "cause": "the canary crashes"})),
+        ("requeue", json!({"cause": "a new image"})),
+        ("awaitPods", json!({"isWaiting": true})),
+        ("finish", json!({"results": [[4, "untested"]]})),
+        ("adopt", json!({"upTo": 9})),
+    ] {
+        let command = json!({"namespace": PAYMENTS, "revision": 7, "step": {name: fields}});
+        let command = Command::MoveRollout(serde_json::from_value(command).expect("a move"));
+        golden.check(&format!("move-{}", name.to_lowercase()), &proposal(command));
+    }
     golden.check("abort-request", &proposal(named_abort()));
     golden.check("undo-with-conflicts", &proposal(undo_with_conflicts()));
 }
