@@ -159,6 +159,8 @@ e2e: prepare build ## Run only the end-to-end test on real pods
 	@$(STEP) "end-to-end test on real pods" cargo test --workspace --locked --test e2e -- story:: --ignored --nocapture
 
 .PHONY: lifecycle
+# The nodes take over a rollout only once the cluster version is raised, which takes an hour by default.
+lifecycle: export CONFMAN_IMAGE_ENV = CONFMAN_ROLLBACK_WINDOW_SECONDS=5
 lifecycle: prepare build ## Test an upgrade from each release, failover, volume loss and restore (RELEASES=; real pods; builds each release once)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@for version in $${RELEASES:-$$(cut -d ' ' -f 1 e2e/testdata/releases.txt)}; do released=$$(e2e/scripts/released "$$version"); \
