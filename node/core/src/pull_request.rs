@@ -13,7 +13,7 @@ mod reviews;
 mod uncovered;
 
 pub use coverage::{Baseline, Coverage};
-pub use directory::{Directory, Team};
+pub use directory::{Directory, Team, TeamUse};
 pub use facts::{
     ForgeReview, ForgeUser, Manifest, ManifestChange, ManifestTerms, MergedPullRequest, ReviewDecision, ValueChange,
     Writers,

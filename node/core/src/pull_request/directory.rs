@@ -1,18 +1,21 @@
 //! What the leader reports about a forge's teams and the repository's ID, and the pins that those must match.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use crate::identity::Forge;
 use crate::namespace::{ConfigNamespace, Ledger};
-use crate::principal::Principal;
+use crate::principal::{Actor, Principal};
+use crate::publish_request::PublishRequest;
+use crate::reviewers::can_review;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Directory {
     pub repository_id: u64,
-    /// Every team that the forge's settings map, by its name there.
+    /// The teams that the forge's settings map, by their names there. One that is left out has no members.
     pub teams: BTreeMap<String, Team>,
 }
 
@@ -22,6 +25,36 @@ pub struct Team {
     pub id: u64,
     /// The IDs of its members. Accounts that have nothing to do with the request may be left out.
     pub members: BTreeSet<i64>,
+}
+
+/// What a request's namespace has to do with the teams of its forge, by their names.
+#[derive(Debug, Default)]
+pub struct TeamUse {
+    /// The teams whose group may review the request.
+    pub reviewing: BTreeSet<String>,
+    /// The teams whose ID the namespace has pinned.
+    pub pinned: BTreeSet<String>,
+}
+
+impl TeamUse {
+    #[must_use]
+    pub fn of(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], forge: &Forge) -> Self {
+        let mut used = Self::default();
+        for (name, group) in &forge.teams {
+            // No account has this ID, so only the group can give it a role.
+            let member = Actor {
+                groups: BTreeSet::from([group.clone()]),
+                ..Actor::new(forge.login(0))
+            };
+            if can_review(request, lineage, &member) {
+                used.reviewing.insert(name.clone());
+            }
+        }
+        if let Some(namespace) = lineage.first() {
+            used.pinned.extend(namespace.ledger().team_ids.into_keys());
+        }
+        used
+    }
 }
 
 impl Directory {

@@ -11,13 +11,13 @@ use confman_core::ids::RequestId;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, ReportPullRequestCheck, VerifyPullRequests};
 use confman_core::publish_request::{PullRequestCheck, RequestState};
-use confman_core::pull_request::{Baseline, Writers};
+use confman_core::pull_request::{Baseline, TeamUse, Writers};
 use confman_core::review_rules::PullRequestSource;
 use confman_core::reviewers::rests_on_pull_requests;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
-use super::error::{CheckError, Result};
+use super::error::{CheckError, Result, TIMED_OUT};
 use super::forge::Forges;
 use super::search::find_pull_requests;
 use crate::auth::access::lineage;
@@ -49,6 +49,7 @@ struct Inputs {
     pinned_id: Option<u64>,
     /// The IDs of the accounts whose approvals are recorded.
     approvers: BTreeSet<i64>,
+    teams: TeamUse,
 }
 
 impl Checker {
@@ -71,7 +72,7 @@ impl Checker {
             return Ok(None);
         };
         let asking = tokio::time::timeout(CHECK_TIMEOUT, Box::pin(self.ask_forge(id, &inputs))).await;
-        let error = match asking.unwrap_or_else(|_| Err(CheckError::unavailable("did not answer in time"))) {
+        let error = match asking.unwrap_or_else(|_| Err(CheckError::unavailable(TIMED_OUT))) {
             Ok(command) => match self.propose_if_changed(id, command).await? {
                 None => return Ok(Some("verified")),
                 Some(Rejection::VerdictOutdated | Rejection::RequestNotPending { .. }) => return Ok(None),
@@ -82,14 +83,15 @@ impl Checker {
             },
             Err(error) => error,
         };
+        let is_silent = error == CheckError::unavailable(TIMED_OUT);
         let check = error.into_check(&inputs.source.forge);
         let is_unavailable = matches!(check, PullRequestCheck::ForgeUnavailable(_));
         let finding = tokio::time::timeout(WRITERS_TIMEOUT, Box::pin(self.find_writers(&inputs)));
-        let writers = if is_unavailable {
-            None
-        } else {
-            finding.await.ok().flatten()
-        };
+        let mut writers = if is_silent { None } else { finding.await.ok().flatten() };
+        if let Some(writers) = &mut writers {
+            // A forge that fails in part can still bar writers, but it does not waive a machine's extra approval.
+            writers.is_complete &= !is_unavailable;
+        }
         let request_id = id.clone();
         let command = Command::ReportPullRequestCheck(ReportPullRequestCheck {
             request_id,
@@ -138,7 +140,7 @@ impl Checker {
             accounts.extend(pull.pushers.iter().flatten().map(|user| user.id));
         }
         // Last, so that the membership is as new as it can be.
-        let directory = repository.directory(forge, &accounts).await?;
+        let directory = repository.directory(forge, &accounts, &inputs.teams).await?;
         Ok(Command::VerifyPullRequests(VerifyPullRequests {
             request_id: id.clone(),
             digest: inputs.digest,
@@ -196,6 +198,9 @@ fn load_inputs(view: &SnapshotView<'_>, id: &RequestId) -> std::result::Result<O
         pinned_id: namespace.pinned_repository_id(),
         approvers: approvals.filter_map(|it| it.login.name.parse().ok()).collect(),
         source,
+        teams: forge
+            .map(|(_, forge)| TeamUse::of(&request, &lineage, forge))
+            .unwrap_or_default(),
         forge: forge.map(|(_, forge)| forge.clone()),
         baseline: Baseline::load(view, &request, &namespace)?.map_err(CheckError::NotCovered),
     }))

@@ -6,6 +6,8 @@
 use confman_core::publish_request::PullRequestCheck;
 use confman_core::text::truncate;
 
+pub(super) const TIMED_OUT: &str = "did not answer in time";
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum CheckError {
     /// A sentence that says why the request needs ordinary review.

@@ -13,6 +13,7 @@ mod gitea;
 mod github;
 mod model;
 mod pushes;
+mod teams;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -23,7 +24,7 @@ use confman_core::digest::Digest;
 use confman_core::identity::{Forge, ForgeKind};
 use confman_core::ids::Timestamp;
 use confman_core::pull_request::{
-    Baseline, Directory, ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision, Team,
+    Baseline, Directory, ForgeReview, ForgeUser, Manifest, ManifestChange, MergedPullRequest, ReviewDecision, TeamUse,
     Writers,
 };
 use confman_core::review_rules::PullRequestSource;
@@ -36,11 +37,12 @@ use serde::de::DeserializeOwned;
 use self::api::{Api, Pages};
 use self::attribution::{ATTEMPTS, Attribution, Subject};
 use self::cache::Cache;
-use self::client::{Client, DENIED};
+use self::client::Client;
 use self::dialect::Dialect;
 pub(super) use self::model::PullRequest;
 use self::model::{Account, ChangedFile, Commit, Id, ObjectId};
 use self::pushes::{Pushes, Recording, Span, TipRange};
+use self::teams::TeamReadings;
 use super::error::{CheckError, Result, optional};
 use crate::budget::MemoryBudget;
 use crate::egress::EgressProxy;
@@ -63,12 +65,19 @@ fn api_url(kind: ForgeKind, web_url: &str) -> Option<Url> {
     dialect_of(kind).api_url(Url::parse(web_url).ok().filter(|url| url.scheme() == "https")?)
 }
 
+/// What all checks against one forge share.
+#[derive(Clone)]
+struct Connection {
+    client: Arc<Client>,
+    teams: Arc<TeamReadings>,
+}
+
 /// The connections to the cluster's forges.
 pub(crate) struct Forges {
     secrets_dir: Option<PathBuf>,
     proxy: Option<EgressProxy>,
     metrics: Metrics,
-    clients: Mutex<BTreeMap<String, Arc<Client>>>,
+    clients: Mutex<BTreeMap<String, Connection>>,
     cache: Cache,
 }
 
@@ -96,7 +105,7 @@ impl Forges {
         pinned_id: Option<u64>,
         cluster_version: u16,
     ) -> Result<Repository<'a>> {
-        let client = self.client(forge)?;
+        let Connection { client, teams } = self.connect(forge)?;
         let credentials = credentials::read(self.secrets_dir.as_deref(), forge, client.conventions.has_apps).await?;
         let mut api = Api::new(client, credentials, source, &self.cache);
         let name = &source.repository;
@@ -121,16 +130,17 @@ impl Forges {
         api.repository_id = found.id;
         Ok(Repository {
             api,
+            teams,
             dialect: dialect_of(forge.kind),
             is_by_content: cluster_version >= CONTRIBUTION_VERSION,
             source,
         })
     }
 
-    fn client(&self, forge: &Forge) -> Result<Arc<Client>> {
+    fn connect(&self, forge: &Forge) -> Result<Connection> {
         let mut clients = self.clients.lock();
-        if let Some(client) = clients.get(&forge.name).filter(|client| client.connects_to(forge)) {
-            return Ok(Arc::clone(client));
+        if let Some(known) = clients.get(&forge.name).filter(|known| known.client.connects_to(forge)) {
+            return Ok(known.clone());
         }
         let (url, conventions) = (api_url(forge.kind, &forge.url), dialect_of(forge.kind).conventions());
         let client = Arc::new(Client::new(
@@ -140,8 +150,12 @@ impl Forges {
             self.proxy.as_ref(),
             self.metrics.clone(),
         )?);
-        clients.insert(forge.name.clone(), Arc::clone(&client));
-        Ok(client)
+        let connection = Connection {
+            client,
+            teams: Arc::default(),
+        };
+        clients.insert(forge.name.clone(), connection.clone());
+        Ok(connection)
     }
 }
 
@@ -156,6 +170,7 @@ pub(super) struct Change {
 
 pub(super) struct Repository<'a> {
     api: Api<'a>,
+    teams: Arc<TeamReadings>,
     dialect: &'static dyn Dialect,
     is_by_content: bool,
     pub(super) source: &'a PullRequestSource,
@@ -181,23 +196,13 @@ impl Repository<'_> {
     }
 
     /// Reads which of `accounts` are in the teams of `forge`. `None` before cluster version 4.
-    pub(super) async fn directory(&self, forge: &Forge, accounts: &BTreeSet<i64>) -> Result<Option<Directory>> {
-        let mut teams = BTreeMap::new();
-        for team in forge.teams.keys() {
-            let (owner, name) = team.split_once('/').unwrap_or_default();
-            let (id, members) = self.dialect.team(&self.api, owner, name).await.map_err(|error| {
-                if error != CheckError::NotFound && error != CheckError::unavailable(DENIED) {
-                    return error;
-                }
-                let access = self.api.conventions().team_access;
-                CheckError::unavailable(format!(
-                    "does not show team {team}; correct teams in identity.forges, or use credentials with {access}"
-                ))
-            })?;
-            let members = members.iter().map(|account| Account::to_user(Some(account)).id);
-            let members = members.filter(|id| accounts.contains(id)).collect();
-            teams.insert(team.clone(), Team { id, members });
-        }
+    pub(super) async fn directory(
+        &self,
+        forge: &Forge,
+        accounts: &BTreeSet<i64>,
+        used: &TeamUse,
+    ) -> Result<Option<Directory>> {
+        let teams = self.teams.read(&self.api, self.dialect, forge, accounts, used).await?;
         let repository_id = self.api.repository_id;
         Ok(self.is_by_content.then_some(Directory { repository_id, teams }))
     }
@@ -353,12 +358,8 @@ impl Repository<'_> {
         }
         reviews.reverse();
         let (merge_commit, merged_at) = (pull.merge_commit()?, history.merged_at.unwrap_or_default());
-        let is_recorded = activity
-            .base
-            .iter()
-            .any(|push| push.after.as_ref() == Some(&merge_commit));
         let is_recent = now().as_millis() - merged_at.as_millis() < RECORDING_MS;
-        if !is_established && approved_at.is_some() && !is_recorded && is_recent {
+        if !is_established && approved_at.is_some() && is_recent && !self.is_recorded(&activity, &merge_commit).await? {
             let predicate = format!(
                 "does not list the merge of pull request {} in its activity yet",
                 pull.number

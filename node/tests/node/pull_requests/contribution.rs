@@ -10,9 +10,9 @@ use proptest::test_runner::TestRunner;
 use serde_json::{Value, json};
 
 use super::harness::Harness;
-use super::repository::MergeMethod::{Merge, Squash};
+use super::repository::MergeMethod::{Merge, Rebase, Squash};
 use super::repository::Repository;
-use super::{PENDING, merge_approved, sync_approved};
+use super::{Act, PENDING, UNAVAILABLE, merge_approved, sync_approved};
 use crate::audit::assert_verify;
 
 const TEAM: [&str; 2] = ["eve", "pat"];
@@ -269,4 +269,96 @@ async fn released_client_neither_sees_nor_erases_bots_and_teams() {
         .header("user-agent", AGENT)
         .await;
     written.assert_status(200);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn promotion_of_a_queue_group_counts_only_those_who_wrote_none_of_it() {
+    let harness = Harness::start(1).await;
+    for (reviewer, state, note) in [
+        ("pam", "Published", "Verified"),
+        ("pat", PENDING, "not counted: pat wrote"),
+    ] {
+        let request = harness.sync(harness.add_repository().await, |repository| {
+            let promotion = repository.open("eve", &[]);
+            repository.queue_into(promotion, &[("pat", ("a", 1)), ("eve", ("b", 1))]);
+            repository.review(promotion, reviewer, "APPROVED");
+            repository.merge(&[promotion], Merge);
+        });
+        harness.wait(&request.await, state, &[note]).await;
+    }
+}
+
+/// Opens pull requests 1 and 2 as Eve. Only the record of pushes shows that Pat wrote the first.
+fn open_group(repository: &mut Repository) {
+    repository.open("eve", &[]);
+    repository.push(1, "pat", &[("a", 1)]);
+    repository.open("eve", &[("b", 1)]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn pusher_inside_a_group_of_merges_is_barred_in_ordinary_review() {
+    let harness = Harness::start(1).await;
+    let merges: [Act; 4] = [
+        |repository| repository.merge(&[1, 2], Merge),
+        |repository| repository.merge(&[1, 2], Squash),
+        |repository| repository.merge(&[1, 2], Rebase),
+        |repository| repository.merge_as("eve", "push", &[1, 2], Merge),
+    ];
+    for merge in merges {
+        let request = harness.sync(harness.add_repository().await, |repository| {
+            open_group(repository);
+            merge(repository);
+            repository.push_to_main(&[("c", 1)]);
+        });
+        let request = request.await;
+        harness.wait(&request, PENDING, &["NotCovered", "written by"]).await;
+        assert_barred(&harness, "pat", &request).await;
+        harness.user("pam").decide(&request, "approve").await.assert_status(200);
+        harness.wait(&request, "Published", &[]).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn partly_listed_queue_group_keeps_the_extra_approval() {
+    let harness = Harness::start(1).await;
+    let request = harness.sync(harness.add_repository().await, |repository| {
+        open_group(repository);
+        repository.merge_as("eve", "merge_queue_merge", &[1, 2], Squash);
+        repository.pull(1).is_unlisted = true;
+    });
+    let request = request.await;
+    harness.wait(&request, PENDING, &["written by user:corp/eve"]).await;
+    let approved = harness.user("pat").decide(&request, "approve").await;
+    assert_eq!(approved.json()["state"], PENDING);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn unrelated_teams_are_read_once_and_may_be_missing() {
+    let harness = Harness::start_with(1, |identity| {
+        identity["forges"][0]["teams"] = json!({"acme/other": "group:other", "acme/renamed": "group:other"});
+    })
+    .await;
+    for _ in 0..2 {
+        harness.wait_published(&sync_approved(&harness).await).await;
+    }
+    let readings = harness.exchanges(|exchange| exchange.uri.contains("/teams/other/members"));
+    assert_eq!(readings.len(), 1);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs GitHub's API description; run `make github`"]
+async fn missing_team_of_reviewers_is_named_and_the_writer_is_barred() {
+    let harness = Harness::start_with(1, |identity| {
+        identity["forges"][0]["teams"] = json!({"acme/renamed": "group:leads"});
+    })
+    .await;
+    let request = sync_approved(&harness).await;
+    harness
+        .wait(&request, PENDING, &[UNAVAILABLE, "team acme/renamed", "written by"])
+        .await;
+    assert_barred(&harness, "eve", &request).await;
 }

@@ -199,6 +199,18 @@ impl State {
                 let members = self.team.1.iter().copied().map(account).collect();
                 ("/orgs/{org}/teams/{team_slug}/members".to_owned(), (200, Some(members)))
             }
+            ["api", "v3", "orgs", "acme", "teams", "renamed"] => {
+                ("/orgs/{org}/teams/{team_slug}".to_owned(), (404, None))
+            }
+            // Every other team is empty.
+            ["api", "v3", "orgs", "acme", "teams", _] => (
+                "/orgs/{org}/teams/{team_slug}".to_owned(),
+                (200, Some(json!({"id": 99}))),
+            ),
+            ["api", "v3", "orgs", "acme", "teams", _, "members"] => (
+                "/orgs/{org}/teams/{team_slug}/members".to_owned(),
+                (200, Some(json!([]))),
+            ),
             ["api", "v3", "repos", "acme", name, ref rest @ ..] => {
                 let id: usize = name.trim_start_matches("config-").parse().map_err(|_| unknown())?;
                 let (template, body) = self.repositories[id - 1].get(rest, query).ok_or_else(unknown)?;

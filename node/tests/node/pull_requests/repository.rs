@@ -10,7 +10,8 @@ pub(super) type Values = BTreeMap<&'static str, i64>;
 pub(super) type Query = BTreeMap<String, String>;
 
 /// An account's ID is its position, plus one. GitHub commits as `web-flow`.
-pub(super) const ACCOUNTS: [&str; 5] = ["eve", "pat", "pam", "renovate[bot]", "web-flow"];
+pub(super) const ACCOUNTS: [&str; 6] = ["eve", "pat", "pam", "renovate[bot]", "web-flow", QUEUE];
+const QUEUE: &str = "github-merge-queue[bot]";
 
 struct Commit {
     parents: Vec<usize>,
@@ -23,6 +24,8 @@ struct Commit {
 pub(super) struct Pull {
     author: &'static str,
     pub(super) is_from_fork: bool,
+    /// The list of pull requests can lag a merge.
+    pub(super) is_unlisted: bool,
     /// The pull request whose branch is the base branch; `None` for `main`.
     into: Option<usize>,
     /// The tip of the base branch at the last push.
@@ -128,6 +131,28 @@ impl Repository {
         changes: &[(&'static str, i64)],
     ) {
         let tip = self.pull(outer).head;
+        self.squash_into(outer, tip, author, merger, changes);
+        self.add_activity(outer, merger, "pr_merge", &self.head(outer));
+    }
+
+    /// Opens a pull request for each author and change into the branch of `outer`, whose queue merges them in one push.
+    pub(super) fn queue_into(&mut self, outer: usize, group: &[(&'static str, (&'static str, i64))]) {
+        let tip = self.pull(outer).head;
+        for &(author, change) in group {
+            self.squash_into(outer, tip, author, "web-flow", &[change]);
+        }
+        self.add_activity(outer, QUEUE, "merge_queue_merge", &self.head(outer));
+    }
+
+    /// Squashes a new pull request that starts at `tip` onto the branch of `outer`. The caller records the push.
+    fn squash_into(
+        &mut self,
+        outer: usize,
+        tip: usize,
+        author: &'static str,
+        merger: &'static str,
+        changes: &[(&'static str, i64)],
+    ) {
         self.pulls.push(Pull {
             author,
             head: tip,
@@ -136,11 +161,13 @@ impl Repository {
         });
         let inner = self.pulls.len();
         self.push(inner, author, changes);
-        let (at, head) = (self.tick(inner), self.pull(inner).head);
-        let squashed = self.commit(vec![tip], self.commits[head].values.clone(), author, merger);
+        let at = self.tick(inner);
+        let parent = self.pull(outer).head;
+        let mut values = self.commits[parent].values.clone();
+        values.extend(changes.iter().copied());
+        let squashed = self.commit(vec![parent], values, author, merger);
         let pull = self.pull(inner);
         (pull.created_at, pull.base_commit, pull.merged) = (at, tip, Some((at, squashed)));
-        self.add_activity(outer, merger, "pr_merge", &sha('c', squashed));
         self.pull(outer).head = squashed;
     }
 
@@ -203,8 +230,17 @@ impl Repository {
         self.add_event(number, "base_ref_changed");
     }
 
-    /// Merges the pull requests within one second, as a merge queue does, and deletes their branches.
+    /// Merges one pull request with the button, or several as one group of the merge queue.
     pub(crate) fn merge(&mut self, numbers: &[usize], method: MergeMethod) {
+        if numbers.len() == 1 {
+            self.merge_as("eve", "pr_merge", numbers, method);
+        } else {
+            self.merge_as(QUEUE, "merge_queue_merge", numbers, method);
+        }
+    }
+
+    /// Gives each pull request its own merge commit, moves `main` past all of them in one push, and deletes their branches.
+    pub(super) fn merge_as(&mut self, actor: &str, kind: &str, numbers: &[usize], method: MergeMethod) {
         let at = self.tick(numbers[0]);
         for &number in numbers {
             let Pull { head, author, .. } = *self.pull(number);
@@ -218,10 +254,10 @@ impl Repository {
                 self.main = self.commit(parents, self.merged_values(step), author, "web-flow");
             }
             self.pull(number).merged = Some((at, self.main));
-            self.record_main("pr_merge", at);
             self.add_event(number, "merged");
             self.add_activity(number, "pat", "branch_deletion", &sha('0', 0));
         }
+        record_push(&mut self.activity, "main", actor, kind, &sha('c', self.main), at);
     }
 
     /// Runs an action without advancing the clock, since nodes refuse a merge that is far in the future.
@@ -399,6 +435,7 @@ impl Repository {
                 .map_or_else(|| "main".to_owned(), |outer| format!("change-{outer}"))
         };
         pulls.retain(|(it, _)| parameter("base", "main") == base(it));
+        pulls.retain(|(pull, _)| !pull.is_unlisted);
         let is_by_update = parameter("sort", "created") == "updated";
         if is_by_update {
             pulls.sort_by_key(|(pull, _)| pull.updated_at);

@@ -11,14 +11,14 @@ use confman_core::pull_request::{Baseline, ForgeUser, Manifest};
 use super::api::MAX_PAGES;
 use super::dialect::Answer;
 use super::model::{Account, ChangedFile, Commit, ObjectId, PullRequest};
-use super::pushes::{Move, Push, Pushes, Recording, Span};
+use super::pushes::{Merged, Move, Push, Pushes, Recording, Span};
 use super::{PULL_REQUESTS_PER_PAGE, RECORDING_MS, Repository, files};
-use crate::tasks::pull_requests::error::{CheckError, Result};
+use crate::tasks::pull_requests::error::{CheckError, Result, optional};
 use crate::time::now;
 
 /// Through how many pull requests a change is followed, as from `production` to `staging` to a topic branch.
 const MAX_DEPTH: u8 = 4;
-/// How many pages of closed pull requests are searched for the one that a push merged.
+/// How many pages of closed pull requests are searched for those that a push merged.
 const MAX_MERGE_PAGES: usize = 20;
 /// How many pages of the record of pushes to read, at each attempt.
 pub(super) const ATTEMPTS: [usize; 3] = [1, 5, MAX_PAGES];
@@ -218,25 +218,45 @@ impl Repository<'_> {
         }
     }
 
-    /// Returns who answers for the change that `push` made, and whether it is exactly that of a pull request.
+    /// Returns who answers for the change that `push` made, and whether it is exactly that of pull requests.
     fn credit<'a>(&'a self, branch: &'a str, push: &'a Push, pushed: Subject<'a>) -> Answer<'a, (Attribution, bool)> {
         Box::pin(async move {
-            let mut own = Attribution {
-                pushers: vec![push.pusher.clone()],
-                named: Vec::new(),
-                is_complete: true,
-            };
-            let Some(pull) = self.merged_by(branch, push).await? else {
-                // Whoever pressed merge must not hide the writers of a pull request that is not listed yet.
-                return Ok((if push.is_merge { Attribution::default() } else { own }, false));
-            };
-            if pushed.depth >= MAX_DEPTH {
+            let pulls = self.merged_by(branch, push).await?;
+            // Whoever pressed merge must not hide the writers of a pull request that is not listed yet.
+            let is_unlisted = pulls.is_empty() && push.merged != Merged::Unstated;
+            let is_too_deep = !pulls.is_empty() && pushed.depth >= MAX_DEPTH;
+            if is_unlisted || is_too_deep {
                 return Ok((Attribution::default(), false));
             }
-            let (base, last) = self.range(&pull).await?;
+            let (mut writers, is_exact) = Box::pin(self.attribute_merged(&pulls, pushed)).await?;
+            if push.merged == Merged::QueueGroup {
+                // What is left over comes from a pull request of the group that is not listed yet.
+                writers.is_complete &= is_exact;
+                return Ok((writers, is_exact));
+            }
+            if is_exact && pulls.iter().all(|pull| pull.merge_commit().ok() == push.after) {
+                return Ok((writers, true));
+            }
+            writers.named.append(&mut writers.pushers);
+            writers.pushers.push(push.pusher.clone());
+            Ok((writers, false))
+        })
+    }
+
+    /// Returns who wrote the `pushed` parts in `pulls`, and whether those explain each part's old and new value.
+    async fn attribute_merged(&self, pulls: &[PullRequest], pushed: Subject<'_>) -> Result<(Attribution, bool)> {
+        let mut found = Attribution {
+            is_complete: true,
+            ..Attribution::default()
+        };
+        let from = pushed.base.unwrap_or(pushed.last);
+        let mut same_before = Parts::new();
+        let mut same_after = Parts::new();
+        for pull in pulls {
+            let (base, last) = self.range(pull).await?;
             let parts = self.changed_parts(pushed.parts, [&base, &last], pushed.renames).await?;
             if parts.is_empty() {
-                return Ok((own, false));
+                continue;
             }
             let inner = Subject {
                 parts: &parts,
@@ -245,40 +265,74 @@ impl Repository<'_> {
                 depth: pushed.depth + 1,
                 ..pushed
             };
-            let (writers, _) = Box::pin(self.attribute(&pull, inner, None)).await?;
-            let from = pushed.base.unwrap_or(pushed.last);
-            let mut others = self.changed_parts(pushed.parts, [&base, from], pushed.renames).await?;
-            others.extend(
-                self.changed_parts(pushed.parts, [&last, pushed.last], pushed.renames)
-                    .await?,
-            );
-            if others.is_empty() {
-                return Ok((writers, true));
-            }
-            own.named = [writers.pushers, writers.named].concat();
-            Ok((own, false))
-        })
+            let (writers, _) = Box::pin(self.attribute(pull, inner, None)).await?;
+            found.pushers.extend(writers.pushers);
+            found.named.extend(writers.named);
+            found.is_complete &= writers.is_complete;
+            let other_before = self.changed_parts(&parts, [&base, from], pushed.renames).await?;
+            let other_after = self.changed_parts(&parts, [&last, pushed.last], pushed.renames).await?;
+            same_before.extend(&parts - &other_before);
+            same_after.extend(&parts - &other_after);
+        }
+        Ok((found, same_before == *pushed.parts && same_after == *pushed.parts))
     }
 
-    /// Finds the pull request into `branch` whose merge `push` is.
-    async fn merged_by(&self, branch: &str, push: &Push) -> Result<Option<PullRequest>> {
+    /// Finds the pull requests into `branch` whose merge commits `push` added.
+    async fn merged_by(&self, branch: &str, push: &Push) -> Result<Vec<PullRequest>> {
+        let mut found = Vec::new();
         if push.before.is_none() {
-            return Ok(None);
+            return Ok(found);
         }
         let query = self.dialect.closed_query(branch);
         let mut pages = self.api.pages::<PullRequest>("pulls", &query, PULL_REQUESTS_PER_PAGE);
         while pages.has_next() && pages.pages_read() < MAX_MERGE_PAGES {
             for pull in pages.next().await?.unwrap_or_default() {
                 let is_into_branch = pull.base.name == branch && pull.base.is_in(self.api.repository_id);
-                if is_into_branch && pull.merged_at.is_some() && pull.merge_commit().ok() == push.after {
-                    return Ok(Some(pull));
-                }
-                if pull.updated_at.as_millis() + RECORDING_MS < push.at.as_millis() {
-                    return Ok(None);
+                if is_into_branch && Box::pin(self.is_merged_by(&pull, push)).await? {
+                    found.push(pull);
+                    if push.merged == Merged::PullRequest {
+                        return Ok(found);
+                    }
+                } else if pull.updated_at.as_millis() + RECORDING_MS < push.at.as_millis() {
+                    return Ok(found);
                 }
             }
         }
-        Ok(None)
+        Ok(found)
+    }
+
+    async fn is_merged_by(&self, pull: &PullRequest, push: &Push) -> Result<bool> {
+        let Some((merged_at, commit)) = pull.merged_at.zip(pull.merge_commit().ok()) else {
+            return Ok(false);
+        };
+        let Some((before, after)) = push.before.as_ref().zip(push.after.as_ref()) else {
+            return Ok(false);
+        };
+        if commit == *after {
+            return Ok(true);
+        }
+        // The times only save requests. After a manual merge, Gitea's merge time is the date of the commit.
+        let is_near = |at: Timestamp| (at.as_millis() - push.at.as_millis()).abs() <= RECORDING_MS;
+        if push.merged == Merged::PullRequest || !(is_near(merged_at) || is_near(pull.updated_at)) {
+            return Ok(false);
+        }
+        Ok(!self.contains(before, &commit).await? && self.contains(after, &commit).await?)
+    }
+
+    /// Whether the record of pushes has caught up with `merge_commit`, which may be in the middle of a push.
+    pub(super) async fn is_recorded(&self, pushes: &Pushes, merge_commit: &ObjectId) -> Result<bool> {
+        if pushes.base.iter().any(|push| push.after.as_ref() == Some(merge_commit)) {
+            return Ok(true);
+        }
+        let Some(tip) = pushes.base.last().and_then(|push| push.after.as_ref()) else {
+            return Ok(false);
+        };
+        self.contains(tip, merge_commit).await
+    }
+
+    /// Whether `commit` is `tip` or one of its ancestors.
+    async fn contains(&self, tip: &ObjectId, commit: &ObjectId) -> Result<bool> {
+        Ok(tip == commit || optional(self.merge_base(tip, commit).await)?.as_ref() == Some(commit))
     }
 
     /// The authors and committers of the `commits` that changed a part, leaving out what `trace` has accounted for.

@@ -15,7 +15,7 @@ use super::conventions::Conventions;
 use super::credentials::{App, Credentials};
 use crate::auth::fetch;
 use crate::egress::EgressProxy;
-use crate::tasks::pull_requests::error::{CheckError, Result};
+use crate::tasks::pull_requests::error::{CheckError, Result, TIMED_OUT};
 use crate::telemetry::metrics::Metrics;
 use crate::time::now;
 
@@ -183,7 +183,7 @@ impl Client {
         let cause = with_causes(error);
         tracing::warn!(forge = self.forge.name, error = cause, "a request to a forge failed");
         let (outcome, predicate) = if error.is_timeout() {
-            ("timeout", "did not answer in time")
+            ("timeout", TIMED_OUT)
         } else if cause.contains("invalid peer certificate") {
             (
                 "tls",

@@ -10,7 +10,7 @@ use super::api::{Api, MAX_PAGES};
 use super::conventions::Conventions;
 use super::dialect::{Answer, Dialect};
 use super::model::{Account, Commit, History, ObjectId, PullRequest, Review};
-use super::pushes::{Push, PushKind, Pushes, Recording, Span};
+use super::pushes::{Merged, Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
 /// Gitea records a push from a queue, and leaves out those of users who hide their activity.
@@ -236,7 +236,7 @@ fn to_pushes<'a>(oldest_first: impl Iterator<Item = &'a Action>, branch: &str) -
             after: content.map(|content| content.head.id),
             at: action.created,
             pusher: Account::to_user(action.act_user.as_ref()),
-            is_merge: false,
+            merged: Merged::Unstated,
             sequence: action.id,
         };
         let is_its_creation = |last: &&mut Push| {

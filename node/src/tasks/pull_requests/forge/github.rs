@@ -8,7 +8,7 @@ use super::api::{Api, Pages};
 use super::conventions::Conventions;
 use super::dialect::{Answer, Dialect};
 use super::model::{Account, History, Id, Object, ObjectId, PullRequest, Review};
-use super::pushes::{Push, PushKind, Pushes, Recording, Span};
+use super::pushes::{Merged, Push, PushKind, Pushes, Recording, Span};
 use crate::tasks::pull_requests::error::{CheckError, Result};
 
 const RECORDING: Recording = Recording {
@@ -129,7 +129,11 @@ impl Activity {
             after: parse(&self.after),
             at: self.timestamp,
             pusher: Account::to_user(self.actor.as_ref()),
-            is_merge: self.kind == "pr_merge",
+            merged: match self.kind.as_str() {
+                "pr_merge" => Merged::PullRequest,
+                "merge_queue_merge" => Merged::QueueGroup,
+                _ => Merged::Unstated,
+            },
             sequence: 0,
         }
     }

@@ -56,14 +56,23 @@ pub(super) enum PushKind {
     Deletion,
 }
 
+/// What the forge says that a push merged.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Merged {
+    /// The push may still contain pull requests: not every forge says so, and people and bots can push merges.
+    Unstated,
+    PullRequest,
+    /// A merge queue moved the branch past one or more pull requests, and wrote nothing itself.
+    QueueGroup,
+}
+
 pub(super) struct Push {
     pub(super) kind: PushKind,
     pub(super) before: Option<ObjectId>,
     pub(super) after: Option<ObjectId>,
     pub(super) at: Timestamp,
     pub(super) pusher: ForgeUser,
-    /// True if the forge says that it merged a pull request. Not every forge does.
-    pub(super) is_merge: bool,
+    pub(super) merged: Merged,
     /// Orders the pushes to different branches. Always 0 on GitHub.
     pub(super) sequence: u64,
 }
@@ -261,7 +270,7 @@ mod tests {
                     id: number(3),
                     ..Account::to_user(None)
                 },
-                is_merge: false,
+                merged: Merged::Unstated,
                 sequence: number(3).unsigned_abs(),
             }
         };
