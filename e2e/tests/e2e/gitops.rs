@@ -22,6 +22,20 @@ fn argo_cd_application_retries_with_newest_commit() -> anyhow::Result<()> {
     Ok(())
 }
 
+/// An Application with an object left to prune stays out of sync, which stops the later waves.
+#[test]
+fn argo_cd_waves_prune() -> anyhow::Result<()> {
+    let manifest = std::fs::read(repository_root().join("manifests/gitops/argocd/waves.yaml"))?;
+    let set: Value = serde_yaml::from_slice(&manifest)?;
+    let automated = &set["spec"]["template"]["spec"]["syncPolicy"]["automated"];
+    assert_eq!(automated["prune"], true);
+    assert_ne!(automated["enabled"], false, "Argo CD would ignore `prune`");
+    let guide = std::fs::read_to_string(repository_root().join("docs/guides/gitops.md"))?;
+    let sync = guide.lines().find(|line| line.contains("argocd app sync"));
+    assert!(sync.context("the guide has a script")?.contains("--prune"));
+    Ok(())
+}
+
 #[test]
 #[ignore = "starts a Kubernetes with real pods, and builds Argo CD's code: `make gitops`"]
 fn git_changes_reach_reviewers_and_stay_as_applied() -> anyhow::Result<()> {

@@ -33,8 +33,11 @@ spec:
       destination:
         name: "{{.cluster}}"
         namespace: config
-      # No automated sync: the ApplicationSet starts each one.
       syncPolicy:
+        # RollingSync turns automated sync off, but takes `prune` from here. Without it, a removed or renamed ConfigSet stops the waves.
+        # Without `strategy`, or with progressive syncs off, this syncs every cluster at once.
+        automated:
+          prune: true
         syncOptions:
           - ServerSideApply=true
           - ApplyOutOfSyncOnly=true
