@@ -6,7 +6,7 @@
 {{- fail "networkPolicy.monitoring is empty: name the Kubernetes namespace of Prometheus, which could not read metrics otherwise" }}
 {{- end }}
 # Admission is called by the operator, and by the API server from its own addresses or through a tunnel's pods. What kubelet asks of
-# the pods of its own node passes by itself.
+# the pods of its own node passes by itself. Istio's ambient mode tunnels connections through port 15008.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -20,8 +20,17 @@ spec:
       app.kubernetes.io/part-of: confman
   policyTypes: [Ingress]
   ingress:
+    # In ambient mode, kubelet's probes come from these addresses.
+    - ports:
+        - port: observe
+      from:
+        - ipBlock:
+            cidr: 169.254.7.127/32
+        - ipBlock:
+            cidr: fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128
     - ports:
         - port: webhook
+        - port: 15008
       from:
         - podSelector:
             matchLabels:
@@ -51,6 +60,7 @@ spec:
     {{- with .Values.networkPolicy.monitoring }}
     - ports:
         - port: observe
+        - port: 15008
       from:
         - namespaceSelector:
             matchExpressions:

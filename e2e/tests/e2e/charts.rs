@@ -171,9 +171,10 @@ fn network_policy_allows_expected_peers_and_is_probed() -> anyhow::Result<()> {
     let agents = "- namespaceSelector: matchLabels: kubernetes.io/metadata.name: kube-system podSelector: matchLabels:";
     for expected in [
         &format!(
-            "- port: webhook from: - podSelector: matchLabels: app.kubernetes.io/name: confman-operator \
+            "- port: webhook - port: 15008 from: - podSelector: matchLabels: app.kubernetes.io/name: confman-operator \
              {agents} k8s-app: konnectivity-agent {agents} app: konnectivity-agent ---"
         ),
+        "- port: observe from: - ipBlock: cidr: 169.254.7.127/32",
         "name: CONFMAN_EXPECT_BLOCKED value: confman-admission.confman-system.svc:443",
     ] {
         anyhow::ensure!(words.contains(expected), "{expected} is not in {rendered}");

@@ -11,6 +11,9 @@ use super::metadata::{metadata_with_name, pod_selector};
 use super::ports::{HTTP_PORT, HTTPS_PORT, INTERNAL_API_PORT, METRICS_PORT, NamedPort, RAFT_PORT};
 use crate::names::ClusterNames;
 
+/// Istio's ambient mode tunnels every connection to a pod through this port. Outside a mesh, nothing listens on it.
+const MESH_TUNNEL_PORT: NamedPort = ("hbone", 15008);
+
 pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
     PodDisruptionBudget {
         metadata: metadata_with_name(&names.cluster),
@@ -23,7 +26,7 @@ pub(super) fn disruption_budget(names: &ClusterNames) -> PodDisruptionBudget {
     }
 }
 
-/// Opens the client and metrics ports to all, the peer port to the cluster's pods, and the internal port to the operator.
+/// Opens the client, metrics and mesh ports to all, the peer port to the cluster's pods, and the internal port to the operator.
 pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> NetworkPolicy {
     let peers = NetworkPolicyPeer {
         pod_selector: Some(pod_selector(names)),
@@ -42,7 +45,7 @@ pub(super) fn network_policy(names: &ClusterNames, operator_namespace: &str) -> 
             pod_selector: Some(pod_selector(names)),
             policy_types: Some(vec!["Ingress".to_owned()]),
             ingress: Some(vec![
-                ingress_rule(&[HTTP_PORT, HTTPS_PORT, METRICS_PORT], None),
+                ingress_rule(&[HTTP_PORT, HTTPS_PORT, METRICS_PORT, MESH_TUNNEL_PORT], None),
                 ingress_rule(&[RAFT_PORT], Some(peers)),
                 ingress_rule(&[INTERNAL_API_PORT], Some(operator)),
             ]),
