@@ -297,6 +297,7 @@ impl Validator {
             | Command::MoveRollout(_)
             | Command::DeleteDraft(_)
             | Command::DeleteNamespace(_)
+            | Command::DeleteSchema(_)
             | Command::SetIdentity(_)
             | Command::GovernCluster(_)
             | Command::RaiseClusterVersion(_)

@@ -142,6 +142,7 @@ impl ProblemType {
             | Rejection::FinalKey { .. }
             | Rejection::VersionErased { .. }
             | Rejection::ValueInUse { .. }
+            | Rejection::SchemaInUse { .. }
             | Rejection::VerdictOutdated
             | Rejection::NotEnoughApprovals { .. }
             | Rejection::ApiKeyNameTaken { .. }

@@ -103,6 +103,7 @@ impl Route {
             Id::WriteNamespace,
             Id::DeleteNamespace,
             Id::WriteSchema,
+            Id::DeleteSchema,
         ]
         .contains(&self.id)
     }
@@ -231,11 +232,16 @@ routes! {
             &["NamespaceWrittenView", "SchemaReport"]), accepted: PENDING_GOVERNANCE_RESPONSE;
     DeleteNamespace: Public Delete "/api/v1/namespaces/{*path}", Known, "Deletes an empty namespace", NONE,
         headers: IDEMPOTENCY_HEADERS, success: Success::NoContent, accepted: PENDING_GOVERNANCE_RESPONSE;
+    ListSchemas: Public Get "/api/v1/schemas", Known, "Lists the stored schemas that the caller may read", PAGED_READ_PARAMS,
+        headers: LISTING_HEADERS, success: Success::Listing("a page of schemas", &["SchemaPage"]);
     ReadSchema: Public Get "/api/v1/schemas/{*path}", Known, "Reads a schema", READ_SCHEMA_PARAMS,
         success: Success::Json("the schema", &["SchemaView"]);
     WriteSchema: Public Put "/api/v1/schemas/{*path}", Known, "Stores the next revision of a schema", NONE,
         headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&[]),
         success: Success::Json("the stored revision", &["SchemaWrittenView"]);
+    DeleteSchema: Public Delete "/api/v1/schemas/{*path}", Known,
+        "Deletes all revisions of a schema that nothing binds or refers to", NONE,
+        headers: IDEMPOTENCY_HEADERS, success: Success::NoContent;
     ReadPublishRequest: Public Get "/api/v1/publish-requests/{id}", Known, "Reads one publish request", SINGLE_READ_PARAMS,
         success: Success::Json("the request", &["PublishRequestView"]);
     AuditRoot: Public Get "/api/v1/audit", Known, "Reads the audit trail of the whole cluster", READ_AUDIT_PARAMS,

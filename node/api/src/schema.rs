@@ -36,6 +36,7 @@ impl SchemaView {
             text,
             stored_by,
             stored_at,
+            team_path: _,
         } = stored;
         Some(Self {
             path: reference.path,
@@ -45,6 +46,20 @@ impl SchemaView {
             stored_at,
         })
     }
+}
+
+/// A stored schema in a listing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SchemaItem {
+    /// Path of the schema under `/schemas`.
+    #[schema(value_type = String)]
+    pub path: NamespacePath,
+    /// The latest revision that the caller may read.
+    pub revision: u64,
+    /// The admins of the nearest namespace at or above this path may change and delete the schema.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
 }
 
 /// The result of storing a schema.

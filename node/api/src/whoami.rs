@@ -90,4 +90,8 @@ pub struct HealthView {
     /// Why the node is not ready.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// For readiness: whether the node was up to date with a quorum in the last three seconds, or with
+    /// `level=linearizable`, during this request. Without one, a node can still be ready to serve reads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub quorum: Option<bool>,
 }

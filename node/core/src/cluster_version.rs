@@ -44,6 +44,12 @@ pub enum Feature {
     UnsettledChanges,
     /// One ledger runs all rollouts of a namespace, and a stage can restart pods.
     OneRollout,
+    /// A client certificate with a SPIFFE ID is a machine.
+    SpiffeMachines,
+    /// A stored schema can belong to a team under `/teams`, and can be deleted.
+    TeamSchemas,
+    /// A publication by the last approval records the approver's IP address.
+    PublisherAddress,
 }
 
 impl Feature {
@@ -61,7 +67,13 @@ impl Feature {
             | Self::Contribution
             | Self::Revisions
             | Self::NestedKeys => 4,
-            Self::EventDetails | Self::RolloutSettings | Self::UnsettledChanges | Self::OneRollout => 5,
+            Self::EventDetails
+            | Self::RolloutSettings
+            | Self::UnsettledChanges
+            | Self::OneRollout
+            | Self::SpiffeMachines
+            | Self::TeamSchemas
+            | Self::PublisherAddress => 5,
         }
     }
 

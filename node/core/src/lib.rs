@@ -48,6 +48,7 @@ pub mod reviewers;
 pub mod rollout;
 pub mod safeguards;
 pub mod schema;
+pub mod schema_access;
 pub mod schema_text;
 pub mod setting_name;
 pub mod settings_diff;

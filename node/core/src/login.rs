@@ -261,6 +261,7 @@ pub const fn allows_command(command: &Command) -> bool {
             | Command::PutNamespace(_)
             | Command::DeleteNamespace(_)
             | Command::PutSchema(_)
+            | Command::DeleteSchema(_)
             | Command::SetIdentity(_)
             | Command::AddStampKey(_)
             | Command::IssueApiKey(_)

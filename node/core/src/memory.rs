@@ -34,6 +34,7 @@ pub struct MemoryState {
     content_revisions: BTreeMap<NamespacePath, u64>,
     drafts: BTreeMap<(NamespacePath, ConfigKey), Draft>,
     schemas: BTreeMap<SchemaReference, StoredSchema>,
+    last_schema_revisions: BTreeMap<NamespacePath, u64>,
     api_keys: BTreeMap<String, ApiKeyRecord>,
     deliveries: BTreeMap<String, Delivery>,
     target_health: BTreeMap<(NamespacePath, String), TargetHealth>,
@@ -117,7 +118,10 @@ impl MemoryState {
             Change::DeleteDraft { namespace, key } => {
                 self.drafts.remove(&(namespace, key));
             }
+            Change::DeleteSchema(reference) => drop(self.schemas.remove(&reference)),
             Change::PutSchema(schema) => {
+                let SchemaReference { path, revision } = schema.reference.clone();
+                self.last_schema_revisions.insert(path, revision);
                 self.schemas.insert(schema.reference.clone(), *schema);
             }
             Change::PutApiKey(key) => {
@@ -309,8 +313,11 @@ impl StateView for MemoryState {
     }
 
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Infallible> {
-        let of_path = self.schemas.keys().filter(|reference| reference.path == *path);
-        Ok(of_path.map(|reference| reference.revision).max().unwrap_or(0))
+        Ok(self.last_schema_revisions.get(path).copied().unwrap_or(0))
+    }
+
+    fn schema_revisions(&self) -> Result<Vec<SchemaReference>, Infallible> {
+        Ok(self.schemas.keys().cloned().collect())
     }
 
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Infallible> {

@@ -207,8 +207,7 @@ pub enum SchemaBinding {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct SchemaReference {
-    /// The schema's path, as it follows `/schemas` in URLs. The admins of the nearest namespace at or above this path
-    /// own the schema.
+    /// The schema's path, as it follows `/schemas` in URLs. [`crate::schema_access::schema_owner`] says who owns it.
     pub path: NamespacePath,
     /// The revision number, which counts up from 1 for each path.
     pub revision: u64,

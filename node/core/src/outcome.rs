@@ -71,6 +71,7 @@ pub enum Outcome {
         path: NamespacePath,
         revision: u64,
     },
+    SchemaDeleted,
     /// The identity settings are as requested.
     IdentitySet,
     /// The cluster-wide governance was applied, now or earlier. It may have been changed since.

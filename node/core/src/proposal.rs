@@ -83,6 +83,7 @@ pub enum Command {
     /// Updates a key's metadata.
     DescribeEntry(UpdateEntryMetadata),
     PutSchema(PutSchema),
+    DeleteSchema(DeleteSchema),
     SetIdentity(SetIdentity),
     GovernCluster(GovernCluster),
     /// Adds a stamp key with the approval of two root admins.
@@ -199,6 +200,7 @@ impl Command {
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
+            Self::DeleteSchema(_) => Feature::TeamSchemas.version(),
             Self::AddComment(_) => Feature::Collaboration.version(),
             Self::ActivateStandby(_) => Feature::TemporaryChanges.version(),
             Self::RequestErasure(_)
@@ -239,6 +241,7 @@ impl Command {
             | Self::DeleteNamespace(_)
             | Self::DescribeEntry(_)
             | Self::PutSchema(_)
+            | Self::DeleteSchema(_)
             | Self::SetIdentity(_)
             | Self::GovernCluster(_)
             | Self::AddStampKey(_)
@@ -295,6 +298,7 @@ impl Command {
             Self::DeleteNamespace(command) => Some(&mut command.actor),
             Self::DescribeEntry(command) => Some(&mut command.actor),
             Self::PutSchema(command) => Some(&mut command.actor),
+            Self::DeleteSchema(command) => Some(&mut command.actor),
             Self::SetIdentity(command) => Some(&mut command.actor),
             Self::AddStampKey(command) => Some(&mut command.actor),
             Self::IssueApiKey(command) => Some(&mut command.actor),
@@ -406,8 +410,18 @@ pub struct DeleteNamespace {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct DeleteSchema {
+    pub actor: Actor,
+    pub path: NamespacePath,
+    /// The latest revision that the caller expects. `None` skips the check.
+    #[serde(default)]
+    pub expected_revision: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct PutSchema {
-    /// The caller, who must be an admin of the namespace at `path`, or of its nearest ancestor.
+    /// The caller, who must be an admin of the schema's [owner](crate::schema_access::schema_owner).
     pub actor: Actor,
     /// The schema's path, as it follows `/schemas` in URLs.
     pub path: NamespacePath,

@@ -83,6 +83,10 @@ pub fn load_referenced<E>(
 
 /// Every stored schema that a `$ref` or `$dynamicRef` anywhere in `text` names.
 pub fn find_references(text: &str) -> Vec<SchemaReference> {
+    // Most schemas have no such reference, and need no parsing. Only a Unicode escape could hide the scheme.
+    if !text.contains("confman:") && !text.contains("\\u") {
+        return Vec::new();
+    }
     let document = Json::parse(without_bom(text));
     let mut found = Vec::new();
     let mut pending: Vec<&Json<'_>> = document.iter().collect();

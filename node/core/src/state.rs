@@ -127,7 +127,11 @@ pub trait StateView {
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn draft(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<Draft>, Self::Error>;
     fn schema(&self, reference: &SchemaReference) -> Result<Option<StoredSchema>, Self::Error>;
-    /// The latest revision of the schema stored at `path`, or 0 if there is none.
+    /// Every stored revision, ordered by path and number. Defaulted for the same reason as [`Self::list_keys`].
+    fn schema_revisions(&self) -> Result<Vec<SchemaReference>, Self::Error> {
+        Ok(Vec::new())
+    }
+    /// The last revision that was stored at `path`, even if it is deleted; 0 before the first.
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, Self::Error>;
     fn api_key(&self, name: &str) -> Result<Option<ApiKeyRecord>, Self::Error>;
     /// An unfinished webhook delivery.
@@ -171,6 +175,9 @@ pub struct StoredSchema {
     pub text: String,
     pub stored_by: crate::principal::Principal,
     pub stored_at: Timestamp,
+    /// The owner, if it is not the schema's own path.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub team_path: Option<NamespacePath>,
 }
 
 /// A [`crate::settings_diff::SettingsDiff`] in the form that is kept for good.
@@ -249,6 +256,8 @@ pub enum Change {
     },
     /// Stores a revision of a schema, and makes it the latest revision at its path.
     PutSchema(Box<StoredSchema>),
+    /// Deletes a revision. Its number is never reused, because manifests and caches identify a text by it.
+    DeleteSchema(SchemaReference),
     /// Stores an API key under its name.
     PutApiKey(Box<ApiKeyRecord>),
     /// Stores an unfinished webhook delivery under its ID.

@@ -4,13 +4,14 @@
 //! 2. Authenticate the caller as the route table requires.
 //! 3. For a long poll, wait for a change.
 //! 4. Run the route's handler, with a timeout and a panic guard, and adapt its response to a released client.
-//! 5. Add trace IDs, record metrics, and turn an error into a problem response.
+//! 5. Write the access log, add trace IDs, record metrics, and turn an error into a problem response.
 //!
 //! Paths outside the route table are rejected, except for the console's files and redirects of unversioned paths, which
 //! skip steps 1 to 4.
 
 use std::convert::Infallible;
 use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -31,8 +32,8 @@ use super::extract::concurrency::RequestSlot;
 use super::extract::context::{Caller, RequestContext};
 use super::extract::proof;
 use super::extract::reservation::BodyReservation;
-use super::middleware::login;
 use super::middleware::observe::RequestObserver;
+use super::middleware::{access_log, login};
 use super::released_clients::Release;
 use super::response::reply;
 use super::routes::{
@@ -42,6 +43,7 @@ use super::routes::{
     watch, whoami,
 };
 use super::{App, SharedApp};
+use crate::auth::notes;
 pub use crate::compat::http_router::*;
 use crate::net::remote::RemoteAddress;
 use crate::net::serve::connections::Connection;
@@ -100,7 +102,7 @@ fn method_filter(method: Method) -> MethodFilter {
 fn serve_traced(app: SharedApp, route: &'static Route, request: Request<Body>) -> impl Future<Output = Response<Body>> {
     let observer = RequestObserver::begin(route.method.name(), route.pattern, request.headers());
     let trace = observer.trace().clone();
-    trace.scope(Box::pin(respond(app, route, observer, Box::new(request))))
+    trace.scope(notes::scope(Box::pin(respond(app, route, observer, Box::new(request)))))
 }
 
 async fn respond(
@@ -110,6 +112,7 @@ async fn respond(
     request: Box<Request<Body>>,
 ) -> Response<Body> {
     let uri = request.uri().clone();
+    let remote = request.extensions().get::<RemoteAddress>().copied();
     // A long poll has its own time limit, in addition to the request timeout.
     let time_limit = limits::REQUEST_TIMEOUT.duration() + poll::extra_timeout(route, &uri);
     let release = Release::of(request.headers());
@@ -124,6 +127,7 @@ async fn respond(
         }
         Err(_) => Err(timeout_problem(route).limit(limits::REQUEST_TIMEOUT.format_value())),
     };
+    access_log::record(route, uri.path(), remote, &result);
     let mut response = result.unwrap_or_else(|mut problem| {
         release.hide_rejection(&mut problem);
         problem_response(&app, problem, uri.path(), &observer)
@@ -224,6 +228,9 @@ async fn admit(
     let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
+    if let Caller::Known(known, _) | Caller::Anonymous(known) = &caller {
+        notes::update(|notes| notes.caller = Some(Arc::clone(known)));
+    }
     Ok((
         RequestContext::from_head(route, caller, trace.clone(), slot, head)?,
         body,
@@ -282,10 +289,12 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::RollBack => rollback::roll_back(app, ctx, body).boxed(),
         RouteId::AdminRollBack => rollback::roll_back_from_body(app, ctx, body).boxed(),
         RouteId::ListNamespaces => namespaces::list(app, ctx).boxed(),
+        RouteId::ListSchemas => schemas::list(app, ctx).boxed(),
         RouteId::CreateNamespace => namespaces::create(app, ctx, body).boxed(),
         RouteId::ReadNamespace => namespaces::read(app, ctx).boxed(),
         RouteId::WriteNamespace => namespaces::write(app, ctx, body).boxed(),
         RouteId::DeleteNamespace => namespaces::delete(app, ctx, body).boxed(),
+        RouteId::DeleteSchema => schemas::delete(app, ctx, body).boxed(),
         RouteId::ReadSchema => schemas::read(app, ctx).boxed(),
         RouteId::WriteSchema => schemas::write(app, ctx, body).boxed(),
         RouteId::ReadPublishRequest => publish_requests::read(app, ctx).boxed(),

@@ -17,7 +17,6 @@ use confman_schema::{SchemaCache, SchemaSet};
 use confman_store::{LiveRange, NamespaceMap, PageBudget, ReadError, StateReader};
 use parking_lot::RwLock;
 use tokio::sync::watch;
-use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::access::lineage;
@@ -29,6 +28,8 @@ use crate::validate::{compile_with_references, own_schema_text};
 
 /// Rotation periods are measured in days, so noticing an overdue value up to an hour late is acceptable.
 const SCAN_INTERVAL: Duration = Duration::from_hours(1);
+/// A node that has just started or been elected may be unable to write yet. The delay doubles with each failure.
+const FIRST_RETRY_DELAY: Duration = Duration::from_millis(250);
 const PAGE_SIZE: usize = 1000;
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 
@@ -93,32 +94,24 @@ impl RotationTracker {
     }
 
     /// Scans hourly and on each leadership change until `stop` is cancelled. The leader also reports overdue values.
-    pub async fn run(self, proposer: Proposer, mut is_leader: watch::Receiver<bool>, stop: CancellationToken) {
-        let mut ticks = tokio::time::interval(SCAN_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        loop {
-            tokio::select! {
-                _ = ticks.tick() => {}
-                changed = is_leader.changed() => if changed.is_err() { return },
-                () = stop.cancelled() => return,
-            }
-            let is_leader = *is_leader.borrow_and_update();
-            tokio::select! {
-                () = self.scan_and_report(&proposer, is_leader) => {}
-                () = stop.cancelled() => return,
-            }
+    pub async fn run(self, proposer: Proposer, is_leader: watch::Receiver<bool>, stop: CancellationToken) {
+        let scans = repeat_scans(is_leader, |is_leader| self.scan_and_report(&proposer, is_leader));
+        tokio::select! {
+            () = scans => {}
+            () = stop.cancelled() => {}
         }
     }
 
-    async fn scan_and_report(&self, proposer: &Proposer, is_leader: bool) {
+    /// Returns whether nothing is left to do.
+    async fn scan_and_report(&self, proposer: &Proposer, is_leader: bool) -> bool {
         if let Err(error) = self.scan(now()).await {
             tracing::error!(
                 error = with_causes(&error),
                 "cannot check which keys are due for rotation"
             );
-        } else if is_leader {
-            self.report_overdue(proposer).await;
+            return false;
         }
+        !is_leader || self.try_report_overdue(proposer).await
     }
 
     /// Rescans all live values that have a rotation period, using `at` as the current time.
@@ -196,24 +189,31 @@ impl RotationTracker {
 
     /// Proposes a `NoteRotation` for each overdue version that has not been reported yet. Call only on the leader.
     pub async fn report_overdue(&self, proposer: &Proposer) {
+        self.try_report_overdue(proposer).await;
+    }
+
+    /// Returns whether every overdue version is now reported.
+    async fn try_report_overdue(&self, proposer: &Proposer) -> bool {
         let rotation = self.clone();
         let commands = tokio::task::spawn_blocking(move || rotation.unreported_overdue()).await;
         let commands = match commands {
             Ok(Ok(commands)) => commands,
             Ok(Err(error)) => {
-                return tracing::error!(
+                tracing::error!(
                     error = with_causes(&error),
                     "cannot report the keys that are due for rotation"
                 );
+                return false;
             }
-            Err(_) => return,
+            Err(_) => return false,
         };
         for command in commands {
             if let Err(error) = proposer.propose_as_leader(Command::NoteRotation(command)).await {
                 tracing::info!(%error, "reporting the keys that are due for rotation is postponed");
-                return;
+                return false;
             }
         }
+        true
     }
 
     fn unreported_overdue(&self) -> Result<Vec<MarkRotationDue>, ReadError> {
@@ -235,6 +235,28 @@ impl RotationTracker {
     }
 }
 
+/// Runs `scan` now, hourly, on each change of leadership, and soon after it has returned `false`.
+async fn repeat_scans<F: Future<Output = bool>>(
+    mut leadership: watch::Receiver<bool>,
+    mut scan: impl FnMut(bool) -> F,
+) {
+    let mut retry_delay = FIRST_RETRY_DELAY;
+    loop {
+        let is_leader = *leadership.borrow_and_update();
+        let is_done = scan(is_leader).await;
+        let delay = if is_done { SCAN_INTERVAL } else { retry_delay };
+        retry_delay = if is_done {
+            FIRST_RETRY_DELAY
+        } else {
+            SCAN_INTERVAL.min(delay * 2)
+        };
+        tokio::select! {
+            () = tokio::time::sleep(delay) => {}
+            changed = leadership.changed() => if changed.is_err() { return },
+        }
+    }
+}
+
 /// Returns when `version` becomes due for rotation, or `None` if its schemas set no rotation period.
 fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timestamp> {
     let days = schema_set.key_rules(version.key.as_str()).rotation_days?;
@@ -242,4 +264,28 @@ fn rotation_deadline(version: &Version, schema_set: &SchemaSet) -> Option<Timest
     Some(Timestamp::from_millis(
         version.published_at.as_millis().saturating_add(period_ms),
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn postponed_report_is_retried_before_the_next_scan() {
+        let (sender, leadership) = watch::channel(true);
+        let mut sender = Some(sender);
+        let mut attempts = 0;
+        let scans = repeat_scans(leadership, |_| {
+            attempts += 1;
+            if attempts == 2 {
+                // Closing the channel ends the loop.
+                drop(sender.take());
+            }
+            std::future::ready(attempts == 2)
+        });
+        tokio::time::timeout(Duration::from_secs(30), scans)
+            .await
+            .expect("a retry");
+        assert_eq!(attempts, 2);
+    }
 }

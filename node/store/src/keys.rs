@@ -248,6 +248,16 @@ pub fn schema_key(reference: &SchemaReference) -> Vec<u8> {
         .build()
 }
 
+/// The inverse of [`schema_key`].
+pub(crate) fn parse_schema_key(key: &[u8]) -> Option<SchemaReference> {
+    let (prefix, revision) = key.split_last_chunk::<8>()?;
+    let path = prefix.strip_prefix(&[SCHEMAS_PREFIX])?.strip_suffix(&[0])?;
+    Some(SchemaReference {
+        path: NamespacePath::parse(std::str::from_utf8(path).ok()?).ok()?,
+        revision: u64::from_be_bytes(*revision),
+    })
+}
+
 pub fn latest_schema_revision_key(path: &NamespacePath) -> Vec<u8> {
     Key::new(LATEST_SCHEMA_REVISIONS_PREFIX).push_str(path.as_str()).build()
 }

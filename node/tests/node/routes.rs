@@ -51,6 +51,7 @@ fn example_path(route: &Route) -> String {
         | RouteId::ReadNamespace
         | RouteId::WriteNamespace
         | RouteId::DeleteNamespace
+        | RouteId::DeleteSchema
         | RouteId::ReadSchema
         | RouteId::WriteSchema => "apps",
         _ => "request-1",
@@ -131,7 +132,11 @@ fn example_body(route: &Route) -> &'static str {
 fn status_without_role(route: &Route) -> u16 {
     match route.id {
         // Listings succeed but are empty, and parsing reads no state.
-        RouteId::Parse | RouteId::Whoami | RouteId::ListNamespaces | RouteId::ListPublishRequests => 200,
+        RouteId::Parse
+        | RouteId::Whoami
+        | RouteId::ListNamespaces
+        | RouteId::ListSchemas
+        | RouteId::ListPublishRequests => 200,
         // These clients would empty their configuration on a 404.
         RouteId::ConsulRoot | RouteId::ConsulKv | RouteId::AzureList | RouteId::AzureKey => 403,
         _ => 404,
@@ -152,6 +157,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::CreateNamespace
         | RouteId::WriteNamespace
         | RouteId::DeleteNamespace
+        | RouteId::DeleteSchema
         | RouteId::WriteSchema
         | RouteId::ConsulRoot
         | RouteId::DismissApproval
@@ -196,6 +202,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::History
         | RouteId::ListPublishRequests
         | RouteId::ListNamespaces
+        | RouteId::ListSchemas
         | RouteId::ReadNamespace
         | RouteId::ReadPublishRequest
         | RouteId::Audit

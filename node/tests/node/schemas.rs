@@ -65,5 +65,76 @@ async fn large_draft_7_schema_is_stored_and_referenced() {
         ada.post("/publish-requests", body)
     };
     submit(json!("5432")).await.assert_status(422);
-    submit(json!(5432)).await.assert_status(201);
+    let submitted = submit(json!(5432)).await;
+    submitted.assert_status(201);
+
+    // The approval publishes the value, so the publication has the approver's address.
+    carol.decide(&submitted.json(), "approve").await.assert_status(200);
+    let actors = ada.get("/audit?kind=config.published").await.item_fields("actor");
+    assert!(actors[0]["ip"].is_string(), "{actors:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn team_manages_its_schemas_and_viewers_read_those_that_apply() {
+    let tokens = TokenIssuer::new();
+    let cluster = cluster(&tokens).await;
+    let [ada, carol, dan] = ["ada", "carol", "dan"].map(|name| tokens.api(&cluster, name));
+    for (path, roles) in [
+        ("/teams", json!({})),
+        ("/teams/payments", json!({"admin": ["user:corp/carol"]})),
+        ("/teams/payments/stripe", json!({"viewer": ["user:corp/dan"]})),
+    ] {
+        ada.put_namespace(path, json!({"inherit": true, "roles": roles})).await;
+    }
+    for (name, text) in [
+        ("types", json!({"title": "applied"})),
+        ("types", json!({"title": "later"})),
+        ("base", json!({"$ref": "confman:/payments/types?revision=1"})),
+        ("unused", json!({})),
+    ] {
+        carol
+            .put(&format!("/schemas/payments/{name}"), text)
+            .await
+            .assert_status(200);
+    }
+    dan.get("/schemas/payments/types").await.assert_status(404);
+    let binding = schema(json!({"$ref": "confman:/payments/base?revision=1"}));
+    ada.put("/namespaces/teams:schema", &binding).await.assert_status(200);
+
+    dan.get("/namespaces/teams:schema")
+        .await
+        .assert_contains("/payments/base");
+    dan.get("/schemas/payments/types").await.assert_contains("applied");
+    for hidden in [
+        "/namespaces/teams:roles",
+        "/schemas/payments/types?revision=2",
+        "/schemas/payments/unused",
+    ] {
+        dan.get(hidden).await.assert_status(404);
+    }
+    assert_eq!(dan.get("/schemas").await.item_fields("revision"), [1, 1]);
+    assert_eq!(carol.get("/schemas").await.item_fields("revision"), [1, 2, 1]);
+    assert_eq!(
+        carol.get("/schemas?limit=1").await.item_fields("path"),
+        ["/payments/base"]
+    );
+
+    let refused = carol.delete("/schemas/payments/base").await;
+    refused.assert_status(409);
+    refused.assert_omits("/teams");
+    ada.delete("/schemas/payments/base")
+        .await
+        .assert_contains("namespace /teams uses it");
+    dan.delete("/schemas/payments/unused").await.assert_status(404);
+    carol.delete("/schemas/payments/unused").await.assert_status(204);
+    carol.get("/schemas/payments/unused").await.assert_status(404);
+    assert_eq!(carol.get("/schemas").await.item_fields("revision"), [1, 2]);
+    assert_eq!(
+        ada.get("/audit?kind=schema.deleted").await.item_fields("action"),
+        ["schema.stored"]
+    );
+    assert_eq!(
+        carol.put("/schemas/payments/unused", json!({})).await.json()["revision"],
+        2
+    );
 }

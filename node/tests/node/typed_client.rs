@@ -306,6 +306,10 @@ async fn typed_client_supports_application_operations() {
 
     assert_eq!(app.check_liveness().await.expect("it works").status, "ok");
     assert_eq!(app.check_readiness(true).await.expect("it is ready").status, "ready");
+    assert_eq!(
+        app.check_readiness(false).await.expect("it is ready").quorum,
+        Some(true)
+    );
     assert!(
         app.get_openapi_document()
             .await

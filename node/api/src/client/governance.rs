@@ -17,7 +17,7 @@ use crate::listing::{Page, Paging};
 use crate::namespaces::{
     CreateNamespaceBody, NamespaceView, NamespaceWrittenView, PendingView, RolesView, SchemaBindingView, WorkflowView,
 };
-use crate::schema::{SchemaReport, SchemaView, SchemaWrittenView};
+use crate::schema::{SchemaItem, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::webhook::WebhooksView;
 
 /// The sub-resource that addresses all settings of a namespace, as in `PATH:settings`.
@@ -188,6 +188,19 @@ impl Client {
     ) -> Result<SchemaWrittenView, ClientError> {
         let request = self.json_request(Method::PUT, format!("/api/v1/schemas{path}"), &schema)?;
         self.send_write(&request.with_expected_revision(expected)).await
+    }
+
+    /// Lists one page of the stored schemas that the caller may read.
+    pub async fn list_schemas(&self, paging: &Paging) -> Result<Page<SchemaItem>, ClientError> {
+        self.get(self.read_query().with_paging(paging).into_path("/api/v1/schemas"))
+            .await
+    }
+
+    /// Deletes all revisions of a schema that nothing binds or refers to. `expected` is the required latest revision.
+    pub async fn delete_schema(&self, path: &NamespacePath, expected: Option<u64>) -> Result<(), ClientError> {
+        let request = self.write_request(Method::DELETE, format!("/api/v1/schemas{path}"));
+        self.transport.send(&request.with_expected_revision(expected)).await?;
+        Ok(())
     }
 
     async fn get_subresource<T: DeserializeOwned>(

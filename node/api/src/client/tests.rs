@@ -139,6 +139,7 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::DecidePublishRequest => drop(client.approve(&request, digest, None).await),
         RouteId::RollBack | RouteId::AdminRollBack => drop(client.roll_back(&namespace, &key, &rollback_body()).await),
         RouteId::ListNamespaces => drop(client.list_namespaces(&first_page).await),
+        RouteId::ListSchemas => drop(client.list_schemas(&first_page).await),
         RouteId::CreateNamespace => {
             let (path, settings) = (namespace, settings());
             drop(client.create_namespace(&CreateNamespaceBody { path, settings }).await);
@@ -146,6 +147,7 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::ReadNamespace => drop(client.get_namespace(&namespace).await),
         RouteId::WriteNamespace => drop(client.set_namespace(&namespace, &settings(), None).await),
         RouteId::DeleteNamespace => drop(client.delete_namespace(&namespace, None).await),
+        RouteId::DeleteSchema => drop(client.delete_schema(&namespace, None).await),
         RouteId::ReadSchema => drop(client.get_schema(&namespace, None).await),
         RouteId::WriteSchema => drop(client.write_schema(&namespace, &json("{}"), None).await),
         RouteId::ReadPublishRequest => drop(client.get_publish_request(&request).await),

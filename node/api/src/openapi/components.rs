@@ -56,7 +56,7 @@ use crate::rollout::{
     AttemptView, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutAction, RolloutChangeState,
     RolloutChangeView, RolloutDecisionBody, RolloutObservation, RolloutPodView, RolloutReaderView, RolloutView,
 };
-use crate::schema::{BrokenRequestView, SchemaReport, SchemaView, SchemaWrittenView};
+use crate::schema::{BrokenRequestView, SchemaItem, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::search::SearchMatch;
 use crate::spring::{SpringEnvironment, SpringPropertySource};
 use crate::temporary::{ActivationBody, TemporaryView};
@@ -131,6 +131,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<WebhooksView>()
         .schema_from::<WebhookStatusView>()
         .schema_from::<SchemaView>()
+        .schema_from::<SchemaItem>()
         .schema_from::<SchemaWrittenView>()
         .schema_from::<SchemaReport>()
         .schema_from::<BrokenRequestView>()
@@ -240,6 +241,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema("PublishRequestPage", page_schema("PublishRequestItem"))
         .schema("AuditPage", page_schema("AuditEvent"))
         .schema("NamespacePage", page_schema("NamespaceView"))
+        .schema("SchemaPage", page_schema("SchemaItem"))
         .schema("CommentPage", page_schema("CommentView"))
         .schema("ActivityPage", page_schema("ActivityView"))
         .schema("SearchPage", page_schema("SearchMatch"))

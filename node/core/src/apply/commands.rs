@@ -53,6 +53,7 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::DeleteNamespace(command) => namespace::delete_namespace::apply(context, command),
         Command::DescribeEntry(command) => entry::update_entry_metadata::apply(context, command),
         Command::PutSchema(command) => namespace::put_schema::apply(context, command),
+        Command::DeleteSchema(command) => namespace::delete_schema::apply(context, command),
         Command::SetIdentity(command) => access::set_identity::apply(context, command),
         Command::GovernCluster(command) => cluster::govern_cluster::apply(context, command),
         Command::AddStampKey(command) => access::add_stamp_key::apply(context, command),

@@ -81,6 +81,19 @@ impl AuditEventBuilder {
         self
     }
 
+    /// Takes the IP address from an event that the same actor already has in `journal`.
+    pub(crate) fn address_from(mut self, journal: &Journal) -> Self {
+        for change in &journal.changes {
+            if let Change::AppendAudit(event) = change
+                && event.actor.principal == self.actor.principal
+            {
+                self.actor.ip.clone_from(&event.actor.ip);
+                break;
+            }
+        }
+        self
+    }
+
     pub(crate) fn key(mut self, key: &ConfigKey) -> Self {
         self.resource.key = Some(key.clone());
         self

@@ -162,6 +162,9 @@ fn request_event(event: &AuditEvent, workflow: &AuditWorkflow) -> Option<AuditDe
     reason = "every other event is what its action says"
 )]
 fn direct_event(event: &AuditEvent) -> Option<AuditDetail> {
+    if event.action == AuditAction::SchemaStored && event.change.as_ref()?.new_version.is_none() {
+        return Some(AuditDetail::new(AuditKind::SchemaDeleted));
+    }
     let comment = event.comment.as_deref()?;
     let is_by_system = is_system(&event.actor.principal);
     Some(match event.action {

@@ -131,6 +131,8 @@ pub enum AuditKind {
     ErasureAttested,
     #[strum(serialize = "erasure.finished")]
     ErasureFinished,
+    #[strum(serialize = "schema.deleted")]
+    SchemaDeleted,
     #[strum(serialize = "draft.erased")]
     DraftErased,
     #[strum(serialize = "reencryption.started")]

@@ -221,6 +221,8 @@ pub enum Rejection {
     },
     #[error("there is no revision {revision} of schema {path}")]
     SchemaNotFound { path: NamespacePath, revision: u64 },
+    #[error("schema {path} cannot be deleted: {detail}")]
+    SchemaInUse { path: NamespacePath, detail: String },
     /// The request has too few approvals under the current policy.
     #[error("{counted} approvals count, {required} are needed{}", missing_approval_suffix(*needs_admin, missing))]
     NotEnoughApprovals {

@@ -108,6 +108,7 @@ impl Oracle {
             Command::DeleteNamespace(_)
             | Command::GovernCluster(_)
             | Command::PutSchema(_)
+            | Command::DeleteSchema(_)
             | Command::IssueApiKey(_)
             | Command::RevokeApiKey(_)
             | Command::RecordDelivery(_)

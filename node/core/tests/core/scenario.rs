@@ -388,6 +388,7 @@ fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String 
         Ok(Outcome::CommentAdded(comment)) => format!("comment {}", comment.number),
         Ok(Outcome::DraftDeleted) => "draft gone".to_owned(),
         Ok(Outcome::EntryDescribed) => "described".to_owned(),
+        Ok(Outcome::SchemaDeleted) => "deleted".to_owned(),
         Ok(Outcome::SchemaStored { path, revision }) => format!("stored {path} {revision}"),
         Ok(Outcome::IdentitySet) => "identity set".to_owned(),
         Ok(Outcome::ClusterGoverned) => "cluster governed".to_owned(),

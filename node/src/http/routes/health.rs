@@ -10,6 +10,7 @@ use http::{HeaderValue, Response, StatusCode};
 
 pub use crate::compat::http_routes_health::*;
 use crate::http::App;
+use crate::http::cut_off::is_cut_off;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
 use crate::raft::status::{is_lagging_on_stalled_disk, not_ready_reason};
@@ -21,7 +22,7 @@ const LINEARIZABLE_TIMEOUT: Duration = Duration::from_secs(2);
 const OPENAPI_JSON: &str = include_str!("../../../api/openapi.json");
 
 pub fn liveness_probe() -> Result<Response<Body>, Problem> {
-    health_response(StatusCode::OK, "ok", None)
+    health_response(StatusCode::OK, "ok", None, None)
 }
 
 /// Reports whether this node should receive requests.
@@ -32,15 +33,22 @@ pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response
         Some(_) => return Err(bad_parameter("level", "must be local or linearizable")),
     };
     let mut reason = local_not_ready_reason(app);
+    let mut has_quorum = !is_cut_off(app.reader.state_age());
     if reason.is_none() && with_quorum {
         let read = tokio::time::timeout(LINEARIZABLE_TIMEOUT, app.reader.wait_for(Consistency::Linearizable));
-        if !matches!(read.await, Ok(Ok(_))) {
+        has_quorum = matches!(read.await, Ok(Ok(_)));
+        if !has_quorum {
             reason = Some("no quorum confirms the leader");
         }
     }
     match reason {
-        None => health_response(StatusCode::OK, "ready", None),
-        Some(reason) => health_response(StatusCode::SERVICE_UNAVAILABLE, "not-ready", Some(reason)),
+        None => health_response(StatusCode::OK, "ready", None, Some(has_quorum)),
+        Some(reason) => health_response(
+            StatusCode::SERVICE_UNAVAILABLE,
+            "not-ready",
+            Some(reason),
+            Some(has_quorum),
+        ),
     }
 }
 
@@ -60,10 +68,16 @@ pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
     reason
 }
 
-fn health_response(status: StatusCode, status_text: &str, reason: Option<&str>) -> Result<Response<Body>, Problem> {
+fn health_response(
+    status: StatusCode,
+    status_text: &str,
+    reason: Option<&str>,
+    quorum: Option<bool>,
+) -> Result<Response<Body>, Problem> {
     let mut response = reply::json(&HealthView {
         status: status_text.to_owned(),
         reason: reason.map(str::to_owned),
+        quorum,
     })?;
     *response.status_mut() = status;
     reply::set_no_store(&mut response);

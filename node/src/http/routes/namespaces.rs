@@ -17,8 +17,9 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaReference};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
+use confman_core::schema_access::readable_bindings;
 use confman_core::schema_text::load_referenced;
-use confman_core::state::StateView as _;
+use confman_core::state::{StateView as _, StoredSchema};
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -85,7 +86,16 @@ fn namespace_view(
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let (path, subresource) = parse_path(ctx)?;
     let actor = ctx.authenticated()?;
-    let check = |namespaces: &Namespaces| write::authorize(namespaces, actor, subresource.read_action(), &path);
+    let check = |namespaces: &Namespaces| {
+        let is_viewer = |viewed: &NamespacePath| is_allowed(namespaces, actor, Action::ReadPublished, viewed);
+        if subresource == Subresource::Schema
+            && !is_viewer(&path)
+            && readable_bindings(namespaces, is_viewer).contains(&path)
+        {
+            return Ok(());
+        }
+        write::authorize(namespaces, actor, subresource.read_action(), &path)
+    };
     let read_point = app
         .wait_for_consistency(ctx, |namespaces| check(namespaces).is_ok())
         .await?;
@@ -155,11 +165,11 @@ fn check_may_read_schema(
     let namespaces = app.reader.state().namespaces();
     let before = namespaces.get(path).map(|present| &present.settings.governance);
     let actor = ctx.authenticated()?;
-    let may_read = |reference: &SchemaReference| is_allowed(&namespaces, actor, Action::ReadPublished, &reference.path);
+    let may_read = |stored: &StoredSchema| is_allowed(&namespaces, actor, Action::ReadPublished, stored.owner());
     let read = |reference: &SchemaReference| -> Result<Option<String>, Problem> {
         let stored = app.reader.state().read(|view| view.schema(reference));
         let stored = stored.map_err(|error| storage_problem(&error))?;
-        Ok(stored.filter(|_| may_read(reference)).map(|stored| stored.text))
+        Ok(stored.filter(may_read).map(|stored| stored.text))
     };
     if let Some(text) = settings.governance.new_inline_schema(before) {
         load_referenced(text, read)?.map_err(Problem::from_rejection)?;

@@ -1,28 +1,117 @@
-//! Reads and stores schemas. Each revision is immutable, and has no effect until a namespace binds it.
+//! Lists, reads, stores and deletes schemas. Each revision is immutable, and has no effect until a namespace binds it.
+
+use std::collections::BTreeSet;
 
 use axum::body::Body;
+use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
-use confman_api::schema::{SchemaView, SchemaWrittenView};
+use confman_api::schema::{SchemaItem, SchemaView, SchemaWrittenView};
 use confman_api::target;
 use confman_core::access::Action;
+use confman_core::ids::NamespacePath;
 use confman_core::namespace::SchemaReference;
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, PutSchema};
+use confman_core::proposal::{Command, DeleteSchema, PutSchema};
+use confman_core::schema_access::{applied_revisions, latest_schema, readable_bindings, schema_owner};
 use confman_core::schema_text::canonical_text;
-use confman_core::state::StateView as _;
+use confman_core::state::{StateView as _, StoredSchema};
+use confman_store::{ReadError, SnapshotView};
 use http::{Response, StatusCode};
 
-use super::write;
+use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed};
+use crate::auth::caller::AuthenticatedCaller;
 pub use crate::compat::http_routes_schemas::*;
 use crate::http::App;
-use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found, storage_problem};
-use crate::http::response::{negotiate, reply};
+use crate::http::extract::{body, cursor};
+use crate::http::response::{listing, negotiate, reply};
 
 const PREFIX: &str = "/api/v1/schemas";
 
-/// Returns a stored schema at the revision in the `revision` parameter, or at its latest revision.
+/// The stored schemas as one caller sees them.
+struct VisibleSchemas<'a, 'v> {
+    view: &'a SnapshotView<'v>,
+    caller: &'a AuthenticatedCaller,
+    /// The revisions that apply to the caller's namespaces. Loaded only when a role is not enough.
+    applied: Option<BTreeSet<SchemaReference>>,
+}
+
+impl<'a, 'v> VisibleSchemas<'a, 'v> {
+    fn new(view: &'a SnapshotView<'v>, caller: &'a AuthenticatedCaller) -> Self {
+        Self {
+            view,
+            caller,
+            applied: None,
+        }
+    }
+
+    /// Returns `revision`, or by default the latest one that the caller may read.
+    fn get(&mut self, path: &NamespacePath, revision: Option<u64>) -> Result<Option<StoredSchema>, ReadError> {
+        let stored = match revision {
+            Some(revision) => self.view.schema(&SchemaReference {
+                path: path.clone(),
+                revision,
+            })?,
+            None => latest_schema(self.view, path)?,
+        };
+        if stored.as_ref().is_none_or(|stored| self.is_viewer(stored.owner())) {
+            return Ok(stored);
+        }
+        if self.applied.is_none() {
+            let bindings = readable_bindings(self.view.namespaces(), |viewed| self.is_viewer(viewed));
+            self.applied = Some(applied_revisions(self.view, &bindings)?);
+        }
+        for reference in self.applied.iter().flatten().rev() {
+            if reference.path == *path && revision.is_none_or(|wanted| wanted == reference.revision) {
+                return self.view.schema(reference);
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the first `limit` schemas whose path sorts after `after`.
+    fn list(&mut self, after: &str, limit: usize) -> Result<Vec<SchemaItem>, ReadError> {
+        let mut revisions = self.view.schema_revisions()?;
+        revisions.retain(|reference| reference.path.as_str() > after);
+        revisions.dedup_by(|later, earlier| later.path == earlier.path);
+        let mut items = Vec::new();
+        for reference in revisions {
+            if items.len() == limit {
+                break;
+            }
+            if let Some(stored) = self.get(&reference.path, None)? {
+                items.push(SchemaItem {
+                    path: reference.path,
+                    revision: stored.reference.revision,
+                    namespace: stored.owner().clone(),
+                });
+            }
+        }
+        Ok(items)
+    }
+
+    fn is_viewer(&self, path: &NamespacePath) -> bool {
+        is_allowed(self.view.namespaces(), self.caller, Action::ReadPublished, path)
+    }
+}
+
+/// Lists the stored schemas that the caller may read, ordered by path.
+pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let limit = ctx.page_limit()?;
+    let after = cursor::decode(ctx)?.unwrap_or_default();
+    let caller = ctx.authenticated()?.clone();
+    let read_point = app.wait_for_consistency(ctx, |_| true).await?;
+    let items = app.read_blocking(move |view| VisibleSchemas::new(view, &caller).list(&after, limit + 1));
+    let mut items = items.await?;
+    let has_more = items.len() > limit;
+    items.truncate(limit);
+    let last = items.last().filter(|_| has_more);
+    let next = last.map(|last| cursor::encode(ctx, last.path.as_str()));
+    listing::respond(ctx.headers(), read_point, Page::new(items, limit, next)).await
+}
+
+/// Returns a stored schema at the revision in the `revision` parameter, or at the latest one that the caller may read.
 pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let revision = match ctx.parameter("revision").map(str::parse::<u64>) {
@@ -31,19 +120,23 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         Some(Err(_)) => return Err(bad_parameter("revision", "must be a number")),
     };
     let actor = ctx.authenticated()?;
-    let may_read = |namespaces: &Namespaces| is_allowed(namespaces, actor, Action::ReadPublished, &path);
-    let read_point = app.wait_for_consistency(ctx, may_read).await?;
-    if !may_read(&app.reader.state().namespaces()) {
+    let has_role = |namespaces: &Namespaces| {
+        load_owner(app, &path).is_ok_and(|owner| is_allowed(namespaces, actor, Action::ReadPublished, &owner))
+    };
+    let read_point = app.wait_for_consistency(ctx, has_role).await?;
+    let caller = actor.clone();
+    let wanted = path.clone();
+    let stored = app.read_blocking(move |view| VisibleSchemas::new(view, &caller).get(&wanted, revision));
+    let Some(stored) = stored.await? else {
+        // A caller without a role is refused in the same way as on other routes.
+        write::authorize(
+            &app.reader.state().namespaces(),
+            actor,
+            Action::ReadPublished,
+            &load_owner(app, &path)?,
+        )?;
         return Err(not_found());
-    }
-    let stored = app.reader.state().read(|view| {
-        let last = view.last_schema_revision(&path)?;
-        view.schema(&SchemaReference {
-            path: path.clone(),
-            revision: revision.unwrap_or(last),
-        })
-    });
-    let stored = stored.map_err(|error| storage_problem(&error))?.ok_or_else(not_found)?;
+    };
     let revision = stored.reference.revision;
     let corrupt = || Problem::new(ProblemType::Internal, "the stored schema cannot be shown");
     let mut response = reply::json(&SchemaView::from_stored(stored).ok_or_else(corrupt)?)?;
@@ -56,7 +149,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
     let expected_revision = negotiate::expected_revision(ctx.headers())?;
-    let incoming = write::begin(app, ctx, body, Action::Govern, &path).await?;
+    let incoming = begin_as_owner(app, ctx, body, &path).await?;
     body::expect_json(ctx.headers())?;
     let text = std::str::from_utf8(&incoming.bytes)
         .map_err(|_| Problem::new(ProblemType::InvalidBody, "the body is not UTF-8").field("body"))?;
@@ -74,6 +167,35 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
     let mut response = write::json_response(StatusCode::OK, &SchemaWrittenView { path, revision }, result.index)?;
     set_revision_etag(&mut response, revision);
     Ok(response)
+}
+
+pub(crate) async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let path = target::parse_namespace(target::strip_route_prefix(ctx.path(), PREFIX))?;
+    let expected_revision = negotiate::expected_revision(ctx.headers())?;
+    let incoming = begin_as_owner(app, ctx, body, &path).await?;
+    let command = Command::DeleteSchema(DeleteSchema {
+        actor: incoming.actor.clone(),
+        path,
+        expected_revision,
+    });
+    let result = write::propose(app, incoming, command).await?;
+    Ok(write::empty_response(result.index))
+}
+
+async fn begin_as_owner(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+    path: &NamespacePath,
+) -> Result<IncomingWrite, Problem> {
+    let caller = ctx.authenticated()?;
+    let check = |namespaces: &Namespaces| write::authorize(namespaces, caller, Action::Govern, &load_owner(app, path)?);
+    write::begin_if(app, ctx, body, check).await
+}
+
+fn load_owner(app: &App, path: &NamespacePath) -> Result<NamespacePath, Problem> {
+    let owner = app.reader.state().read(|view| schema_owner(view, path));
+    owner.map_err(|error| storage_problem(&error))
 }
 
 pub fn set_revision_etag(response: &mut Response<Body>, revision: u64) {

@@ -145,6 +145,7 @@ impl Outbox {
                 return Ok::<_, ReadError>(());
             };
             if has_values && delivery.event != WebhookEvent::Commented {
+                details.reason = request.spec().and_then(|spec| spec.reason.clone());
                 details.changes =
                     summarise_changes(&Gate::new(view, self.proposer.validator()), &request, &audit_event)?;
             }

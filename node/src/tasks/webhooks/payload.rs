@@ -16,6 +16,7 @@ use confman_core::webhook::{WebhookEvent, WebhookFormat};
 /// Maximum length of one field in a Slack or Teams message.
 const MAX_FIELD_CHARS: usize = 256;
 const CHANGE_LABEL: &str = "Change";
+const REASON_LABEL: &str = "Reason";
 const PULL_REQUEST_LABEL: &str = "Pull request";
 /// Teams shows six buttons, and one is for the request.
 const MAX_CHAT_PULL_REQUESTS: usize = 5;
@@ -49,6 +50,8 @@ pub struct EventDetails {
     pub digest: Option<String>,
     /// The reason, if Confman itself undid or rejected the request.
     pub cause: Option<String>,
+    /// The requester's reason, for chat messages. It may quote a value, so only targets that receive values get it.
+    pub reason: Option<String>,
     /// `KEY: OLD → NEW` for the request's first keys, if the target is configured to receive values.
     pub changes: Vec<String>,
     /// The pull request that was approved, or all those behind a published request, oldest first.
@@ -92,6 +95,7 @@ impl EventDetails {
             actor: actor.to_string(),
             digest: digest.map(|digest| digest.to_string()),
             cause: cause.map(str::to_owned),
+            reason: None,
             changes: Vec::new(),
             pull_requests: pull.into_iter().cloned().collect(),
         }
@@ -164,6 +168,10 @@ impl EventDetails {
             .first()
             .filter(|_| self.event == WebhookEvent::Approved);
         let by = approved.map_or_else(|| self.actor.clone(), |pull| approvers(pull).join(", "));
+        let reason = self
+            .reason
+            .as_ref()
+            .map(|reason| reason.replace(['\r', '\n', '\t'], " "));
         let fields = [
             ("Namespace", Some(self.namespace.as_str())),
             ("Key", self.key.as_deref()),
@@ -172,6 +180,7 @@ impl EventDetails {
             ("Request", self.request_id.as_deref()),
             ("State", self.state.as_deref()),
             ("By", Some(by.as_str())),
+            (REASON_LABEL, reason.as_deref()),
             ("Cause", self.cause.as_deref()),
             ("Digest", self.digest.as_deref()),
             ("At", Some(self.time.as_str())),
@@ -266,6 +275,7 @@ mod tests {
             actor: actor.to_owned(),
             digest: Some("sha256:ab".to_owned()),
             cause: None,
+            reason: None,
             changes: Vec::new(),
             pull_requests: Vec::new(),
         }
@@ -453,6 +463,17 @@ mod tests {
             body.pointer("/attachments/0/content/msteams").is_none(),
             "no entity, no mention"
         );
+    }
+
+    #[test]
+    fn chat_messages_show_reason_as_plain_text() {
+        let mut details = facts("user:ada");
+        details.reason = Some("sale\n<!channel>".to_owned());
+        let slack: Value = serde_json::from_str(&text(&details, WebhookFormat::Slack)).expect("JSON");
+        let expected = json!({"type": "plain_text", "text": "Reason: sale <!channel>", "emoji": false});
+        assert_eq!(slack["blocks"][2]["text"], expected);
+        assert!(text(&details, WebhookFormat::Teams).contains("sale < !channel>"));
+        assert!(!text(&details, WebhookFormat::Generic).contains("sale"));
     }
 
     #[test]

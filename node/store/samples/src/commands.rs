@@ -7,11 +7,11 @@ use confman_core::namespace::OmittedFields;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DecideRollout,
-    DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DismissApproval, FailedRollout, GovernCluster,
-    IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishHeld, PutDraft, PutNamespace,
-    PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster, RegisterStampKey, ReleaseNamespace,
-    RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep, SetIdentity,
-    SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawRequest,
+    DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DismissApproval, FailedRollout,
+    GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishHeld, PutDraft,
+    PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster, RegisterStampKey,
+    ReleaseNamespace, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep,
+    SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -401,6 +401,11 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         expected: Precondition::Digest(digest(4)),
         verdict: None,
     };
+    let delete_schema = DeleteSchema {
+        actor: actor(),
+        path: namespace.clone(),
+        expected_revision: Some(3),
+    };
     let put_schema = PutSchema {
         actor: actor(),
         path: namespace,
@@ -451,6 +456,7 @@ fn governance_commands() -> Vec<(&'static str, Command)> {
         ("delete-namespace", Command::DeleteNamespace(delete_namespace)),
         ("describe-entry", Command::DescribeEntry(describe)),
         ("put-schema", Command::PutSchema(put_schema)),
+        ("delete-schema", Command::DeleteSchema(delete_schema)),
         ("set-identity", Command::SetIdentity(set_identity)),
         ("govern-cluster", Command::GovernCluster(govern)),
         ("add-stamp-key", Command::AddStampKey(add)),

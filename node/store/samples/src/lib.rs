@@ -585,6 +585,7 @@ pub fn schema() -> StoredSchema {
         text: "{}".to_owned(),
         stored_by: Principal::user("ada"),
         stored_at: time(13),
+        team_path: None,
     }
 }
 

@@ -188,6 +188,7 @@ impl View<Overlay> {
             Change::PutComment(comment) => self.put(keys::comment_key(&comment.request_id, comment.number), &*comment),
             Change::PutDraft(draft) => self.put(keys::draft_key(&draft.namespace, &draft.key), &*draft),
             Change::DeleteDraft { namespace, key } => self.delete_row(keys::draft_key(&namespace, &key)),
+            Change::DeleteSchema(reference) => self.delete_row(keys::schema_key(&reference)),
             Change::PutSchema(schema) => {
                 let reference = &schema.reference;
                 self.put(

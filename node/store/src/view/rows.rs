@@ -250,6 +250,14 @@ impl<R: RowSource> StateView for View<R> {
         self.0.get_record(Family::State, &keys::schema_key(reference))
     }
 
+    fn schema_revisions(&self) -> Result<Vec<SchemaReference>, ReadError> {
+        let rows = self
+            .0
+            .list_row_keys(Family::State, &[keys::SCHEMAS_PREFIX], usize::MAX)?;
+        let references = rows.iter().map(|row| keys::parse_schema_key(row));
+        self.require_row(references.collect::<Option<Vec<_>>>(), keys::SCHEMAS_PREFIX)
+    }
+
     fn last_schema_revision(&self, path: &NamespacePath) -> Result<u64, ReadError> {
         let revision: Option<Revision> = self
             .0

@@ -139,6 +139,7 @@ fn read_as(schema: &str, json: &Value) -> Result<Value, String> {
         "RolesView" => read::<crate::namespaces::RolesView>(json),
         "RolloutView" => read::<crate::rollout::RolloutView>(json),
         "SchemaBindingView" => read::<crate::namespaces::SchemaBindingView>(json),
+        "SchemaPage" => read::<Page<crate::schema::SchemaItem>>(json),
         "SchemaReport" => read::<crate::schema::SchemaReport>(json),
         "SchemaView" => read::<crate::schema::SchemaView>(json),
         "SchemaWrittenView" => read::<crate::schema::SchemaWrittenView>(json),

@@ -2,6 +2,7 @@
 
 pub(super) mod declare_namespace;
 pub(super) mod delete_namespace;
+pub(super) mod delete_schema;
 pub(super) mod put_namespace;
 pub(super) mod put_schema;
 pub(super) mod record_delivery;

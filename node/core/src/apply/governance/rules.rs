@@ -180,18 +180,12 @@ pub(crate) fn check_new_schema<V: StateView>(
     before: Option<&Governance>,
     governance: &Governance,
 ) -> ApplyResult<(), V> {
-    if let Some(reference) = governance.newly_bound_schema(before)
-        && !context.can_read(actor, &reference.path)?
-    {
-        Err(schema_not_found(reference))?;
-    }
     if let Some(text) = governance.new_inline_schema(before) {
         check_schema_references(context, actor, text)?;
     }
-    if let Some(reference) = governance.newly_bound_schema(before)
-        && let Some(stored) = context.view.schema(reference).map_err(ApplyError::Storage)?
-    {
-        check_schema_references(context, actor, &stored.text)?;
+    if let Some(reference) = governance.newly_bound_schema(before) {
+        let text = bindable_text(context, actor, reference)?.ok_or_else(|| schema_not_found(reference))?;
+        check_schema_references(context, actor, &text)?;
     }
     check_schema_exists(context, governance)
 }
@@ -215,15 +209,20 @@ pub(crate) fn check_schema_references<V: StateView>(
     if context.cluster()?.version < 2 {
         return Ok(());
     }
-    let read = |reference: &SchemaReference| -> ApplyResult<Option<String>, V> {
-        if !context.can_read(actor, &reference.path)? {
-            return Ok(None);
-        }
-        let stored = context.view.schema(reference).map_err(ApplyError::Storage)?;
-        Ok(stored.map(|stored| stored.text))
-    };
-    load_referenced(text, read)??;
+    load_referenced(text, |reference| bindable_text(context, actor, reference))??;
     Ok(())
+}
+
+/// Returns the text of a stored schema if `actor` is a viewer of its owner.
+fn bindable_text<V: StateView>(
+    context: &Context<'_, V>,
+    actor: &Actor,
+    reference: &SchemaReference,
+) -> ApplyResult<Option<String>, V> {
+    let Some(stored) = context.view.schema(reference).map_err(ApplyError::Storage)? else {
+        return Ok(None);
+    };
+    Ok(context.can_read(actor, stored.owner())?.then_some(stored.text))
 }
 
 fn schema_not_found(reference: &SchemaReference) -> Rejection {

@@ -58,9 +58,17 @@ impl<'a> Publisher<'a> {
         new_step(context, StepKind::Published, self.principal(), comment)
     }
 
-    fn audit_event(self, action: AuditAction, request: &PublishRequest, lineage: &Lineage) -> AuditEventBuilder {
+    fn audit_event<V: StateView>(
+        self,
+        context: &Context<'_, V>,
+        journal: &Journal,
+        action: AuditAction,
+        request: &PublishRequest,
+        lineage: &Lineage,
+    ) -> AuditEventBuilder {
         let event = AuditEventBuilder::new(action, self.principal(), &request.namespace).for_request(request);
         match self {
+            Self::LastApprover(_) if context.has(Feature::PublisherAddress) => event.address_from(journal),
             Self::LastApprover(_) => event,
             Self::Manual(caller, comment) => {
                 let groups = granting_groups(&caller.actor, Action::Publish, lineage);
@@ -166,7 +174,7 @@ fn publish_keys<V: StateView>(
     let last_used = request.evidence().and_then(|evidence| evidence.pull_requests.last());
     let expired = last_used.and_then(|last| lineage.first()?.expire_pull_requests(last.record.merged_at));
     journal.put_all(expired.map(Box::new).map(Change::PutNamespace));
-    let event = publisher.audit_event(AuditAction::ConfigPublished, request, lineage);
+    let event = publisher.audit_event(context, journal, AuditAction::ConfigPublished, request, lineage);
     for ((position, requested), change) in (1..).zip(request.effective_changes()).zip(changes) {
         journal.record_event(event.clone().for_change(&requested, position).change(change));
     }
@@ -258,7 +266,7 @@ fn apply_governance_change<V: StateView>(
     request.state = RequestState::Published;
     request.steps.push(publisher.published_step(context));
     let GovernanceAudit { action, change } = audit;
-    let event = publisher.audit_event(action, request, lineage);
+    let event = publisher.audit_event(context, journal, action, request, lineage);
     journal.record_event(event.change(change));
     journal.index_for_descendants(effect);
     if effect.is_some_and(|effect| effect.own_view().changes().next().is_some()) {

@@ -11,8 +11,9 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{Governance, schema_lineage};
 use confman_core::principal::Actor;
 use confman_core::proposal::{
-    AddComment, AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, IssueApiKey, OpenRequest,
-    Precondition, PutDraft, PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity, UpdateEntryMetadata,
+    AddComment, AddStampKey, Command, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, IssueApiKey,
+    OpenRequest, Precondition, PutDraft, PutNamespace, PutSchema, RevokeApiKey, RollBackEntry, SetIdentity,
+    UpdateEntryMetadata,
 };
 use confman_core::publish_request::{Operation, PublishRequest, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
@@ -111,6 +112,11 @@ impl Step<'_> {
                 actor,
                 path: path(self.target),
                 text: self.option_or("text", "{}").to_owned(),
+                expected_revision: self.number("revision"),
+            }),
+            "deletes-schema" => Command::DeleteSchema(DeleteSchema {
+                actor,
+                path: path(self.target),
                 expected_revision: self.number("revision"),
             }),
             "adds-stamp-key" => Command::AddStampKey(AddStampKey {

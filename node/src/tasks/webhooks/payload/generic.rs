@@ -19,6 +19,7 @@ pub(super) fn render_body(details: &EventDetails) -> Value {
         actor,
         digest,
         cause,
+        reason: _,
         changes,
         pull_requests,
     } = details;

@@ -5,20 +5,25 @@
 
 use serde_json::{Value, json};
 
-use super::{CHANGE_LABEL, EventDetails, Link, PULL_REQUEST_LABEL};
+use super::{CHANGE_LABEL, EventDetails, Link, PULL_REQUEST_LABEL, REASON_LABEL};
 
 pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
     let labelled = details.labelled_fields();
     let plain = |text: String| json!({"type": "plain_text", "text": text, "emoji": false});
-    // A section holds at most ten fields, so changes and pull requests get separate sections.
-    let (changes, fields): (Vec<_>, Vec<_>) = labelled.iter().partition(|(name, _)| *name == CHANGE_LABEL);
-    let (pulls, fields): (Vec<_>, Vec<_>) = fields.into_iter().partition(|(name, _)| *name == PULL_REQUEST_LABEL);
-    let pulls: Vec<_> = pulls.iter().map(|(name, text)| format!("{name}: {text}")).collect();
-    let fields: Vec<_> = fields
-        .iter()
-        .map(|(name, text)| plain(format!("{name}: {text}")))
-        .collect();
-    let changes: Vec<_> = changes.iter().map(|(_, text)| text.as_str()).collect();
+    let mut fields = Vec::new();
+    // A section holds at most ten fields, so these get sections of their own.
+    let mut reason = String::new();
+    let mut changes = Vec::new();
+    let mut pulls = Vec::new();
+    for (name, text) in &labelled {
+        let line = format!("{name}: {text}");
+        match *name {
+            REASON_LABEL => reason = line,
+            CHANGE_LABEL => changes.push(text.as_str()),
+            PULL_REQUEST_LABEL => pulls.push(line),
+            _ => fields.push(plain(line)),
+        }
+    }
     let summary = labelled
         .iter()
         .filter(|(name, _)| matches!(*name, "Namespace" | "Key" | "By"));
@@ -27,7 +32,7 @@ pub(super) fn render_body(details: &EventDetails, links: &[Link]) -> Value {
         json!({"type": "header", "text": plain(details.title().to_owned())}),
         json!({"type": "section", "fields": fields}),
     ];
-    for text in [changes.join("\n"), pulls.join("\n")] {
+    for text in [reason, changes.join("\n"), pulls.join("\n")] {
         if !text.is_empty() {
             blocks.push(json!({"type": "section", "text": plain(text)}));
         }

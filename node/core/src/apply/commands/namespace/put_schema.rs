@@ -10,23 +10,26 @@ use crate::digest::Digest;
 use crate::namespace::SchemaReference;
 use crate::outcome::Outcome;
 use crate::proposal::PutSchema;
+use crate::schema_access::{latest_schema, schema_owner};
 use crate::state::{Change, StateView, StoredSchema};
 
 use super::put_namespace::check_revision;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema) -> ApplyResult<StateUpdate, V> {
-    let caller = context.authenticated_caller(&command.actor, &command.path)?;
+    let owner = schema_owner(context.view, &command.path).map_err(ApplyError::Storage)?;
+    let caller = context.authenticated_caller(&command.actor, &owner)?;
     check_schema_length(context, "schema", &command.text)?;
-    // A schema belongs to the admins of the namespace at its path, or of the nearest ancestor.
-    let lineage = context.lineage(&command.path)?;
-    authorize(&caller.actor, Action::Govern, &lineage, &command.path)?;
+    let lineage = context.lineage(&owner)?;
+    authorize(&caller.actor, Action::Govern, &lineage, &owner)?;
     let last_revision = context
         .view
         .last_schema_revision(&command.path)
         .map_err(ApplyError::Storage)?;
+    let previous = latest_schema(context.view, &command.path).map_err(ApplyError::Storage)?;
+    let previous_revision = previous.as_ref().map(|previous| previous.reference.revision);
     check_revision(
         &format!("schema {}", command.path),
-        last_revision,
+        previous_revision.unwrap_or(0),
         command.expected_revision,
     )?;
     let reference = |revision| SchemaReference {
@@ -37,16 +40,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         path: command.path.clone(),
         revision,
     };
-    let previous = context
-        .view
-        .schema(&reference(last_revision))
-        .map_err(ApplyError::Storage)?;
     if previous.as_ref().is_some_and(|previous| previous.text == command.text) {
         return Ok(StateUpdate::unchanged(stored_outcome(last_revision)));
     }
     check_schema_references(context, &caller.actor, &command.text)?;
     let change = AuditChange {
-        previous_version: (last_revision > 0).then_some(last_revision),
+        previous_version: previous_revision,
         new_version: Some(last_revision + 1),
         previous_digest: previous.map(|previous| Digest::of(previous.text.as_bytes())),
         new_digest: Some(Digest::of(command.text.as_bytes())),
@@ -61,6 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         text: command.text.clone(),
         stored_by: caller.principal().clone(),
         stored_at: context.time,
+        team_path: (owner != command.path).then_some(owner),
     })));
     Ok(journal.finish(stored_outcome(last_revision + 1)))
 }
