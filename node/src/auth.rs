@@ -18,6 +18,7 @@ pub mod issuers;
 pub mod jws;
 mod kubernetes;
 pub mod last_used;
+pub(crate) mod notes;
 pub mod service_accounts;
 pub mod source;
 pub(crate) mod subtree;

@@ -22,6 +22,9 @@
 
 #![warn(missing_docs)]
 
+#[cfg(all(feature = "client", feature = "listen"))]
+#[doc(hidden)]
+pub mod access_log;
 pub mod activity;
 pub mod api_keys;
 pub mod approval_status;

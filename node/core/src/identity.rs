@@ -3,6 +3,7 @@
 //! Anyone who could change them could impersonate anybody, so they are replicated state and change only with the
 //! approval of root admins.
 
+mod certificates;
 mod forge;
 mod names;
 mod people;
@@ -16,6 +17,7 @@ use crate::cluster_version::Feature;
 use crate::principal::Principal;
 
 pub use crate::compat::identity::*;
+pub use certificates::{is_spiffe_subject, spiffe_subject};
 pub use forge::{Forge, ForgeKind};
 pub use people::{NonPersonReason, aws_session_user};
 pub use validate::IdentityError;

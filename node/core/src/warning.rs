@@ -52,6 +52,8 @@ impl Warning {
     pub const UNMEETABLE_RULE: &str = "UnmeetableRule";
     /// A change of settings withdrew an open request for the same settings.
     pub const REQUEST_WITHDRAWN: &str = "RequestWithdrawn";
+    /// The identity settings do not say which client certificates are people.
+    pub const CERTIFICATES_ARE_PEOPLE: &str = "CertificatesArePeople";
     /// A placeholder for the warnings that were left out.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

@@ -12,6 +12,7 @@ use confman_core::reviewers::is_asked_from_below;
 use confman_store::SnapshotView;
 
 use super::caller::AuthenticatedCaller;
+use super::notes::note_denial;
 pub use crate::compat::auth_access::*;
 
 /// All config namespaces, by path.
@@ -22,7 +23,11 @@ pub type Namespaces = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
 /// Root admins have every role everywhere. A path that is not a namespace uses its nearest existing ancestor.
 pub fn is_allowed(namespaces: &Namespaces, caller: &AuthenticatedCaller, action: Action, path: &NamespacePath) -> bool {
     let in_scope = !caller.scope.read_only || is_read_only(action);
-    in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action))
+    let allowed = in_scope && strongest_role(namespaces, caller, path).is_some_and(|role| allows(role, action));
+    if !allowed {
+        note_denial(path);
+    }
+    allowed
 }
 
 /// Returns `true` if the caller may read `request`: with a role in its namespace, or because a descendant's rule asks for

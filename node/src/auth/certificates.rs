@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use arc_swap::ArcSwapOption;
 use confman_api::limits;
-use confman_core::identity::CERTIFICATE_REALM;
+use confman_core::identity::{CERTIFICATE_REALM, spiffe_subject};
 use confman_core::ids::Timestamp;
 use confman_core::principal::{Actor, Principal, PrincipalKind};
 use rustls::client::danger::HandshakeSignatureValid;
@@ -87,15 +87,18 @@ fn build_verifier(pem: &str) -> Result<Arc<dyn ClientCertVerifier>, String> {
     built.map_err(|error| error.to_string())
 }
 
-/// Maps the common name to a user and the organisations to groups. Returns `None` if a name is invalid or the
-/// certificate belongs to a cluster component.
+/// Maps the common name to a user and the organisations and SPIFFE ID to groups. Returns `None` if a name is invalid
+/// or the certificate belongs to a cluster component.
 fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
     let (_, parsed) = X509Certificate::from_der(leaf).ok()?;
+    let mut spiffe_id = None;
     if let Ok(Some(names)) = parsed.subject_alternative_name() {
-        let is_component =
-            |name: &GeneralName<'_>| matches!(name, GeneralName::URI(uri) if uri.starts_with(CLUSTER_URI_PREFIX));
-        if names.value.general_names.iter().any(is_component) {
-            return None;
+        for name in &names.value.general_names {
+            let GeneralName::URI(uri) = name else { continue };
+            if uri.starts_with(CLUSTER_URI_PREFIX) {
+                return None;
+            }
+            spiffe_id = spiffe_id.or_else(|| spiffe_subject(uri));
         }
     }
     let subject = parsed.subject();
@@ -117,7 +120,7 @@ fn login_from_certificate(leaf: &CertificateDer<'_>) -> Option<VerifiedLogin> {
     is_valid.then(|| VerifiedLogin {
         login: Actor {
             principal: principal(PrincipalKind::User, name),
-            groups: organisations.iter().copied().map(group).collect(),
+            groups: organisations.iter().copied().map(group).chain(spiffe_id).collect(),
             ip: None,
         },
         expires_at: Timestamp::from_millis(parsed.validity().not_after.timestamp().saturating_mul(1000)),

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
+use confman_api::access_log::{self, Entry, Event};
 use confman_api::limits;
 use futures::{FutureExt as _, TryFutureExt as _};
 use rustls::ServerConfig;
@@ -206,8 +207,16 @@ async fn serve_tls(
             serve_http(stream, protocols, router, client, stop).await;
         }
         Ok(Err(error)) => {
-            metrics.record_tls_rejection(port, handshake_failure_reason(&error));
-            tracing::warn!(port, remote = %client.remote.0, %error, "handshake refused");
+            let reason = handshake_failure_reason(&error);
+            metrics.record_tls_rejection(port, reason);
+            let entry = Entry {
+                address: Some(client.remote.0),
+                request: Some(format!("TLS handshake on the {port} port")),
+                reason: Some(reason.to_owned()),
+                detail: Some(error.to_string()),
+                ..Entry::default()
+            };
+            access_log::record(Event::Unauthenticated, entry);
         }
         Err(_) => tracing::debug!(remote = %client.remote.0, "TLS handshake timed out"),
     }

@@ -118,6 +118,8 @@ impl Components {
         let stopping = CancellationToken::new();
         let (feed, feed_task) = Feed::new(store.reader.clone(), stopping.clone());
         background_tasks.tracker.spawn(feed_task);
+        let flush_task = confman_api::access_log::flush_during(background_tasks.stop.clone().cancelled_owned());
+        background_tasks.tracker.spawn(flush_task);
         let outbox = Outbox::new(store.reader.clone(), reader.clone(), proposer.clone());
         let proxy = options.egress_proxy.clone();
         let webhooks =

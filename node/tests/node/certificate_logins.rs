@@ -6,7 +6,7 @@ use confman_core::principal::Principal;
 use confman_launcher::certificates::Leaf;
 use confman_launcher::wait::eventually;
 use confman_node::net::tls::CertificateRole;
-use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose};
+use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, SanType};
 use reqwest::{Client, Method, Response};
 use serde_json::{Value, json};
 
@@ -15,11 +15,22 @@ use crate::certificates::{TestCa, tls_client};
 use crate::cluster::{Cluster, Settings};
 
 fn user_certificate(issuer: &TestCa, name: &str, group: &str) -> Leaf {
+    issuer.sign(&user_parameters(name, group))
+}
+
+fn workload_certificate(issuer: &TestCa, name: &str, group: &str) -> Leaf {
+    let mut params = user_parameters(name, group);
+    let id = format!("spiffe://example.com/{name}");
+    params.subject_alt_names = vec![SanType::URI(id.try_into().expect("ASCII"))];
+    issuer.sign(&params)
+}
+
+fn user_parameters(name: &str, group: &str) -> CertificateParams {
     let mut params = CertificateParams::new(Vec::<String>::new()).expect("no names are valid names");
     params.distinguished_name.push(DnType::CommonName, name);
     params.distinguished_name.push(DnType::OrganizationName, group);
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-    issuer.sign(&params)
+    params
 }
 
 struct TlsCluster {
@@ -102,9 +113,27 @@ async fn certificate_users_can_review_and_others_are_rejected() {
     let own = tls_cluster.send(&ada, Method::POST, &path, decision.clone()).await;
     let own: Problem = own.expect("an answer").json().await.expect("a problem");
     assert_eq!(own.kind(), Some(ProblemType::SelfApproval), "{own:?}");
+    let service = tls_cluster.client(Some(&workload_certificate(&user_ca, "web", "team-a")));
+    let refused = tls_cluster.send(&service, Method::POST, &path, decision.clone()).await;
+    assert_eq!(refused.expect("an answer").status(), 403);
+    assert!(tls_cluster.cluster.log(0).contains("notHuman"));
     let approved = tls_cluster.send(&bob, Method::POST, &path, decision).await;
     let approved: Value = approved.expect("an answer").json().await.expect("a request");
     assert_eq!(approved["state"], "Published", "{approved}");
+
+    // A machine's request needs one more person.
+    let change = json!({"namespace": "/apps", "key": "colour", "value": "red"});
+    let submitted = tls_cluster
+        .send(&service, Method::POST, "/publish-requests", change)
+        .await;
+    let submitted: Value = submitted.expect("an answer").json().await.expect("a request");
+    let path = format!("{}/approve", request_path(&submitted));
+    for (approver, is_published) in [(&ada, false), (&bob, true)] {
+        let decision = json!({"digest": submitted["digest"]});
+        let answer = tls_cluster.send(approver, Method::POST, &path, decision).await;
+        let request: Value = answer.expect("an answer").json().await.expect("a request");
+        assert_eq!(request["state"] == "Published", is_published, "{request}");
+    }
 
     let stranger = tls_cluster.client(Some(&user_certificate(&TestCa::new(), "root", "platform")));
     let rejected = tls_cluster.send(&stranger, Method::GET, "/whoami", Value::Null).await;

@@ -2,6 +2,7 @@
 //!
 //! `cluster` and `http` form the harness, on top of `confman-launcher`; most other modules test one feature each.
 
+mod access_log;
 mod activity;
 mod approver_rules;
 mod attention;

@@ -11,6 +11,7 @@ use confman_api::routes::{Method, Port, ROUTES, Route, RouteId};
 use confman_core::ids::RequestId;
 use serde_json::{Value, json};
 
+use crate::access_log::access_lines;
 use crate::bodies::request_path;
 use crate::cluster::Cluster;
 use crate::http::{ApiClient, HttpResponse};
@@ -180,9 +181,15 @@ impl World {
     async fn find_leaks(&self) -> BTreeSet<String> {
         let mut leaks = BTreeSet::new();
         let mut served = BTreeSet::new();
-        for (route, url, response) in self.read_all(|_| true).await {
+        let responses = self.read_all(|_| true).await;
+        let logged = access_lines(&self.cluster, "secret-read");
+        for (route, url, response) in responses {
             if !has_marker(&format!("{:?} {}", response.headers, response.text)) {
                 continue;
+            }
+            let request = format!("GET {}", url.split('?').next().unwrap_or_default());
+            if !logged.iter().any(|line| line["request"] == request) {
+                leaks.insert(format!("{url} is not in the access log"));
             }
             let is_uncached = response.headers.get("cache-control").is_some_and(|it| it == "no-store");
             if serves_values(route) && is_uncached && !url.contains("secrets=masked") {

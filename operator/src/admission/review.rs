@@ -3,6 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use confman_api::access_log::{self, Entry, Event};
+use confman_api::principal::Principal;
 use kube::core::admission::Operation;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -63,6 +65,7 @@ pub struct UserInfo {
     pub extra: Option<BTreeMap<String, Vec<String>>>,
 }
 
+const FORBIDDEN_CODE: u16 = 403;
 const CONFLICT_CODE: u16 = 409;
 const INTERNAL_ERROR_CODE: u16 = 500;
 
@@ -80,7 +83,7 @@ impl Denial {
     }
 
     pub fn forbidden(message: impl Into<String>) -> Self {
-        Self::new(403, "Forbidden", message.into())
+        Self::new(FORBIDDEN_CODE, "Forbidden", message.into())
     }
 
     pub fn invalid(message: impl Into<String>) -> Self {
@@ -107,6 +110,39 @@ impl Denial {
 
     pub(super) fn status(&self) -> http::StatusCode {
         http::StatusCode::from_u16(self.code).unwrap_or(http::StatusCode::INTERNAL_SERVER_ERROR)
+    }
+
+    /// Writes this denial of `request` to the access log, unless admission itself failed.
+    pub(super) fn log(&self, request: &AdmissionRequest<'_>) {
+        let entry = self.access_entry(request);
+        if self.is_internal() {
+            tracing::warn!(
+                request = entry.request.as_deref(),
+                error = self.message(),
+                "a review failed"
+            );
+        } else {
+            access_log::record(Event::Refused, entry);
+        }
+    }
+
+    fn access_entry(&self, request: &AdmissionRequest<'_>) -> Entry {
+        let AdmissionRequest {
+            operation,
+            namespace,
+            name,
+            ..
+        } = request;
+        let resource = format!("{}/{}", request.resource.resource, request.sub_resource);
+        let resource = resource.trim_end_matches('/');
+        Entry {
+            principal: Some(Principal::from_kubernetes_username(&request.user_info.username).to_string()),
+            request: Some(format!("{operation:?} {resource} {namespace}/{name}")),
+            reason: Some(self.reason.to_lowercase()),
+            // Other messages can quote a value from the object.
+            detail: (self.code == FORBIDDEN_CODE).then(|| self.message.clone()),
+            ..Entry::default()
+        }
     }
 
     pub fn message(&self) -> &str {
@@ -191,4 +227,21 @@ pub(super) fn response_json(uid: &str, result: &AdmissionResult, warnings: &[&st
         }),
     };
     json!({"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": response})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn access_log_names_the_user_and_omits_messages_that_quote_values() {
+        let text = r#"{"uid": "1", "resource": {"resource": "configsets"}, "namespace": "shop", "name": "web",
+            "operation": "UPDATE", "userInfo": {"username": "ada"}}"#;
+        let request: AdmissionRequest<'_> = serde_json::from_str(text).expect("a request");
+        let entry = Denial::forbidden("not yours").access_entry(&request);
+        assert_eq!(entry.principal.as_deref(), Some("user:ada"));
+        assert_eq!(entry.request.as_deref(), Some("Update configsets shop/web"));
+        assert_eq!(entry.detail.as_deref(), Some("not yours"));
+        assert_eq!(Denial::invalid("hunter2").access_entry(&request).detail, None);
+    }
 }

@@ -11,6 +11,7 @@ use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Extension, Router};
+use confman_api::access_log::{self, Entry, Event};
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
@@ -60,6 +61,15 @@ const CONNECTION_LIMITS: ConnectionLimits = ConnectionLimits {
 
 /// Serves until `stop` is cancelled, then briefly keeps accepting connections and drains in-flight requests.
 pub async fn serve(
+    listener: TcpListener,
+    certificate: ServingCertificate,
+    admission: Admission,
+    stop: CancellationToken,
+) {
+    access_log::flush_during(serve_and_drain(listener, certificate, admission, stop)).await;
+}
+
+async fn serve_and_drain(
     listener: TcpListener,
     certificate: ServingCertificate,
     admission: Admission,
@@ -232,6 +242,12 @@ async fn handle_review(
 ) -> Response {
     if !may_review {
         let message = "reviews need the API server's client certificate";
+        let entry = Entry {
+            request: Some("POST /review".to_owned()),
+            reason: Some("no-certificate".to_owned()),
+            ..Entry::default()
+        };
+        access_log::record(Event::Unauthenticated, entry);
         return (StatusCode::FORBIDDEN, message).into_response();
     }
     let body = match Bytes::from_request(http_request, &()).await {
@@ -247,18 +263,11 @@ async fn handle_review(
     let result = timed_result.unwrap_or_else(|_| Err(timeout_denial()));
     admission.metrics.record_review(&result, started.elapsed());
     if let Err(denial) = &result {
-        tracing::info!(
-            resource = request.resource.resource,
-            sub_resource = request.sub_resource,
-            namespace = request.namespace,
-            name = request.name,
-            user = request.user_info.username,
-            message = denial.message(),
-            "refused"
-        );
+        denial.log(&request);
     }
     let mut extra_warnings = config_set::edit_warnings(&request);
     extra_warnings.extend(confman_cluster::root_admins_warning(&request));
+    extra_warnings.extend(confman_cluster::certificates_warning(&request));
     extra_warnings.extend(config_namespace::expired_freeze_warning(&request));
     extra_warnings.extend(config_namespace::rollout_warnings(&request));
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);

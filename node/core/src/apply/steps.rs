@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::audit::AuditAction;
-use crate::identity::Identity;
+use crate::identity::{Identity, is_spiffe_subject};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestState, Step as RequestStep, StepKind};
 use crate::state::{Change, StateView};
@@ -42,9 +42,15 @@ pub(crate) fn submission_step<V: StateView>(
     reason: Option<&str>,
 ) -> RequestStep {
     let has_other_login = identity.preset.is_some() && caller.login != *caller.principal();
+    // A SPIFFE ID is kept for the same check, with or without a preset.
+    let spiffe_ids = caller.actor.groups.iter().filter(|group| is_spiffe_subject(group));
     RequestStep {
         login: has_other_login.then(|| caller.login.clone()),
-        groups: identity.people_groups(&caller.actor.groups).cloned().collect(),
+        groups: identity
+            .people_groups(&caller.actor.groups)
+            .chain(spiffe_ids)
+            .cloned()
+            .collect(),
         ..new_step(context, StepKind::Submitted, caller.principal(), reason)
     }
 }

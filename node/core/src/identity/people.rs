@@ -8,7 +8,7 @@ use std::fmt;
 use serde_json::json;
 
 use super::names::{self, AssumedRole};
-use super::{ANONYMOUS_REALM, Identity, IssuerSubjects, Preset, glob_matches};
+use super::{ANONYMOUS_REALM, Identity, IssuerSubjects, Preset, glob_matches, is_spiffe_subject};
 use crate::principal::{Actor, KUBERNETES_REALM, Principal, PrincipalKind};
 
 /// The default of `humans.include`.
@@ -134,13 +134,16 @@ impl Identity {
         self.trusted_roles().any(|pattern| glob_matches(pattern, &session.role))
     }
 
-    /// True if `login` counts as a person whatever its groups are.
+    /// True if `login` counts as a person by its name alone.
     pub fn is_human(&self, login: &Principal) -> bool {
         self.check_person(login, &BTreeSet::new()).is_ok()
     }
 
     /// Checks that `login`, a member of `groups`, counts as a person and so may review.
     pub fn check_person(&self, login: &Principal, groups: &BTreeSet<Principal>) -> Result<(), NonPersonReason> {
+        if groups.iter().any(is_spiffe_subject) {
+            return Err(NonPersonReason::Machine);
+        }
         let person = self.person_of(login);
         if let Some(session) = self.assumed_role(login) {
             if !self.trusts_role(&session) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::identity::Identity;
+use crate::identity::{Identity, is_spiffe_subject};
 use crate::principal::{Actor, Principal};
 use crate::publish_request::{ForgeApproval, Step};
 
@@ -32,6 +32,9 @@ impl<'a> Approval<'a> {
     }
 
     pub(super) fn is_by_person(self, identity: &Identity) -> bool {
+        if self.groups.iter().any(is_spiffe_subject) {
+            return false;
+        }
         if self.actor == self.login && identity.is_human(self.login) {
             return true;
         }

@@ -96,7 +96,21 @@ pub(crate) fn set_vary_accept(response: &mut Response<Body>) {
     response.headers_mut().insert(VARY, HeaderValue::from_static("accept"));
 }
 
-/// Forbids caching of a response that contains a secret.
+#[derive(Clone, Copy)]
+struct HasSecret;
+
+/// Declares that `response` has a secret value, which keeps it out of caches and puts it in the access log.
+pub(crate) fn set_has_secret(response: &mut Response<Body>) {
+    set_no_store(response);
+    response.extensions_mut().insert(HasSecret);
+}
+
+/// A 304 for a secret does not return it.
+pub(crate) fn returns_secret(response: &Response<Body>) -> bool {
+    response.extensions().get::<HasSecret>().is_some() && response.status().is_success()
+}
+
+/// Forbids caching of a response.
 pub fn set_no_store(response: &mut Response<Body>) {
     let headers = response.headers_mut();
     headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));

@@ -89,7 +89,7 @@ impl RenderedView {
                 .insert(CONTENT_ENCODING, HeaderValue::from_static("gzip"));
         }
         if self.has_secrets {
-            reply::set_no_store(&mut response);
+            reply::set_has_secret(&mut response);
         }
         response
     }

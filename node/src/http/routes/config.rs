@@ -148,7 +148,7 @@ async fn read_value(
         reply::set_deprecated(&mut response, &advice);
     }
     if is_secret {
-        reply::set_no_store(&mut response);
+        reply::set_has_secret(&mut response);
     }
     served.set_headers(&mut response);
     reply::set_freshness_headers(&mut response, read_point);

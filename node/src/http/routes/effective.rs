@@ -150,7 +150,9 @@ async fn read_value(
     if let Some(advice) = deprecated {
         reply::set_deprecated(&mut response, &advice);
     }
-    if is_secret {
+    if is_secret && !masks_secrets {
+        reply::set_has_secret(&mut response);
+    } else if is_secret {
         reply::set_no_store(&mut response);
     }
     reply::set_freshness_headers(&mut response, read_point);

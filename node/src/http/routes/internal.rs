@@ -23,12 +23,14 @@ use confman_core::proposal::{
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestState, Subject};
 use confman_core::rollout::direct_write_index;
+use confman_core::stamp::StampedUser;
 use confman_replication::write::{ProposeError, WriteResult};
 use http::{Response, StatusCode};
 use serde::Serialize;
 
 use super::written::written_at;
 use super::{admin, health, projection, publish_requests, write};
+use crate::auth::notes::{self, Relayed};
 pub use crate::compat::http_routes_internal::*;
 use crate::http::App;
 use crate::http::cut_off;
@@ -113,6 +115,11 @@ pub async fn list_stamp_keys(app: &App) -> Result<Response<Body>, Problem> {
 pub async fn govern_cluster(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: GovernCluster = body::read_json(ctx, body).await?;
+    let stamp = &command.stamp.statement;
+    note_relayed(
+        &stamp.user,
+        Some([stamp.kubernetes_namespace.as_str(), stamp.name.as_str()]),
+    );
     propose(app, Command::GovernCluster(command), origin).await
 }
 
@@ -135,6 +142,11 @@ pub async fn read_cluster_status(app: &App) -> Result<Response<Body>, Problem> {
 pub async fn declare_namespace(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: DeclareNamespace = body::read_json(ctx, body).await?;
+    let stamp = &command.governance.statement;
+    note_relayed(
+        &stamp.user,
+        Some([stamp.kubernetes_namespace.as_str(), stamp.name.as_str()]),
+    );
     propose(app, Command::DeclareNamespace(command), origin).await
 }
 
@@ -165,6 +177,11 @@ pub async fn release_namespace(app: &App, ctx: &RequestContext, body: Body) -> R
 pub async fn submit(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
     let origin = ctx.write_origin()?;
     let command: SubmitRequest = body::read_json(ctx, body).await?;
+    let stamp = &command.requester.statement;
+    note_relayed(
+        &stamp.user,
+        Some([stamp.kubernetes_namespace.as_str(), stamp.name.as_str()]),
+    );
     propose(app, Command::SubmitRequest(command), origin).await
 }
 
@@ -239,6 +256,9 @@ pub async fn act_on_request(app: &App, ctx: &RequestContext, body: Body) -> Resu
                 let detail = "the operator only relays stamps and cannot act as a user";
                 return Err(Problem::new(ProblemType::InvalidBody, detail).field("cause"));
             }
+            if let WithdrawCause::ByRequester(signed) = &withdrawal.cause {
+                note_relayed(&signed.statement.user, None);
+            }
             propose(app, Command::WithdrawRequest(withdrawal), origin).await
         }
         "undo" => {
@@ -290,6 +310,7 @@ fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
         let detail = "the operator only relays stamps and cannot act as a user";
         return Err(Problem::new(ProblemType::InvalidBody, detail).field("review"));
     };
+    note_relayed(&signed.statement.user, None);
     match signed.statement.decision {
         Decision::Approve => Ok(Command::ApproveRequest(body)),
         Decision::Reject => Ok(Command::RejectRequest(body)),
@@ -300,6 +321,15 @@ fn review_command(body: ReviewRequest) -> Result<Command, Problem> {
             Err(Problem::new(ProblemType::InvalidBody, detail).field("review.statement.decision"))
         }
     }
+}
+
+/// Makes the access log name `user`, and the namespace and name of their `object`, if the command is refused.
+fn note_relayed(user: &StampedUser, object: Option<[&str; 2]>) {
+    let relayed = Relayed {
+        user: Principal::from_kubernetes_username(&user.username),
+        object: object.map(|parts| parts.join("/")),
+    };
+    notes::update(|notes| notes.relayed = Some(Box::new(relayed)));
 }
 
 fn check_same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {

@@ -59,6 +59,10 @@ pub(super) async fn respond<T: Serialize>(
     let read_point = app
         .wait_for_consistency(ctx, |all| ReadableSubtree::exists(all, &caller, &path))
         .await?;
+    // Refuse on the request's own task, where the access log learns of it.
+    if !ReadableSubtree::exists(&app.reader.state().namespaces(), &caller, &path) {
+        return Err(not_found());
+    }
     let (validator, fingerprint) = (app.validator().clone(), query_fingerprint(ctx));
     let serialize = move |view: &SnapshotView<'_>| {
         let scan = Scan {

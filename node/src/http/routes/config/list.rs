@@ -26,6 +26,7 @@ use crate::http::response::{listing, reply};
 use crate::http::served::{Application, Served};
 use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
+use crate::validate::Gate;
 
 /// Maximum bytes read for a page without values. Values are still read from disk, though only one is in memory at a
 /// time.
@@ -57,6 +58,7 @@ struct ListPosition {
 struct PartialPage {
     body: Vec<u8>,
     next: Option<ListPosition>,
+    has_secrets: bool,
 }
 
 /// Responds with one page of the live keys in `namespace`. The caller must already be authorized.
@@ -85,13 +87,14 @@ pub(super) async fn list(
         secrets: with_values.then(|| app.validator().secrets().clone()),
         prefix: ctx.parameter("prefix").unwrap_or("").to_owned(),
     };
-    let page = app.read_blocking(move |view| {
+    let page = app.read_values(move |gate| {
+        let view = gate.view;
         let splits_change_set = previous_index
             .map(|previous_index| query.has_change_set_since(view, previous_index))
             .transpose()?;
         let index = view.applied_position().map_or(0, |applied| applied.index);
         Ok((
-            query.serialize_page(view, limit)?,
+            query.serialize_page(gate, limit)?,
             splits_change_set == Some(true),
             index,
         ))
@@ -101,7 +104,11 @@ pub(super) async fn list(
         let detail = "a change set may have been published since the last page; start again without a cursor";
         return Err(Problem::new(ProblemType::Conflict, detail).field("cursor"));
     }
-    let PartialPage { mut body, next } = partial?;
+    let PartialPage {
+        mut body,
+        next,
+        has_secrets,
+    } = partial?;
     let suffix = cursor::index_suffix(app.reader.state(), index);
     let next_cursor = next.map(|position| cursor::encode(ctx, &(position.to_cursor_text() + &suffix)));
     body.extend_from_slice(b"],\"pagination\":");
@@ -113,8 +120,9 @@ pub(super) async fn list(
     serde_json::to_writer(&mut body, &pagination).map_err(|error| storage_problem(&error))?;
     body.push(b'}');
     let mut response = listing::respond_with_json(ctx.headers(), body).await?;
-    if with_values {
-        // The values may include secrets.
+    if has_secrets {
+        reply::set_has_secret(&mut response);
+    } else if with_values {
         reply::set_no_store(&mut response);
     }
     reply::set_freshness_headers(&mut response, read_point);
@@ -166,15 +174,21 @@ impl KeyListQuery {
     }
 
     /// Serializes one page of live versions from a single state, ordered by namespace and key.
-    fn serialize_page(&self, view: &SnapshotView<'_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
+    fn serialize_page(&self, gate: &Gate<'_, '_>, limit: usize) -> Result<Result<PartialPage, Problem>, ReadError> {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
-        let next = self.visit_live_versions(view, limit, |version| {
+        let mut has_secrets = false;
+        let next = self.visit_live_versions(gate.view, limit, |version| {
+            has_secrets = has_secrets || (self.secrets.is_some() && gate.is_secret(&version));
             if written.is_ok() {
                 written = self.write_item(version, &mut body);
             }
         })?;
-        Ok(written.map(|()| PartialPage { body, next }))
+        Ok(written.map(|()| PartialPage {
+            body,
+            next,
+            has_secrets,
+        }))
     }
 
     /// Passes live versions to `visit` until the page is full, and returns the position of the next page.

@@ -50,6 +50,11 @@ fn check_settings(cluster: &ConfmanCluster) -> Vec<Finding> {
     let Some(identity) = &cluster.spec.identity else {
         return findings;
     };
+    if let Ok(governance) = confman_translate::cluster_governance(&cluster.spec)
+        && let Some(risk) = governance.identity.certificates_warning()
+    {
+        findings.push(Finding::warning("certificate-people", risk));
+    }
     if identity.anonymous_reads {
         let risk = "anyone who reaches a node reads with the roles of user:anonymous/anonymous";
         findings.push(Finding::warning("anonymous-reads", risk).with_fix("set spec.identity.anonymousReads to false"));
