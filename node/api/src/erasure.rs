@@ -16,11 +16,11 @@ pub const FINISHED: &str = confman_core::sweep::Erasure::FINISHED;
 pub const BEYOND_REACH: [&str; 7] = [
     "Rotate the secret: whoever could read it may have kept it.",
     "Backups and audit exports from before the erasure keep it, as do removed volumes and the before-recovery-* folders of a recovery.",
-    "Kubernetes objects keep it: PublishRequests, ConfigSets, ConfigMaps, Events, and the backups of etcd.",
+    "Your own PublishRequests and ConfigSets keep it, as do Events until they expire, and the backups of etcd. The operator removes its copies.",
     "Git, pull requests, webhook receivers, log collectors and the applications that read it keep it.",
     "Digests and hashes stay, so a short or common value or text can be confirmed by guessing.",
     "Descriptions, schemas and the reasons of freezes are not searched: change them, and see that no settings request has it.",
-    "Name these too, since they have another digest: a larger value or text that contains it, and versions from before or after its key became secret or got a new encryption key.",
+    "It may be in more places. `kubectl confman erase --stdin` finds the values and texts that contain it; run that afterwards. Masked values are not searched: name each such version.",
 ];
 
 /// Asks a second admin to erase every copy of some values or texts.
@@ -33,8 +33,41 @@ pub struct ErasureBody {
     pub namespace: NamespacePath,
     /// 1 to 32 objects, each with a `kind`: `version` (`namespace`, `key`, `version`), `values` (`requestId`, optional
     /// `key`), `reason` (`requestId`), `comment` (`requestId`, `number`), `step` (`requestId`, `index`) or `event` (`id`).
+    /// Or up to 256 of the kind `place`, as a search returns them.
     #[schema(value_type = Vec<Object>)]
     pub targets: Vec<ErasureTarget>,
+}
+
+/// Asks where a text was pasted. The node neither stores nor logs it.
+#[derive(Clone, Serialize, Deserialize, ToSchema, Validate)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[garde(allow_unvalidated)]
+pub struct ErasureSearchBody {
+    /// The search covers what an erasure within this namespace reaches, and the caller can read unmasked.
+    #[schema(value_type = String, example = "/shop")]
+    pub namespace: NamespacePath,
+    /// 4 to 16,384 bytes. Case matters; JSON escapes in what is stored do not.
+    pub text: String,
+}
+
+impl std::fmt::Debug for ErasureSearchBody {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        formatter
+            .debug_struct("ErasureSearchBody")
+            .field("namespace", &self.namespace)
+            .finish_non_exhaustive()
+    }
+}
+
+/// The places that contain a text.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ErasureSearchView {
+    /// The first 256 places, to send as the `targets` of an `ErasureBody`.
+    #[schema(value_type = Vec<Object>)]
+    pub targets: Vec<ErasureTarget>,
+    /// True if there are more. Erase these, and search again.
+    pub truncated: bool,
 }
 
 /// An erasure that was requested, or that a dry run has planned.

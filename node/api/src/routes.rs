@@ -284,6 +284,8 @@ routes! {
         ERASE_PARAMS, headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["ErasureBody"]),
         success: Success::Json("the copies that a dry run has found", &["ErasureView"]),
         accepted: Some(("the erasure awaits approval", "ErasureView"));
+    SearchErasable: Public Post "/api/v1/erasures:search", Known, "Finds the places that contain a text, to erase them", NONE,
+        body: BodyKind::Json(&["ErasureSearchBody"]), success: Success::Json("the places", &["ErasureSearchView"]);
     EncryptionKeys: Public Get "/api/v1/admin/encryption-keys", Known, "Counts the stored values by encryption key",
         ENCRYPTION_KEYS_PARAMS, success: Success::Json("the keys", &["EncryptionKeysView"]);
     Reencrypt: Public Post "/api/v1/admin/encryption-keys:reencrypt", Known,

@@ -1,5 +1,5 @@
 // What an erasure names, and how to tell its requests and traces from others.
-import type { ErasureTarget, Namespace, PublishRequest } from "./api/types";
+import type { ErasureRow, ErasureTarget, Namespace, PublishRequest } from "./api/types";
 import { ancestorsOf, isWithin, joinPath } from "./paths";
 
 const NODES = "user:system:confman-node";
@@ -12,6 +12,25 @@ export function isErasure({ operation, reason }: { operation: string; reason?: s
 /** False for what the nodes wrote, and for what an erasure has left. */
 export function isErasableText(text: string, author: string): boolean {
   return author !== NODES && !/^\[erased by pr-\d+\]$/.test(text);
+}
+
+function describeRow(row: ErasureRow): string {
+  if (row.version) return `version ${row.version[2]} of ${joinPath(row.version[0], row.version[1])}`;
+  if (row.request) return `request ${row.request}`;
+  if (row.draft) return `the draft of ${joinPath(...row.draft)}`;
+  if (row.comment) return `comment ${row.comment[1]} on request ${row.comment[0]}`;
+  if (row.event) return `the comment of audit event evt_${row.event.join("_")}`;
+  if (row.namespace) return `the cause of a failure in the rollout of ${row.namespace}`;
+  return row.idempotency ? "a response kept for retries" : JSON.stringify(row);
+}
+
+function describePlace({ row, part }: Extract<ErasureTarget, { kind: "place" }>): string {
+  const name = describeRow(row);
+  if (!row.request) return name;
+  if (part === "undo") return `the comment on the undo of ${name}`;
+  if (typeof part === "string") return `the ${part} of ${name}`;
+  if (part.step !== undefined) return `the comment on step ${part.step} of ${name}`;
+  return part.value ? `the value of ${part.value} in ${name}` : `${JSON.stringify(part)} of ${name}`;
 }
 
 export function describeTarget(target: ErasureTarget): string {
@@ -28,6 +47,8 @@ export function describeTarget(target: ErasureTarget): string {
       return `the comment on step ${target.index} of request ${target.requestId}`;
     case "event":
       return `the comment of audit event ${target.id}`;
+    case "place":
+      return describePlace(target);
     default:
       // A newer node may know other kinds.
       return JSON.stringify(target);

@@ -44,6 +44,8 @@ pub enum Feature {
     UnsettledChanges,
     /// One ledger runs all rollouts of a namespace, and a stage can restart pods.
     OneRollout,
+    /// An erasure can name single places, and waits for rollouts that keep snapshots of their own.
+    ErasurePlaces,
     /// A client certificate with a SPIFFE ID is a machine.
     SpiffeMachines,
     /// A stored schema can belong to a team under `/teams`, and can be deleted.
@@ -68,6 +70,7 @@ impl Feature {
             | Self::Revisions
             | Self::NestedKeys => 4,
             Self::EventDetails
+            | Self::ErasurePlaces
             | Self::RolloutSettings
             | Self::UnsettledChanges
             | Self::OneRollout

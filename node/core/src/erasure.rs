@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::sweep_record::RowId;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(
@@ -42,6 +43,34 @@ pub enum ErasureTarget {
     Event {
         id: String,
     },
+    /// One place that a search has found. It stands for no copies, so the erasure needs no digest of what is there.
+    Place {
+        row: RowId,
+        part: Part,
+    },
+}
+
+/// Names a value or text of a row, in a way that stays valid while the row gains others.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Part {
+    Value(ConfigKey),
+    /// The value of a draft at this revision, so that a draft that was rewritten since is not deleted.
+    Draft(u64),
+    Reason,
+    Comment,
+    Step(usize),
+    Undo,
+    /// Why a temporary change cannot start or end.
+    Failure,
+    /// Why the change with this log index has failed in a rollout.
+    RolloutFailure(u64),
+}
+
+impl ErasureTarget {
+    pub const fn is_place(&self) -> bool {
+        matches!(self, Self::Place { .. })
+    }
 }
 
 impl std::fmt::Display for ErasureTarget {
@@ -63,11 +92,22 @@ impl std::fmt::Display for ErasureTarget {
                 write!(formatter, "the comment on step {index} of request {request_id}")
             }
             Self::Event { id } => write!(formatter, "the comment of audit event {id}"),
+            Self::Place { row, part } => match part {
+                Part::Value(key) if !matches!(row, RowId::Version(..)) => {
+                    write!(formatter, "the value of {key} in {row}")
+                }
+                Part::Comment if !matches!(row, RowId::Comment(..)) => write!(formatter, "the comment of {row}"),
+                Part::Value(_) | Part::Draft(_) | Part::Comment => write!(formatter, "{row}"),
+                Part::Reason => write!(formatter, "the reason of {row}"),
+                Part::Step(index) => write!(formatter, "the comment on step {index} of {row}"),
+                Part::Undo => write!(formatter, "the comment on the undo of {row}"),
+                Part::Failure | Part::RolloutFailure(_) => write!(formatter, "the cause of a failure in {row}"),
+            },
         }
     }
 }
 
-/// The subject of a request to erase. It names values and texts by digest, so that it is no copy itself.
+/// The subject of a request to erase. It names values and texts by digest or place, so that it is no copy itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Erasure {
@@ -89,8 +129,19 @@ pub(crate) fn text_digest(text: &str) -> Digest {
     Digest::of(text.as_bytes())
 }
 
+/// Whether `text` has the form of what an erasure leaves.
+pub(crate) fn looks_like_marker(text: &str) -> bool {
+    let rest = ["[erased by pr-", "[erased in evt_"]
+        .iter()
+        .find_map(|start| text.strip_prefix(start));
+    let number = rest.and_then(|rest| rest.strip_suffix(']'));
+    number.is_some_and(|number| number.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_'))
+}
+
 impl Erasure {
     pub const MAX_TARGETS: usize = 32;
+    /// The limit if every target is a place.
+    pub const MAX_PLACES: usize = 256;
     pub(crate) const SUMMARY_START: &str = "erase every copy of ";
     /// The audit log's comment, and the node's on the request, once every copy is erased.
     pub const FINISHED: &str = "the erasure has finished";

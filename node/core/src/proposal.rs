@@ -12,7 +12,7 @@ use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{Claim, NamespaceSettings};
 use crate::principal::Actor;
 use crate::stamp::{GovernanceStatement, Signed};
-use crate::sweep::Sweep;
+use crate::sweep::{ErasureTarget, Sweep};
 use crate::verdict::Verdict;
 use crate::webhook::DeliveryResult;
 
@@ -158,6 +158,9 @@ impl Command {
             }
             Self::ReportPullRequestCheck(command) if command.writers.is_some() => Feature::Contribution.version(),
             Self::DecideRollout(command) if command.request_id.is_some() => Feature::UnsettledChanges.version(),
+            Self::RequestErasure(command) if command.targets.iter().any(ErasureTarget::is_place) => {
+                Feature::ErasurePlaces.version()
+            }
             Self::SetIdentity(command) => command.identity.min_cluster_version(),
             Self::GovernCluster(command) => command.governance.identity.min_cluster_version(),
             _ => 1,

@@ -4,19 +4,22 @@
 //! rules again, so each step is bounded, atomic and safe to repeat. No sweep changes a digest or a served value.
 
 mod erasure;
+mod parts;
 mod retention;
 mod row;
+mod search;
 mod usage;
 
 pub use self::erasure::Erased;
 pub use self::retention::expire;
 pub(crate) use self::retention::prune_versions;
-pub use self::row::{Row, RowId, Table};
+pub use self::row::{Row, Table};
+pub use self::search::TextSearch;
 pub use self::usage::Usage;
-pub use crate::erasure::{Erasure, ErasureTarget};
+pub use crate::erasure::{Erasure, ErasureTarget, Part};
 use crate::ids::NamespacePath;
 use crate::state::StateView;
-pub use crate::sweep_record::{Sweep, Sweeps};
+pub use crate::sweep_record::{RowId, Sweep, Sweeps};
 
 /// Whether a sweep that the admins of `scope` have started reaches `namespace`. Like their roles, it ends at
 /// `inherit: false` unless `scope` is the root.

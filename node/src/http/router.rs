@@ -311,6 +311,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::WriteIdentity => identity::write(app, ctx, body).boxed(),
         RouteId::ReadStampKeys => stamp_keys::read(app, ctx).boxed(),
         RouteId::AddStampKey => stamp_keys::add(app, ctx, body).boxed(),
+        RouteId::SearchErasable => erasures::search(app, ctx, body).boxed(),
         RouteId::Erase => erasures::erase(app, ctx, body).boxed(),
         RouteId::EncryptionKeys => encryption_keys::list(app, ctx).boxed(),
         RouteId::Reencrypt => encryption_keys::reencrypt(app, ctx, body).boxed(),

@@ -114,6 +114,7 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::IssueKey => r#"{"name":"apps/bot","environment":"test","scope":{"namespace":"/apps"}}"#,
         RouteId::DescribeConfig | RouteId::WriteSchema | RouteId::WriteIdentity => "{}",
         RouteId::AddComment => r#"{"comment":"why?"}"#,
+        RouteId::SearchErasable => r#"{"namespace":"/apps","text":"hunter2"}"#,
         RouteId::Erase => r#"{"namespace":"/apps","targets":[{"kind":"event","id":"evt_1_0"}]}"#,
         RouteId::Merge => r#"{"namespace":"/apps","key":"colour","baseVersion":1}"#,
         RouteId::Reencrypt => r#"{"namespace":"/apps"}"#,
@@ -163,6 +164,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::DismissApproval
         | RouteId::ActivateStandby
         | RouteId::Erase
+        | RouteId::SearchErasable
         | RouteId::Reencrypt
         | RouteId::Merge
         | RouteId::DecideRollout

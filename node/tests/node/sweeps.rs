@@ -6,6 +6,7 @@ mod files;
 mod refusals;
 mod retention;
 mod rotation;
+mod search;
 
 use confman_core::principal::Principal;
 use serde_json::{Value, json};

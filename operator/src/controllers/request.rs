@@ -6,6 +6,7 @@
 //! 4. `status` and `events` report the result.
 
 mod approvals;
+mod erased;
 mod events;
 mod execute;
 mod model;
@@ -221,6 +222,11 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
         }
     }
     let view = result.request.as_ref();
+    if let Some(view) = view
+        && Box::pin(erased::delete_or_postpone(summary, view, context)).await?
+    {
+        return Ok(Requeue::Backoff);
+    }
     let delay = view.map_or(Some(RESYNC_INTERVAL), |request| {
         requeue::next_delay(request, jiff::Timestamp::now())
     });

@@ -120,3 +120,61 @@ async fn config_set_with_erased_value_is_not_resubmitted() {
     assert_shows(&approved, 0, &["has finished"]);
     assert_shows(&run("resubmit app"), 3, &["values that were erased", ": db"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn text_from_standard_input_leaves_every_object_of_the_operator() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let confirm = |line: &str| terminal.capture_confirmed(&format!("kubectl confman {line}"));
+    let status = |field: &str| {
+        terminal
+            .capture(&format!("kubectl get configset app -o jsonpath={{.status.{field}}}"))
+            .0
+    };
+    let mut request = String::new();
+    for value in [format!("one {SECRET}"), format!("two {SECRET}"), "harmless".to_owned()] {
+        let set = serde_json::json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
+            "spec": {"namespaceRef": {"name": "payments"}, "values": {"db": value}}});
+        assert_shows(&terminal.capture(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
+        eventually("the edit awaits review", async || {
+            let name = status("request");
+            ensure(name != request && status("requestState") == "PendingReview", name)
+        })
+        .await;
+        request = status("request");
+        let comment = value.replace(' ', "-");
+        assert_shows(
+            &confirm(&format!("approve {request} -m {comment} --context bob")),
+            0,
+            &[],
+        );
+    }
+    let objects = || {
+        terminal.capture(
+            "kubectl get publishrequests,configsets,confignamespaces,configmaps,events -o json --context admin",
+        )
+    };
+    assert_shows(&objects(), 0, &[SECRET]);
+
+    let erase = format!("echo {SECRET} | kubectl confman erase --stdin --within payments --yes --context platform");
+    let requested = terminal.capture(&erase);
+    assert_shows(
+        &requested,
+        0,
+        &["version 1 of db", "version 2 of db", "the comment on step 1"],
+    );
+    assert!(!requested.0.contains(SECRET), "{}", requested.0);
+    let approved = confirm(&format!("approve {} --context bob", erasure_id(&requested)));
+    assert_shows(&approved, 0, &["has finished"]);
+    eventually("no object has the text", async || {
+        let (listed, code) = objects();
+        ensure(code == Some(0) && !listed.contains(SECRET), listed)
+    })
+    .await;
+    assert_shows(
+        &terminal.capture(&format!("kubectl get publishrequest {request}")),
+        0,
+        &["Published"],
+    );
+    assert_shows(&terminal.capture(&erase), 3, &["nothing that you can read unmasked"]);
+}

@@ -7,10 +7,16 @@ use serde::de::DeserializeOwned;
 use super::transport::{ClientRequest, RequestKind, TimeoutMode, read_json};
 use super::{Client, ClientError};
 use crate::encryption::{EncryptionKeysView, ReencryptionBody};
-use crate::erasure::{ErasureBody, ErasureView};
+use crate::erasure::{ErasureBody, ErasureSearchBody, ErasureSearchView, ErasureView};
 use crate::limits;
 
 impl Client {
+    /// Finds the places that contain a text, and changes nothing. Erasing them needs cluster version 5.
+    pub async fn search_erasable(&self, body: &ErasureSearchBody) -> Result<ErasureSearchView, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/erasures:search".to_owned(), body)?;
+        self.scan(request).await
+    }
+
     /// Lists the copies that an erasure would remove, and changes nothing.
     pub async fn plan_erasure(&self, body: &ErasureBody) -> Result<ErasureView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/erasures?dryRun=true".to_owned(), body)?;

@@ -192,6 +192,7 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::WriteIdentity => drop(client.set_identity(&Identity::default()).await),
         RouteId::ReadStampKeys => drop(client.list_stamp_keys().await),
         RouteId::AddStampKey => drop(client.add_stamp_key(&stamp_key()).await),
+        RouteId::SearchErasable => drop(client.search_erasable(&erasure_search()).await),
         RouteId::Erase => drop(client.request_erasure(&erasure_body()).await),
         RouteId::EncryptionKeys => drop(client.list_encryption_keys(&NamespacePath::root()).await),
         RouteId::Reencrypt => drop(client.reencrypt(&NamespacePath::root()).await),
@@ -253,6 +254,10 @@ fn watch_options(namespace: NamespacePath) -> WatchOptions {
 
 fn issue_key_body() -> IssueKeyBody {
     serde_json::from_str("{\"name\":\"bot\",\"environment\":\"test\"}").expect("a body")
+}
+
+fn erasure_search() -> crate::erasure::ErasureSearchBody {
+    serde_json::from_str(r#"{"namespace":"/","text":"hunter2"}"#).expect("a body")
 }
 
 fn erasure_body() -> crate::erasure::ErasureBody {

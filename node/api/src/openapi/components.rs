@@ -28,7 +28,7 @@ use crate::draft::{DraftView, DraftWrittenView};
 use crate::effective::EffectiveValueView;
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::encryption::{EncryptionKeyView, EncryptionKeysView, KeyUsageView, ReencryptionBody};
-use crate::erasure::{CopyView, ErasureBody, ErasureView, RequestErasureView};
+use crate::erasure::{CopyView, ErasureBody, ErasureSearchBody, ErasureSearchView, ErasureView, RequestErasureView};
 use crate::history::{VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
@@ -209,6 +209,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ActivationBody>()
         .schema_from::<ErasureBody>()
         .schema_from::<ErasureView>()
+        .schema_from::<ErasureSearchBody>()
+        .schema_from::<ErasureSearchView>()
         .schema_from::<CopyView>()
         .schema_from::<RequestErasureView>()
         .schema_from::<EncryptionKeysView>()

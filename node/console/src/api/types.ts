@@ -58,13 +58,25 @@ export interface Delivery {
   }[];
 }
 
+/** Has exactly one member. */
+export interface ErasureRow {
+  version?: [namespace: string, key: string, version: number];
+  request?: string;
+  draft?: [namespace: string, key: string];
+  comment?: [requestId: string, number: number];
+  event?: [index: number, seq: number];
+  idempotency?: string;
+  namespace?: string;
+}
+
 export type ErasureTarget =
   | { kind: "version"; namespace: string; key: string; version: number }
   | { kind: "values"; requestId: string; key?: string }
   | { kind: "reason"; requestId: string }
   | { kind: "comment"; requestId: string; number: number }
   | { kind: "step"; requestId: string; index: number }
-  | { kind: "event"; id: string };
+  | { kind: "event"; id: string }
+  | { kind: "place"; row: ErasureRow; part: string | { value?: string; step?: number } };
 
 export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance" | "erasure"> & {
   /** Absent for an erasure, although its operation is Govern. */

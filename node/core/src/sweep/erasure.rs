@@ -1,7 +1,9 @@
 //! Decides which stored values and texts are copies of what an erasure is for.
 
+use std::collections::BTreeMap;
+
 use super::{Row, Table, Usage, covers};
-use crate::erasure::{ErasedText, Erasure, text_digest};
+use crate::erasure::{ErasedText, Erasure, ErasureTarget, Part, text_digest};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::state::StateView;
 use crate::value::ConfigValue;
@@ -23,6 +25,9 @@ pub struct Erased {
 impl Erasure {
     /// The tables that may have copies.
     pub fn tables(&self) -> Vec<Table> {
+        if self.targets.iter().any(ErasureTarget::is_place) {
+            return Table::ALL.to_vec();
+        }
         let mut tables = Vec::new();
         tables.extend(Table::WITH_VALUES.into_iter().filter(|_| !self.values.is_empty()));
         for table in Table::WITH_TEXTS.into_iter().filter(|_| !self.texts.is_empty()) {
@@ -42,9 +47,18 @@ impl Erasure {
         marker: &str,
     ) -> Result<Erased, V::Error> {
         let request_id = row.request_id().cloned();
-        let has_value = (row.values_mut().iter()).any(|(key, it)| self.is_copy(key, it));
+        let named = self.named_parts(row);
+        let mut named_texts = if named.is_empty() {
+            BTreeMap::new()
+        } else {
+            row.text_parts()
+        };
+        named_texts.retain(|part, _| named.contains(part));
+        let is_wanted =
+            |part: &Part, key: &ConfigKey, value: &ConfigValue| named.contains(part) || self.is_copy(key, value);
+        let has_value = (row.value_parts().iter()).any(|(part, key, value)| is_wanted(part, key, value));
         let has_text = (row.texts_mut().iter()).any(|it| self.find_text(it, request_id.as_ref()).is_some());
-        let namespace = (has_value || has_text).then(|| row.namespace(usage.view));
+        let namespace = (has_value || has_text || !named_texts.is_empty()).then(|| row.namespace(usage.view));
         let Some(namespace) = namespace.transpose()?.flatten() else {
             return Ok(Erased::default());
         };
@@ -59,7 +73,10 @@ impl Erasure {
             ));
             return Ok(erased);
         }
-        for (key, value) in row.values_mut().into_iter().filter(|(key, it)| self.is_copy(key, it)) {
+        for (part, key, value) in row.value_parts() {
+            if !is_wanted(&part, &key, value) {
+                continue;
+            }
             if let Some(reason) = usage.find(&namespace, &key, value.digest())? {
                 erased.kept = Some(reason);
             } else {
@@ -67,13 +84,31 @@ impl Erasure {
                 erased.is_changed = true;
             }
         }
-        for text in row.texts_mut() {
-            if let Some(start) = self.find_text(text, request_id.as_ref()) {
+        for (part, text) in row.named_texts_mut() {
+            let named_start = named_texts
+                .get(&part)
+                .and_then(|end| text.strip_suffix(end.as_str()))
+                .map(str::len);
+            if let Some(start) = named_start.or_else(|| self.find_text(text, request_id.as_ref())) {
                 text.replace_range(start.., marker);
                 erased.is_changed = true;
             }
         }
         Ok(erased)
+    }
+
+    /// The parts of `row` that the targets name as places.
+    fn named_parts(&self, row: &Row) -> Vec<Part> {
+        let id = row.id();
+        let mut parts = Vec::new();
+        for target in &self.targets {
+            if let ErasureTarget::Place { row: named, part } = target
+                && *named == id
+            {
+                parts.push(part.clone());
+            }
+        }
+        parts
     }
 
     fn is_copy(&self, key: &ConfigKey, value: &ConfigValue) -> bool {

@@ -2,12 +2,10 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use crate::audit::{AuditAction, AuditEvent};
 use crate::comment::Comment;
-use crate::digest::Digest;
 use crate::entry::{Draft, Version};
+use crate::erasure::Part;
 use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::ConfigNamespace;
@@ -15,6 +13,7 @@ use crate::outcome::Outcome;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
 use crate::rollout::HeldState;
 use crate::state::StateView;
+use crate::sweep_record::RowId;
 use crate::value::ConfigValue;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,6 +28,15 @@ pub enum Table {
 }
 
 impl Table {
+    pub const ALL: [Self; 7] = [
+        Self::Versions,
+        Self::Requests,
+        Self::Drafts,
+        Self::Comments,
+        Self::Audit,
+        Self::Idempotency,
+        Self::Namespaces,
+    ];
     /// Versions come first: retention keeps a request's value as long as its version.
     pub const WITH_VALUES: [Self; 4] = [Self::Versions, Self::Requests, Self::Drafts, Self::Idempotency];
     pub(super) const WITH_TEXTS: [Self; 5] = [
@@ -38,19 +46,6 @@ impl Table {
         Self::Idempotency,
         Self::Namespaces,
     ];
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum RowId {
-    Version(NamespacePath, ConfigKey, u64),
-    Request(RequestId),
-    Draft(NamespacePath, ConfigKey),
-    Comment(RequestId, u64),
-    /// The log index and the position within that entry.
-    Event(u64, u32),
-    Idempotency(Digest),
-    Namespace(NamespacePath),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -162,6 +157,10 @@ impl Row {
     }
 
     pub(crate) fn texts_mut(&mut self) -> Vec<&mut String> {
+        self.named_texts_mut().into_iter().map(|(_, text)| text).collect()
+    }
+
+    pub(super) fn named_texts_mut(&mut self) -> Vec<(Part, &mut String)> {
         // Their comment says what the event is about.
         let descriptive = [
             AuditAction::ApiKeyIssued,
@@ -171,14 +170,14 @@ impl Row {
         ];
         match self {
             Self::Request(request) => request_texts(request),
-            Self::Comment(it) => vec![&mut it.text],
+            Self::Comment(it) => vec![(Part::Comment, &mut it.text)],
             Self::Event(it) if !descriptive.contains(&it.action) && it.attested_hashes().is_none() => {
-                it.comment.iter_mut().collect()
+                it.comment.iter_mut().map(|text| (Part::Comment, text)).collect()
             }
             Self::Namespace(it) => {
                 let changes = it.rollout.iter_mut().flat_map(|it| &mut Arc::make_mut(it).changes);
                 let reasons = changes.filter_map(|change| match &mut change.state {
-                    HeldState::Failed(reason) => Some(reason),
+                    HeldState::Failed(reason) => Some((Part::RolloutFailure(change.index), reason)),
                     HeldState::Queued | HeldState::Running | HeldState::Paused => None,
                 });
                 reasons.collect()
@@ -188,7 +187,7 @@ impl Row {
                 if let Outcome::Request(request) = outcome {
                     request_texts(request)
                 } else if let Outcome::CommentAdded(comment) = outcome {
-                    vec![&mut comment.text]
+                    vec![(Part::Comment, &mut comment.text)]
                 } else {
                     Vec::new()
                 }
@@ -210,7 +209,7 @@ fn request_values(request: &mut PublishRequest) -> Vec<(ConfigKey, &mut ConfigVa
     inline.chain(only).chain(loaded).collect()
 }
 
-fn request_texts(request: &mut PublishRequest) -> Vec<&mut String> {
+fn request_texts(request: &mut PublishRequest) -> Vec<(Part, &mut String)> {
     // The digest of an open governance request covers its summary.
     let has_own_summary = request.is_admin_recovery() && request.state.is_final();
     let reason = match &mut request.subject {
@@ -223,8 +222,12 @@ fn request_texts(request: &mut PublishRequest) -> Vec<&mut String> {
             }
         }
     };
-    let steps = request.steps.iter_mut().filter_map(|step| step.comment.as_mut());
+    let steps = request.steps.iter_mut().enumerate();
+    let steps = steps.filter_map(|(index, step)| Some((Part::Step(index), step.comment.as_mut()?)));
     let undo = request.undone.as_mut().and_then(|it| it.comment.as_mut());
     let failure = request.temporary.as_mut().and_then(|it| it.failure.as_mut());
-    steps.chain(reason).chain(undo).chain(failure).collect()
+    let others = [(Part::Reason, reason), (Part::Undo, undo), (Part::Failure, failure)];
+    steps
+        .chain(others.into_iter().filter_map(|(part, text)| Some((part, text?))))
+        .collect()
 }

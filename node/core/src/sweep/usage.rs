@@ -7,6 +7,7 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::safeguards::RolloutScope;
 use crate::state::StateView;
 use crate::unsettled::{History, Stack, Withheld};
 
@@ -63,6 +64,12 @@ impl<'v, V: StateView> Usage<'v, V> {
                 )));
             }
         }
+        if let Some(owner) = rollout_with_snapshots(view, namespace)? {
+            return Ok(Some(format!(
+                "the rollout of {owner} is from before cluster version 5, and could restore {path} from a snapshot ConfigMap; \
+                 let it finish, and revert or retry its failed changes first"
+            )));
+        }
         Ok(self.find_request(namespace, key, digest)?.map(|(id, is_standby)| {
             let kind = if *is_standby { "standby change" } else { "open request" };
             format!("the {kind} {id} has it for {path}; withdraw or reject that first")
@@ -93,6 +100,29 @@ impl<'v, V: StateView> Usage<'v, V> {
         };
         Ok(proposed.get(&(key.clone(), digest)))
     }
+}
+
+/// Finds a namespace that projects the values of `namespace` in a rollout that the operator has not handed over. The
+/// nodes do not know what its snapshots hold. The operator deletes them at the handover.
+fn rollout_with_snapshots<V: StateView>(
+    view: &V,
+    namespace: &NamespacePath,
+) -> Result<Option<NamespacePath>, V::Error> {
+    if !view.has(Feature::ErasurePlaces)? {
+        return Ok(None);
+    }
+    let mut projecting = view.namespaces_below(namespace)?;
+    projecting.retain(|below| below.rolls_out_inherited(RolloutScope::ConfigMaps));
+    projecting.extend(view.namespace(namespace)?);
+    for found in projecting {
+        let is_handed_over = found
+            .active_rollout()
+            .is_some_and(|rollout| rollout.scope.has_config_maps());
+        if !is_handed_over && found.claim.is_some() && !found.settings.safeguards().rollouts.is_empty() {
+            return Ok(Some(found.path.clone()));
+        }
+    }
+    Ok(None)
 }
 
 /// The versions of `key` that any rollout serves instead of the live one, and those that they return to.

@@ -9,9 +9,10 @@ use confman_core::digest::Digest;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, FinishSweep, StartReencryption, SweepRows};
+use confman_core::proposal::{Command, FinishSweep, RaiseClusterVersion, StartReencryption, SweepRows};
+use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::state::Change;
-use confman_core::sweep::{ErasureTarget, RowId, Sweep};
+use confman_core::sweep::{ErasureTarget, Part, RowId, Sweep};
 use confman_core::value::ConfigValue;
 use confman_testing::builders::{caller, key, path, reason, request_id, result_label, value};
 use confman_testing::sweeps::erasure_command;
@@ -51,6 +52,49 @@ fn value_that_ancestor_rollout_holds_is_not_erased() {
     world.state.commit(vec![Change::PutNamespace(Box::new(ancestor))]);
     let refusal = world.erase("/a", first_version("/a/b")).expect_err("held");
     assert_eq!(reason(&refusal), "ValueInUse");
+}
+
+fn raise_to_five(world: &mut World) {
+    world
+        .apply(Command::RaiseClusterVersion(RaiseClusterVersion { to: 5 }))
+        .expect("a supported version");
+}
+
+#[test]
+fn place_must_exist_within_scope_and_needs_version_five() {
+    let mut world = world_after("root makes /q; bob writes /p/rate value=1; bob writes /p/rate value=2");
+    let place = |number| ErasureTarget::Place {
+        row: RowId::Version(path("/p"), key("rate"), number),
+        part: Part::Value(key("rate")),
+    };
+    assert_eq!(erasure_command("root", "/p", place(1)).min_cluster_version(), 5);
+    raise_to_five(&mut world);
+    world.erase("/p", place(1)).expect("an old version");
+    for (scope, number) in [("/p", 1), ("/q", 2), ("/p", 3)] {
+        let refusal = world.erase(scope, place(number)).expect_err("nothing to erase");
+        assert_eq!(reason(&refusal), "InvalidField");
+    }
+}
+
+#[test]
+fn value_is_not_erased_while_operator_keeps_snapshots() {
+    let mut world = world_after("bob writes /p/rate value=1; bob writes /p/rate value=2");
+    raise_to_five(&mut world);
+    // These are the settings of a projection's rollout, without the ledger that the handover creates.
+    let mut namespace = ConfigNamespace::clone(&world.namespace("/p").expect("a namespace"));
+    let rollouts = r#"{"rollouts":{"shop":{"stages":[]}}}"#;
+    namespace
+        .settings
+        .labels
+        .insert(SAFEGUARDS_LABEL.to_owned(), rollouts.to_owned());
+    world.state.commit(vec![Change::PutNamespace(Box::new(namespace))]);
+    let refusal = world
+        .erase("/p", first_version("/p"))
+        .expect_err("a snapshot may have it");
+    assert!(
+        format!("{refusal:?}").contains("the rollout of /p is from before"),
+        "{refusal:?}"
+    );
 }
 
 fn start_reencryption(name: &str) -> Command {

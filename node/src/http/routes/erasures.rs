@@ -1,13 +1,13 @@
-//! Requests an erasure, or lists the copies that it would remove.
+//! Requests an erasure, lists the copies that it would remove, or finds the places that contain a text.
 
 use axum::body::Body;
-use confman_api::erasure::{BEYOND_REACH, CopyView, ErasureBody, ErasureView};
-use confman_api::problem::Problem;
+use confman_api::erasure::{BEYOND_REACH, CopyView, ErasureBody, ErasureSearchBody, ErasureSearchView, ErasureView};
+use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, RequestErasure};
-use confman_core::sweep::{Erasure, Row, Usage};
+use confman_core::sweep::{Erasure, Row, Table, TextSearch, Usage};
 use confman_store::SnapshotView;
 use http::{Response, StatusCode};
 
@@ -18,7 +18,7 @@ use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
-use crate::validate::ValidationError;
+use crate::validate::{Gate, ValidationError, Validator};
 
 const MAX_LISTED_COPIES: usize = 1_000;
 
@@ -97,6 +97,62 @@ fn find_copies(state: &SnapshotView<'_>, rows: Vec<Row>, search: &mut Search) ->
             place: describe(&row),
             kept: found.kept,
         });
+    }
+    Ok(())
+}
+
+/// Answers from this node's state. Nothing is proposed, so the text reaches neither the log nor another member.
+pub(crate) async fn search(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let caller = ctx.authenticated()?;
+    body::expect_json(ctx.headers())?;
+    let bytes = body::read(ctx, body).await?;
+    let ErasureSearchBody { namespace, text } = body::parse_request(&bytes)?;
+    app.read_barrier().await?;
+    write::begin_with_bytes(app, ctx, bytes, Action::Govern, &namespace).await?;
+    let Some(text) = TextSearch::new(text) else {
+        let (shortest, longest) = TextSearch::LENGTH.into_inner();
+        let detail = format!("the text must have {shortest} to {longest} bytes; give a distinctive part of the secret");
+        return Err(Problem::new(ProblemType::InvalidBody, detail).field("text"));
+    };
+    let search = PlaceSearch {
+        text,
+        scope: namespace,
+        caller: caller.clone(),
+        validator: app.validator().clone(),
+        view: ErasureSearchView::default(),
+    };
+    reply::json(&tables::fold(app, &Table::ALL, search, find_places).await?.view)
+}
+
+struct PlaceSearch {
+    text: TextSearch,
+    scope: NamespacePath,
+    caller: AuthenticatedCaller,
+    validator: Validator,
+    view: ErasureSearchView,
+}
+
+fn find_places(state: &SnapshotView<'_>, rows: Vec<Row>, search: &mut PlaceSearch) -> Result<(), ValidationError> {
+    let gate = Gate::new(state, &search.validator);
+    for row in rows {
+        if search.view.truncated {
+            break;
+        }
+        let action = if matches!(row, Row::Draft(_)) {
+            Action::ReadDrafts
+        } else {
+            Action::ReadPublished
+        };
+        let may_read = |path: &NamespacePath| is_allowed(state.namespaces(), &search.caller, action, path);
+        let Some(namespace) = row.namespace_within(state, &search.scope)?.filter(may_read) else {
+            continue;
+        };
+        let places = search
+            .text
+            .find(state, row, |key| gate.is_secret_key(&namespace, key))?;
+        search.view.targets.extend(places);
+        search.view.truncated = search.view.targets.len() > Erasure::MAX_PLACES;
+        search.view.targets.truncate(Erasure::MAX_PLACES);
     }
     Ok(())
 }

@@ -48,7 +48,10 @@ pub fn extra_timeout(route: &Route, uri: &Uri) -> Duration {
             .is_some_and(|query| query.contains("wait=") || query.contains("index="))
     {
         limits::LONG_POLL_WAIT.duration()
-    } else if matches!(route.id, RouteId::Erase | RouteId::EncryptionKeys) {
+    } else if matches!(
+        route.id,
+        RouteId::Erase | RouteId::SearchErasable | RouteId::EncryptionKeys
+    ) {
         limits::SCAN_TIMEOUT.duration()
     } else {
         Duration::ZERO

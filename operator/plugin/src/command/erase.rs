@@ -1,8 +1,11 @@
 //! `erase`: shows every copy of a value or text, and asks a second admin to erase them.
 
+use std::io::IsTerminal as _;
+use std::path::Path;
+
 use clap::ArgGroup;
 use clap_complete::engine::ArgValueCandidates;
-use confman_api::erasure::{ErasureBody, ErasureTarget};
+use confman_api::erasure::{ErasureBody, ErasureSearchBody, ErasureTarget};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 
 use super::comment::connect_to_request;
@@ -12,23 +15,28 @@ use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::output::confirm;
+use crate::files::read_file_or_stdin;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::{confirm, print_notice};
 use crate::request::erasure::Plan;
 use crate::request::view::status_message;
 use crate::text::sanitize;
 
+/// More than the nodes accept, so that they refuse a text that was cut off here.
+const MAX_INPUT_BYTES: u64 = 64 << 10;
+
 /// Arguments of `erase`.
 #[derive(Clone, Debug, clap::Args)]
-#[command(group(ArgGroup::new("target").required(true).args(["location", "request", "event"])))]
+#[command(group(ArgGroup::new("target").required(true).args(["location", "request", "event", "stdin"])))]
 #[command(group(ArgGroup::new("part").multiple(true).args(["key", "reason", "comments", "steps"])
-    .conflicts_with_all(["location", "event"])))]
+    .conflicts_with_all(["location", "event", "stdin"])))]
+#[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub(crate) struct Erase {
     /// The key whose --version to erase.
     #[arg(value_name = "KEY", requires = "versions", add = ArgValueCandidates::new(candidates::keys))]
     location: Option<String>,
     /// Versions of KEY; `kubectl confman history KEY` lists them.
-    #[arg(long = "version", value_name = "N", value_delimiter = ',', conflicts_with_all = ["request", "event"])]
+    #[arg(long = "version", value_name = "N", value_delimiter = ',', conflicts_with_all = ["request", "event", "stdin"])]
     versions: Vec<u64>,
     /// Name or ID of a request: erase its values, or the parts that the next four flags name.
     #[arg(long, value_name = "NAME|ID")]
@@ -48,8 +56,11 @@ pub(crate) struct Erase {
     /// The comment of this audit event; `kubectl confman audit -o wide` shows the IDs.
     #[arg(long, value_name = "EVENT_ID")]
     event: Option<String>,
+    /// Read a text from standard input, and erase each unmasked value, reason and comment that contains it.
+    #[arg(long)]
+    stdin: bool,
     /// Erase the copies in this namespace and below; its admins decide. Default: the target's namespace, or for --event
-    /// the topmost `ConfigNamespace`, else /.
+    /// and --stdin the topmost `ConfigNamespace`, else /.
     #[arg(long, value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     within: Option<String>,
     /// Only show the plan.
@@ -66,6 +77,9 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
         Some(within) => Box::pin(resolve_namespace(options, &nodes, within)).await?,
         None => Box::pin(nearest_existing(&nodes, body.namespace)).await?,
     };
+    if args.stdin {
+        body.targets = Box::pin(search(&nodes, &body.namespace)).await?;
+    }
     let plan = Box::pin(Plan::load(options, &nodes, body)).await?;
     if args.dry_run {
         return options.output.print(&plan.view, || plan.render());
@@ -88,6 +102,34 @@ pub(crate) async fn run(options: &Options, args: &Erase) -> Result<(), Failure> 
             "{status}\nNothing is erased until another admin approves:\n  {prefix} approve {id}\n"
         ))
     })
+}
+
+/// Has the nodes find the places that contain the text on standard input.
+async fn search(nodes: &NodeConnection, namespace: &NamespacePath) -> Result<Vec<ErasureTarget>, Failure> {
+    if std::io::stdin().is_terminal() {
+        print_notice("Paste the text, then press Enter and Ctrl-D.");
+    }
+    let input = String::from_utf8(read_file_or_stdin(Path::new("-"), MAX_INPUT_BYTES)?);
+    let input =
+        input.map_err(|_| FailureKind::Usage.with_message("the text is not UTF-8; give a part of it that is"))?;
+    let body = ErasureSearchBody {
+        namespace: namespace.clone(),
+        text: input.trim_end_matches(['\r', '\n']).to_owned(),
+    };
+    let found = nodes.client.search_erasable(&body).await;
+    let found = found.map_err(|error| nodes.to_failure(&format!("search {namespace}"), &error))?;
+    if found.targets.is_empty() {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "nothing that you can read unmasked within {namespace} contains the text. Name a masked value with KEY --version"
+        )));
+    }
+    if found.truncated {
+        let count = found.targets.len();
+        print_notice(&format!(
+            "warning: the search stopped after {count} places. The others stay: run it again after this erasure"
+        ));
+    }
+    Ok(found.targets)
 }
 
 /// Connects to the nodes that have the targets. The body's namespace is theirs, which may have been deleted.

@@ -107,18 +107,24 @@ impl Plan {
         named.fold(text, |text, (uid, object)| text.replace(uid, &object.name_any()))
     }
 
-    /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value.
+    /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value. The
+    /// operator deletes those of `ConfigSet`s itself.
     fn object_advice(&self) -> Option<String> {
         let places: BTreeSet<_> = self.view.copies.iter().map(|it| &it.place).collect();
         let has_copy = |it: &PublishRequest| places.contains(&format!("request {}", it.uid().unwrap_or_default()));
         let holders: Vec<_> = self.objects.iter().filter(|it| has_copy(it)).collect();
-        let is_value = |it: &ErasureTarget| matches!(it, ErasureTarget::Version { .. } | ErasureTarget::Values { .. });
+        let is_value = |it: &ErasureTarget| {
+            matches!(
+                it,
+                ErasureTarget::Version { .. } | ErasureTarget::Values { .. } | ErasureTarget::Place { .. }
+            )
+        };
         let erases_value = self.body.targets.iter().any(is_value);
         let shows_copy = |it: &PublishRequest| erases_value && holders.iter().any(|holder| replaces(it, holder));
         let found = self
             .objects
             .iter()
-            .filter(|it| is_final(it) && (has_copy(it) || shows_copy(it)));
+            .filter(|it| is_final(it) && it.spec.config_set_ref.is_none() && (has_copy(it) || shows_copy(it)));
         let names: Vec<_> = found.map(PublishRequest::name_any).collect();
         let namespace = self.objects.first().filter(|_| !names.is_empty())?.namespace()?;
         Some(format!(

@@ -10,6 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::approvals;
+use super::erased::has_erased_value;
 use super::model::{Observed, Plan, RelayResult};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
@@ -135,6 +136,7 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
 
 fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let (counted, required) = approvals::counts(request);
+    let decided_diff = status.diff.clone().filter(|_| !is_open(status));
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
@@ -162,7 +164,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     if let Some(diff) = review.and_then(|review| review.diff.as_ref()) {
         status.diff = Some(changes::render_for_status(diff, &request.id));
         status.effective = inheritance::truncate_for_status(&inheritance::effective_lines(request));
-    } else if request.sensitive {
+    } else if request.sensitive || has_erased_value(request) {
         // The last one may be from before the key became a secret.
         (status.diff, status.effective) = Default::default();
     }
@@ -170,6 +172,9 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     // The cluster reports no warnings for a decided request, so keep those that the reviewers saw.
     if !request.state.is_final() {
         status.warnings = to_status_warnings(&request.warnings);
+    } else if has_erased_value(request) || (decided_diff.is_some() && decided_diff != status.diff) {
+        // They may quote a value that the diff now hides.
+        status.warnings.clear();
     }
     let eligible = review.into_iter().flat_map(|review| &review.eligible_approvers);
     status.eligible_approvers = eligible.take(MAX_APPROVERS).map(ToString::to_string).collect();

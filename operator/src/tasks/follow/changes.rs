@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_api::internal::RequestState;
+use confman_api::principal::Principal;
 use confman_api::watch::{AuditAction, ChangeKind, ChangeView};
 use confman_crds::ConfigNamespace;
 
@@ -25,6 +27,8 @@ pub(super) struct ChangeBatch {
     settings_changed: BTreeSet<NamespacePath>,
     /// Namespaces that were created or deleted, or whose settings or `final` keys changed.
     rules_changed: BTreeSet<NamespacePath>,
+    /// Namespaces within which something may have been erased.
+    erased: BTreeSet<NamespacePath>,
     /// Whether cluster-wide governance changed, including who may declare which namespace.
     is_cluster_wide: bool,
 }
@@ -59,6 +63,9 @@ impl ChangeBatch {
         ) {
             self.rules_changed.insert(change.namespace.clone());
         }
+        if may_report_erasure(change) {
+            self.erased.insert(change.namespace.clone());
+        }
         self.paths.insert(change.namespace.as_str().to_owned());
         match ChangeKind::from_action(change.action) {
             ChangeKind::Values => {
@@ -71,6 +78,10 @@ impl ChangeBatch {
         }
         self.requests
             .extend(change.request.as_ref().map(|request| request.id.to_string()));
+    }
+
+    pub(super) fn erased_within(&self) -> &BTreeSet<NamespacePath> {
+        &self.erased
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -119,6 +130,23 @@ impl ChangeBatch {
             (inherits && has_ancestor(&self.published)).then_some(Impact::InheritedValues)
         }
     }
+}
+
+/// Whether the request was opened over HTTP. Such requests have IDs of the form `pr-…`; requests from Kubernetes use
+/// their object's UID.
+pub(super) fn is_http_request(id: &RequestId) -> bool {
+    id.as_str().starts_with("pr-")
+}
+
+/// The nodes report on an erasure by commenting on its request. The stream lacks the text, so a few other comments match.
+fn may_report_erasure(change: &ChangeView) -> bool {
+    change.action == AuditAction::RequestCommented
+        && change.key.is_none()
+        && change.actor == Some(Principal::nodes())
+        && change
+            .request
+            .as_ref()
+            .is_some_and(|request| request.state == RequestState::Published && is_http_request(&request.id))
 }
 
 /// Whether the projections, the watch or the status of `object` depend on the values of its ancestors.

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use confman_api::client::{ClientError, Watch, WatchEvent};
-use confman_api::ids::RequestId;
 use confman_api::principal::Principal;
 use confman_api::watch::{AuditAction, ChangeKind, ChangeView};
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED};
@@ -14,7 +13,7 @@ use kube::runtime::reflector::ObjectRef;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
-use super::changes::{ChangeBatch, Impact};
+use super::changes::{ChangeBatch, Impact, is_below, is_http_request};
 use super::fan_out::FanOut;
 use super::triggers::Triggers;
 use crate::error::with_causes;
@@ -130,6 +129,7 @@ impl ChangeStream<'_> {
                     // A missed change may have concerned any namespace.
                     self.forget_projections(|object| self.is_in_cluster(object));
                     self.trigger_all();
+                    self.trigger_after_erasure(|_| true);
                 }
                 Ok(Err(error)) => {
                     // The next stream resumes after these changes.
@@ -202,7 +202,23 @@ impl ChangeStream<'_> {
         }
     }
 
+    /// Triggers a full reconcile of the decided requests in the namespaces whose path satisfies `matches`.
+    fn trigger_after_erasure(&self, matches: impl Fn(&str) -> bool) {
+        let is_affected = |request: &RequestSummary| request.is_final() && self.request_matches(request, &matches);
+        for request in self.context.stores().requests.state_filter(is_affected) {
+            let uid = request.uid().unwrap_or_default();
+            self.context.synced_requests().by_uid.forget(&uid);
+            let _ = self
+                .triggers
+                .requests
+                .unbounded_send(ObjectRef::from_obj(request.as_ref()));
+        }
+    }
+
     fn trigger_affected(&self, changes: &ChangeBatch) {
+        for scope in changes.erased_within() {
+            self.trigger_after_erasure(|path| path == scope.as_str() || is_below(path, scope));
+        }
         let has_new_values = |object: &ConfigNamespace| {
             let mut paths = changes.paths_with_changed_value("");
             self.is_in_cluster(object) && paths.any(|path| path.as_str() == object.spec.path)
@@ -325,12 +341,6 @@ fn event_for_change(change: &ChangeView) -> Option<EventSpec> {
         action: format!("{verb} {subject}{request_suffix} as {actor}"),
         note: format!("{actor} {verb} {subject}{request_suffix}"),
     })
-}
-
-/// Whether the request was opened over HTTP. Such requests have IDs of the form `pr-…`; requests from Kubernetes use
-/// their object's UID.
-fn is_http_request(id: &RequestId) -> bool {
-    id.as_str().starts_with("pr-")
 }
 
 #[cfg(test)]

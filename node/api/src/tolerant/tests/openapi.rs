@@ -115,6 +115,7 @@ fn read_as(schema: &str, json: &Value) -> Result<Value, String> {
         "EffectivePage" => read::<Page<crate::effective::EffectiveValueView>>(json),
         "EffectiveValueView" => read::<crate::effective::EffectiveValueView>(json),
         "EncryptionKeysView" => read::<crate::encryption::EncryptionKeysView>(json),
+        "ErasureSearchView" => read::<crate::erasure::ErasureSearchView>(json),
         "ErasureView" => read::<crate::erasure::ErasureView>(json),
         "FreezeSettingView" => read::<crate::namespaces::FreezeSettingView>(json),
         "HealthView" => read::<crate::whoami::HealthView>(json),

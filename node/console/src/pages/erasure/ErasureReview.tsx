@@ -17,6 +17,11 @@ import { Plan } from "./Plan";
 
 function urlOf(target: ErasureTarget, namespace: string): string {
   if (target.kind === "version") return urls.history(target.namespace, target.key, target.version);
+  if (target.kind === "place") {
+    if (target.row.version) return urls.history(...target.row.version);
+    const requestId = target.row.request ?? target.row.comment?.[0];
+    if (requestId) return urls.request(requestId);
+  }
   return "requestId" in target ? urls.request(target.requestId) : urls.audit({ namespace });
 }
 

@@ -1,4 +1,4 @@
-//! Resolves what an admin wants erased to digests, and opens the request for a second admin.
+//! Resolves what an admin wants erased to digests and places, and opens the request for a second admin.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::apply::governance::request::open_governance_request;
 use crate::apply::journal::Journal;
 use crate::audit::{AuditEvent, AuditKind, step_text};
 use crate::cluster_version::Feature;
-use crate::erasure::{ErasedText, Erasure, ErasureTarget, text_digest};
+use crate::erasure::{ErasedText, Erasure, ErasureTarget, looks_like_marker, text_digest};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RequestErasure;
@@ -27,15 +27,28 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
     let caller = context.authenticated_caller(&command.actor, scope)?;
     let lineage = context.existing_lineage(scope)?;
     authorize(&caller.actor, Action::Govern, &lineage, scope)?;
-    if !(1..=Erasure::MAX_TARGETS).contains(&targets.len()) {
-        Err(invalid_field("targets", format!("name 1 to {}", Erasure::MAX_TARGETS)))?;
+    let has_only_places = !targets.is_empty() && targets.iter().all(ErasureTarget::is_place);
+    let limit = if has_only_places {
+        Erasure::MAX_PLACES
+    } else {
+        Erasure::MAX_TARGETS
+    };
+    if !(1..=limit).contains(&targets.len()) {
+        Err(invalid_field("targets", format!("name 1 to {limit}")))?;
+    }
+    let targets = without_empty_places(context.view, scope, targets).map_err(ApplyError::Storage)?;
+    if targets.is_empty() {
+        Err(invalid_field(
+            "targets",
+            format!("in {scope} there is nothing to erase in these places; search again"),
+        ))?;
     }
     let mut resolver = Resolver {
         context,
         scope,
         erasure: Erasure {
             targets: targets.clone(),
-            summary: summarize(targets),
+            summary: summarize(&targets),
             values: BTreeMap::new(),
             texts: Vec::new(),
         },
@@ -57,6 +70,26 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RequestEra
     open_governance_request(context, Journal::new(context), &caller, &lineage, change)
 }
 
+/// Drops the places that are out of reach or have nothing. That is no error, since drafts and stored responses come and
+/// go. But they must not stay, or the erasure would remove whatever is written there later.
+fn without_empty_places<V: StateView>(
+    view: &V,
+    scope: &NamespacePath,
+    targets: &[ErasureTarget],
+) -> Result<Vec<ErasureTarget>, V::Error> {
+    let mut remaining = Vec::new();
+    for target in targets {
+        if let ErasureTarget::Place { row, part } = target {
+            let Some(mut row) = Row::load(view, row)? else { continue };
+            if row.namespace_within(view, scope)?.is_none() || !row.has_part(part) {
+                continue;
+            }
+        }
+        remaining.push(target.clone());
+    }
+    Ok(remaining)
+}
+
 fn summarize(targets: &[ErasureTarget]) -> String {
     let named = targets.iter().take(MAX_SUMMARIZED_TARGETS).map(ToString::to_string);
     let rest = targets.len().checked_sub(MAX_SUMMARIZED_TARGETS).filter(|it| *it > 0);
@@ -73,6 +106,7 @@ struct Resolver<'c, 'v, V: StateView> {
 impl<V: StateView> Resolver<'_, '_, V> {
     fn add(&mut self, target: &ErasureTarget) -> ApplyResult<(), V> {
         let is_found = match target {
+            ErasureTarget::Place { .. } => true,
             ErasureTarget::Version {
                 namespace,
                 key,
@@ -210,7 +244,7 @@ impl<V: StateView> Resolver<'_, '_, V> {
     /// Whether `text` is what an erasure leaves in a request. Erasing this erasure's own marker would never end.
     fn is_marker(&self, text: &str) -> ApplyResult<bool, V> {
         if !self.context.has(Feature::EventDetails) {
-            return Ok(legacy::is_marker(text));
+            return Ok(looks_like_marker(text));
         }
         let named = text.strip_prefix("[erased by ").and_then(|rest| rest.strip_suffix(']'));
         let Some(id) = named.and_then(|id| RequestId::parse(id).ok()) else {
@@ -244,14 +278,5 @@ mod legacy {
             Some(rest) => rest.split_once(": ").map(|(_, quoted)| quoted),
             None => Some(comment),
         }
-    }
-
-    /// Whether `text` is what an erasure has left.
-    pub(super) fn is_marker(text: &str) -> bool {
-        let rest = ["[erased by pr-", "[erased in evt_"]
-            .iter()
-            .find_map(|start| text.strip_prefix(start));
-        let number = rest.and_then(|it| it.strip_suffix(']'));
-        number.is_some_and(|it| it.bytes().all(|byte| byte.is_ascii_digit() || byte == b'_'))
     }
 }

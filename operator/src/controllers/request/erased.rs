@@ -1,0 +1,81 @@
+//! Deletes a `PublishRequest` that the operator made for a `ConfigSet` once the nodes have erased a part of it. Its spec
+//! and reviews are stamped, so they cannot be rewritten like the rest of its status.
+
+use confman_api::internal::PublishRequestView;
+use confman_crds::{ConfigSet, PublishRequest};
+use confman_translate::config_set::build_request;
+use kube::ResourceExt as _;
+use kube::api::{DeleteParams, Preconditions};
+
+use crate::error::Error;
+use crate::runtime::caches::request_summary::RequestSummary;
+use crate::runtime::context::Context;
+
+/// Whether an erasure, rather than retention, has removed a value of the request.
+pub(super) fn has_erased_value(view: &PublishRequestView) -> bool {
+    view.erasure
+        .as_ref()
+        .is_some_and(|erasure| !erasure.expired && !erasure.erased_keys.is_empty())
+}
+
+fn is_erased(text: &str) -> bool {
+    text.ends_with(']') && text.contains("[erased by pr-")
+}
+
+fn has_erased_review(view: &PublishRequestView) -> bool {
+    let steps = view.steps.iter().filter_map(|step| step.comment.as_deref());
+    let undo = view.undone.as_ref().and_then(|undone| undone.comment.as_deref());
+    steps.chain(undo).any(is_erased)
+}
+
+/// Deletes the object if it is the operator's and holds something erased. Returns true if that has to wait.
+pub(super) async fn delete_or_postpone(
+    summary: &RequestSummary,
+    view: &PublishRequestView,
+    context: &Context,
+) -> Result<bool, Error> {
+    let Some(set_ref) = summary.spec.config_set_ref.as_ref().filter(|_| view.state.is_final()) else {
+        return Ok(false);
+    };
+    let is_in_spec = has_erased_value(view) || view.reason.as_deref().is_some_and(is_erased);
+    if !is_in_spec && !has_erased_review(view) {
+        return Ok(false);
+    }
+    // An undo is written to the object, and a rollout reports to it.
+    let is_active = summary.status.is_delivering || summary.is_undoable(jiff::Timestamp::now());
+    if !summary.is_final() || (is_active && !has_erased_value(view)) {
+        return Ok(true);
+    }
+    let namespace = summary.namespace().unwrap_or_default();
+    let set = context
+        .namespaced_api::<ConfigSet>(&namespace)
+        .get_opt(&set_ref.name)
+        .await;
+    let set = set.map_err(Error::kubernetes("read the ConfigSet"))?;
+    if set.is_some_and(|set| is_needed_by(&set, summary, is_in_spec)) {
+        return Ok(true);
+    }
+    let params = DeleteParams::default().preconditions(Preconditions {
+        uid: summary.uid(),
+        resource_version: None,
+    });
+    let api = context.namespaced_api::<PublishRequest>(&namespace);
+    match api.delete(&summary.name_any(), &params).await {
+        Ok(_) => Ok(false),
+        Err(kube::Error::Api(status)) if [404, 409].contains(&status.code) => Ok(false),
+        Err(error) => Err(Error::kubernetes("delete an erased PublishRequest")(error)),
+    }
+}
+
+/// A set would create its request again unless its status has the outcome. And while the set itself still holds what was
+/// erased, its request is how `resubmit` knows to refuse.
+fn is_needed_by(set: &ConfigSet, request: &RequestSummary, is_in_spec: bool) -> bool {
+    match set
+        .status
+        .as_ref()
+        .filter(|status| status.request == request.metadata.name)
+    {
+        Some(status) => is_in_spec || status.request_state != request.status.state,
+        None => build_request(set).is_some_and(|desired| desired.metadata.name == request.metadata.name),
+    }
+}
