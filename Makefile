@@ -210,6 +210,10 @@ chaos: prepare build ## Kill, pause, partition and power off nodes under load, a
 power-cuts: prepare build ## Simulate repeated power loss of one node and of all, and check for data loss (CUTS=100 SEED=, as root)
 	@$(STEP) "power cuts" $(BINARIES)/chaos --kinds power-cut-of-all,power-cut-of-leader --rounds "$$((($(or $(CUTS),100) + 1) / 2))" $(if $(SEED),--seed $(SEED))
 
+.PHONY: small-volumes
+small-volumes: prepare build ## Test erasure, re-encryption and retention at five fill levels of small volumes (needs user namespaces)
+	@$(STEP) "maintenance on small volumes" cargo test --workspace --locked --test node -- sweeps::small_volumes:: --ignored --nocapture
+
 .PHONY: corruption
 corruption: prepare ## Corrupt a volume with bit flips and truncated files, and check that it is detected (FLIPS=10000 SEED=)
 	@$(STEP) "corrupted volumes" env FLIPS=$${FLIPS:-10000} SEED=$${SEED:-$$RANDOM$$RANDOM} \

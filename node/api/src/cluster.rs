@@ -75,6 +75,13 @@ pub struct MemberReportView {
     pub lag: u64,
     /// Disk usage of the member's volume.
     pub disk: DiskView,
+    /// Whether the member's files may still have what an erasure, re-encryption or retention removes. Members before
+    /// 0.5.0 do not report it.
+    #[serde(default)]
+    pub is_purge_pending: bool,
+    /// Free space that the member lacks to purge its files, in bytes. It resumes once it has that.
+    #[serde(default)]
+    pub purge_missing_bytes: u64,
 }
 
 /// Disk usage of a node's volume. The log and state sizes count database tables only, excluding unflushed writes and

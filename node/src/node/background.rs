@@ -60,9 +60,16 @@ impl Components {
             proposer: proposer(),
             stats: stats(),
             disk_space: disk_space(),
+            reporter: reporter(),
         };
         tracker.spawn(sweeper.run(leading(), stop()));
-        tracker.spawn(purge::run(raft(), stats(), stop()));
+        let purger = purge::Purger {
+            raft: raft(),
+            stats: stats(),
+            disk_space: disk_space(),
+            backup_log: self.app.backups.log_path(),
+        };
+        tracker.spawn(purger.run(stop()));
         tracker.spawn(admin_recovery::run(options.data_dir.clone(), proposer(), stop()));
         let (secrets_dir, proxy) = (options.forge_secrets_dir.clone(), options.egress_proxy.clone());
         let checker = pull_requests::Checker {

@@ -32,6 +32,8 @@ struct Inner {
     /// Bytes to keep free.
     reserve: u64,
     free_bytes: AtomicU64,
+    /// The most that counts as free, since a running purge will take the rest.
+    free_limit: AtomicU64,
     total_bytes: AtomicU64,
     is_low: AtomicBool,
     /// Set on the leader while voters are low on space and no majority would remain without them.
@@ -49,6 +51,7 @@ impl DiskSpace {
                 dir: dir.to_owned(),
                 reserve,
                 free_bytes: AtomicU64::new(0),
+                free_limit: AtomicU64::new(u64::MAX),
                 total_bytes: AtomicU64::new(0),
                 is_low: AtomicBool::new(false),
                 quorum_is_low: AtomicBool::new(false),
@@ -102,10 +105,27 @@ impl DiskSpace {
         eligible_successors(others, self.inner.reserve)
     }
 
-    /// Whether `bytes` more would leave the reserve of the local volume untouched.
-    pub(crate) fn has_room_for(&self, bytes: u64) -> bool {
-        let [free, total] = [&self.inner.free_bytes, &self.inner.total_bytes].map(|it| it.load(Ordering::Relaxed));
-        free.saturating_sub(bytes) > effective_reserve(total, self.inner.reserve)
+    /// The free space that the local volume lacks for maintenance that needs `bytes`.
+    pub(crate) fn missing_for(&self, bytes: u64) -> u64 {
+        self.missing(bytes, self.free_bytes(), self.total_bytes())
+    }
+
+    /// Like [`Self::missing_for`], on the volume of `member`.
+    pub(crate) fn missing_on(&self, member: &MemberReport, bytes: u64) -> u64 {
+        self.missing(bytes, member.free_bytes, member.total_bytes)
+    }
+
+    fn missing(&self, bytes: u64, free: u64, total: u64) -> u64 {
+        let reserve = effective_reserve(total, self.inner.reserve);
+        // Writes stop at the reserve, so they get a quarter more.
+        bytes.saturating_add(reserve + reserve / 4).saturating_sub(free)
+    }
+
+    /// Counts at most `limit` bytes as free, from the next measurement on.
+    pub(crate) fn limit_free_bytes(&self, limit: Option<u64>) {
+        self.inner
+            .free_limit
+            .store(limit.unwrap_or(u64::MAX), Ordering::Relaxed);
     }
 
     /// Measures the local volume periodically, until `stop` is cancelled.
@@ -125,6 +145,7 @@ impl DiskSpace {
     fn measure(&self) -> io::Result<()> {
         let volume = rustix::fs::statvfs(&self.inner.dir)?;
         let free = volume.f_bavail.saturating_mul(volume.f_frsize);
+        let free = free.min(self.inner.free_limit.load(Ordering::Relaxed));
         let total = volume.f_blocks.saturating_mul(volume.f_frsize);
         let reserve = effective_reserve(total, self.inner.reserve);
         self.inner.free_bytes.store(free, Ordering::Relaxed);

@@ -88,6 +88,9 @@ impl Reporter {
             node_id: metrics.id,
             readers: Vec::new(),
             observation: Vec::new(),
+            rewrite_bytes: self.stats.state_rewrite_bytes(),
+            is_purge_pending: self.stats.expects_purge() || !matches!(self.stats.pending_purge(), Ok(None)),
+            purge_missing_bytes: self.stats.purge_missing_bytes(),
         }
     }
 
@@ -263,6 +266,8 @@ fn to_report_view(report: MemberReport, committed_index: u64) -> MemberReportVie
         last_applied_index: report.last_applied_index,
         snapshot_index: report.snapshot_index,
         lag: committed_index.saturating_sub(report.last_applied_index),
+        is_purge_pending: report.is_purge_pending,
+        purge_missing_bytes: report.purge_missing_bytes,
         disk: DiskView {
             log_bytes: report.log_bytes,
             state_bytes: report.state_bytes,

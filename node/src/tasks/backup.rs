@@ -32,6 +32,9 @@ use crate::time::now;
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Delay before a failed scheduled backup is retried.
 const RETRY_DELAY: Duration = Duration::from_mins(5);
+/// How long a backup waits for a purge that has the space it needs.
+const PURGE_TIMEOUT: Duration = Duration::from_secs(20);
+const PURGE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 const LOG_FILE: &str = "log";
 const SNAPSHOT_DIR: &str = "snapshot";
 
@@ -106,7 +109,7 @@ impl Backups {
         }
     }
 
-    fn log_path(&self) -> PathBuf {
+    pub(crate) fn log_path(&self) -> PathBuf {
         self.inner.options.scratch.join("backup-log")
     }
 
@@ -260,6 +263,19 @@ impl Backups {
         destination.ok_or(TakeBackupError::NoDestination)
     }
 
+    async fn wait_for_running_purge(&self) {
+        let started = Instant::now();
+        let is_running = || {
+            matches!(
+                self.inner.source.check_purged(),
+                Err(BackupError::Purging { missing_bytes: 0 })
+            )
+        };
+        while is_running() && started.elapsed() < PURGE_TIMEOUT {
+            tokio::time::sleep(PURGE_POLL_INTERVAL).await;
+        }
+    }
+
     /// Uploads a backup, using `log` as a temporary file. Sets `upload_dir` before uploading, so that the caller can
     /// clean up after a failure.
     async fn upload_backup(
@@ -269,6 +285,7 @@ impl Backups {
         upload_dir: &mut Option<String>,
     ) -> Result<BackupView, TakeBackupError> {
         let cluster = self.inner.state.cluster().ok_or(TakeBackupError::NotInitialised)?;
+        self.wait_for_running_purge().await;
         let taken_at = now();
         let source = self.inner.source.clone();
         let path = log_path.to_owned();
@@ -302,6 +319,8 @@ impl Backups {
                 sha256: stored.sha256,
             });
         }
+        // An erasure may have begun during the upload. Its purge cannot end while the file at `log_path` exists.
+        self.inner.source.check_purged()?;
         // Write the manifest last: it marks the backup as complete.
         destination
             .put(&backup.file_path(manifest::FILE_NAME), &backup.to_json())

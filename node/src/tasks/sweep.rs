@@ -18,6 +18,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::raft::disk_space::DiskSpace;
 use crate::raft::propose::{ProposeError, Proposer};
+use crate::raft::report::Reporter;
+use crate::raft::wire::MemberReport;
 use crate::time::now;
 use crate::validate::{ValidationError, Validator};
 
@@ -25,6 +27,8 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 const RETENTION_INTERVAL: Duration = Duration::from_hours(1);
 /// A purge rewrites the whole state, which is too much for every hour.
 const RETENTION_PURGE_INTERVAL: Period = Period::from_secs(86_400);
+/// The members are asked for their free space before each run of this many steps.
+const STEPS_PER_SPACE_CHECK: u64 = 8;
 const PAGE: PageBudget = PageBudget {
     items: 128,
     bytes: 512 << 10,
@@ -64,6 +68,7 @@ pub(crate) struct Sweeper {
     pub(crate) proposer: Proposer,
     pub(crate) stats: StoreStats,
     pub(crate) disk_space: DiskSpace,
+    pub(crate) reporter: Reporter,
 }
 
 /// A sweep with what it needs to select rows.
@@ -117,7 +122,7 @@ impl Sweeper {
             Some(skipped) => skipped,
             None => self.pass_until_done(sweep).await?,
         };
-        if self.can_purge() {
+        if self.can_purge().await {
             return self.finish(sweep, skipped).await;
         }
         swept.insert(sweep.clone(), skipped);
@@ -130,23 +135,55 @@ impl Sweeper {
         while totals.changed > 0 {
             totals = self.pass(sweep).await?;
         }
-        if !self.has_space() {
+        if let Some((member, missing_bytes)) = self.find_short_member(purge_bytes).await {
             tracing::warn!(
                 ?sweep,
-                "a sweep cannot finish until the volume has free space of the state's size"
+                member,
+                missing_bytes,
+                "a sweep cannot finish until a member has more free space"
             );
         }
         Ok(totals.skipped)
     }
 
-    /// Every member starts its purge at once, so one that ran out of space would stop them all.
-    fn has_space(&self) -> bool {
-        self.disk_space.has_room_for(self.stats.state_disk_bytes())
+    /// Returns the ID of a member that lacks the space that it `needs`, and how much. One that does not answer holds
+    /// nobody up: it checks its own space when it returns.
+    async fn find_short_member(&self, needs: fn(&MemberReport) -> u64) -> Option<(u64, u64)> {
+        for report in self.reporter.fetch_member_reports().await.into_iter().flatten() {
+            let missing = self.disk_space.missing_on(&report, needs(&report));
+            if missing > 0 {
+                return Some((report.node_id, missing));
+            }
+        }
+        None
     }
 
     /// Purges follow each other, so that snapshots and backups get their turn.
-    fn can_purge(&self) -> bool {
-        self.has_space() && matches!(self.stats.pending_purge(), Ok(None))
+    async fn can_purge(&self) -> bool {
+        matches!(self.stats.pending_purge(), Ok(None)) && self.find_short_member(purge_bytes).await.is_none()
+    }
+
+    /// Waits until every member has room for the next steps of `sweep`.
+    async fn wait_for_space(&self, sweep: &Sweep) {
+        let needs: fn(&MemberReport) -> u64 = match sweep {
+            // Hiding a secret is urgent, and writes little.
+            Sweep::Erasure(_) => return,
+            // Each value is stored again, and only the purge gives that space back.
+            Sweep::Reencryption(_) => purge_bytes,
+            Sweep::Retention => |_| 0,
+        };
+        let Some((member, missing_bytes)) = self.find_short_member(needs).await else {
+            return;
+        };
+        tracing::warn!(
+            ?sweep,
+            member,
+            missing_bytes,
+            "a sweep waits until a member has more free space"
+        );
+        while self.find_short_member(needs).await.is_some() {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+        }
     }
 
     /// Applies retention hourly, and at once when its settings change.
@@ -154,25 +191,31 @@ impl Sweeper {
         let mut last = None;
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
+            if let Err(error) = self.purge_after_retention().await {
+                tracing::warn!(error = with_causes(&error), "the purge after retention is postponed");
+            }
             let settings = retention_settings(&self.validator.state.namespaces());
             let is_done = |(at, known): &(Instant, _)| at.elapsed() < RETENTION_INTERVAL && *known == settings;
             if settings.is_empty() || last.as_ref().is_some_and(is_done) {
                 continue;
             }
-            match self.apply_retention().await {
-                Ok(()) => last = Some((Instant::now(), settings)),
+            match self.pass(&Sweep::Retention).await {
+                Ok(_) => last = Some((Instant::now(), settings)),
                 Err(error) => tracing::warn!(error = with_causes(&error), "retention is postponed"),
             }
         }
     }
 
-    async fn apply_retention(&self) -> Result<(), SweepError> {
-        self.pass(&Sweep::Retention).await?;
-        let has_rested = |at| RETENTION_PURGE_INTERVAL.end_from(at) <= now();
-        let cluster = self.validator.state.cluster();
-        if cluster.is_some_and(|it| it.sweeps.needs_purge && it.sweeps.purged_at.is_none_or(has_rested))
-            && self.can_purge()
-        {
+    async fn purge_after_retention(&self) -> Result<(), SweepError> {
+        let Some(cluster) = self.validator.state.cluster() else {
+            return Ok(());
+        };
+        let sweeps = &cluster.sweeps;
+        let has_rested = sweeps
+            .purged_at
+            .is_none_or(|at| RETENTION_PURGE_INTERVAL.end_from(at) <= now());
+        // A pending sweep ends with a purge of its own.
+        if sweeps.needs_purge && sweeps.pending.is_empty() && has_rested && self.can_purge().await {
             self.finish(&Sweep::Retention, 0).await?;
         }
         Ok(())
@@ -196,10 +239,13 @@ impl Sweeper {
             Selector::Erasure(_, erasure) => erasure.tables(),
             Selector::Reencryption(_) | Selector::Retention => Table::WITH_VALUES.to_vec(),
         };
+        let mut proposed = 0_u64;
         for table in tables {
             let mut after = None;
             loop {
-                let (selector, validator, started) = (Arc::clone(&selector), self.validator.clone(), Instant::now());
+                let selector = Arc::clone(&selector);
+                let validator = self.validator.clone();
+                let mut started = Instant::now();
                 let step = SweepRows {
                     sweep: sweep.clone(),
                     rows: Vec::new(),
@@ -209,6 +255,11 @@ impl Sweeper {
                 let changed = if step.rows.is_empty() {
                     0
                 } else {
+                    if proposed.is_multiple_of(STEPS_PER_SPACE_CHECK) {
+                        self.wait_for_space(sweep).await;
+                        started = Instant::now();
+                    }
+                    proposed += 1;
                     self.propose(Command::SweepRows(step)).await?
                 };
                 if *sweep == Sweep::Retention {
@@ -238,6 +289,15 @@ impl Sweeper {
             Sweep::Reencryption(scope) => Selector::Reencryption(scope.clone()),
             Sweep::Retention => Selector::Retention,
         })
+    }
+}
+
+/// The space that `member` needs to purge its state.
+fn purge_bytes(member: &MemberReport) -> u64 {
+    match member.rewrite_bytes {
+        // Release 0.4 reports no estimate, and writes its state twice.
+        0 => member.state_bytes.saturating_mul(2),
+        bytes => bytes,
     }
 }
 

@@ -6,14 +6,15 @@
 use std::fs::{self, File};
 use std::io::{self, BufReader, BufWriter, Read};
 use std::path::Path;
-use std::sync::Arc;
+
+use confman_core::sweep::Sweep;
 
 use crate::codec::{self, CodecError};
 pub use crate::compat::backup::*;
 use crate::log_store::LogStore;
 use crate::model::{Entry, LogId};
 use crate::snapshot::{SnapshotDir, SnapshotError, build};
-use crate::state::SharedState;
+use crate::stats::StoreStats;
 
 /// Maximum size of one entry in a backup's entry file. Larger than any valid proposal.
 const MAX_ENTRY_BYTES: u32 = 64 << 20;
@@ -21,7 +22,7 @@ const MAX_ENTRY_BYTES: u32 = 64 << 20;
 /// Produces backups from an open store. Cheap to clone.
 #[derive(Clone)]
 pub struct BackupSource {
-    state: Arc<SharedState>,
+    stats: StoreStats,
     log: LogStore,
 }
 
@@ -38,6 +39,15 @@ pub enum BackupError {
     /// No entry has been applied yet.
     #[error("the state of this node is empty")]
     Empty,
+    #[error("an erasure has not finished, so a backup could keep what it erases; the admin status shows its progress")]
+    Erasing,
+    #[error(
+        "this node has not yet purged removed data from its files, so a backup could keep it; the admin status shows its progress"
+    )]
+    Purging {
+        /// The free space for which the purge waits.
+        missing_bytes: u64,
+    },
     #[error(transparent)]
     Snapshot(#[from] SnapshotError),
     #[error("failed to read the log")]
@@ -54,22 +64,38 @@ pub enum BackupError {
 }
 
 impl BackupSource {
-    pub(crate) fn new(state: Arc<SharedState>, log: LogStore) -> Self {
-        Self { state, log }
+    pub(crate) fn new(stats: StoreStats, log: LogStore) -> Self {
+        Self { stats, log }
+    }
+
+    /// Checks that a backup would not have what a sweep removes.
+    ///
+    /// # Errors
+    /// While an erasure is running, or this member's purge is pending.
+    pub fn check_purged(&self) -> Result<(), BackupError> {
+        let visible = self.stats.state.visible_state();
+        let mut sweeps = visible.cluster.iter().flat_map(|cluster| &cluster.sweeps.pending);
+        if sweeps.any(|sweep| matches!(sweep, Sweep::Erasure(_))) {
+            return Err(BackupError::Erasing);
+        }
+        match self.stats.pending_purge() {
+            Ok(None) => Ok(()),
+            Ok(Some(_)) => Err(BackupError::Purging {
+                missing_bytes: self.stats.purge_missing_bytes(),
+            }),
+            Err(error) => Err(BackupError::Log(io::Error::other(error))),
+        }
     }
 
     /// Returns the newest snapshot, and writes every entry applied after it to a new file at `log`. Blocking.
     ///
     /// # Errors
-    /// If the state is empty, or on an I/O error.
+    /// If the state is empty, if [`Self::check_purged`] fails, or on an I/O error.
     pub fn collect_backup(&self, log: &Path) -> Result<BackupContents, BackupError> {
-        let visible = self.state.visible_state();
+        let visible = self.stats.state.visible_state();
         let last = visible.applied.last_applied.ok_or(BackupError::Empty)?;
-        let mut snapshot = self.state.snapshot.lock().clone();
-        if last_log_id_of(snapshot.as_ref()).map_or(0, |it| it.index) < visible.purge_index() {
-            // The older snapshot, or the entries after it, have what a sweep has removed.
-            snapshot = Some(build(&self.state)?);
-        }
+        self.check_purged()?;
+        let snapshot = self.stats.state.snapshot.lock().clone();
         let last = last_log_id_of(snapshot.as_ref()).map_or(last, |covered| covered.max(last));
         match self.write_entries(log, snapshot.as_ref(), last) {
             Ok(()) => return Ok(BackupContents { snapshot, last }),
@@ -78,7 +104,7 @@ impl BackupSource {
             Err(BackupError::Log(_)) => {}
             Err(error) => return Err(error),
         }
-        let snapshot = build(&self.state)?;
+        let snapshot = build(&self.stats.state)?;
         let last = last_log_id_of(Some(&snapshot)).map_or(last, |covered| covered.max(last));
         self.write_entries(log, Some(&snapshot), last)?;
         Ok(BackupContents {

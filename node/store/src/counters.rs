@@ -17,6 +17,7 @@ pub(crate) struct Counters {
     pub(crate) log_bytes_at_snapshot: AtomicU64,
     /// Highest log index that is synced to disk.
     pub(crate) durable_index: AtomicU64,
+    pub(crate) purge_missing_bytes: AtomicU64,
     /// When the current disk write of the log started, or `None` if none is in progress.
     pub(crate) write_started_at: Mutex<Option<Instant>>,
 }

@@ -23,7 +23,7 @@
 //! | `log` | index u64 | `LogEntry` |
 //! | `meta` | `vote` | `Vote` |
 //! | `meta` | `purged`, `committed` | `LogId` |
-//! | `meta` | `compacted` | u64, the index up to which no file has purged entries |
+//! | `meta` | `compacted` | a copy of row 05 of the state, once all files are checked |
 //! | `meta` | `format` | u32, [`FORMAT`] |
 //!
 //! **State database**
@@ -34,6 +34,7 @@
 //! | `state` | 02 | | `Applied` |
 //! | `state` | 03 | | `ClusterRecord` |
 //! | `state` | 04 | | `AuditHead` |
+//! | `state` | 05 | | u64 purge index, u64 last old file number; differs between members; see `purge.rs` |
 //! | `state` | 10 | key ID | `StampKey` |
 //! | `state` | 11 | nonce | `NonceUse` |
 //! | `state` | 12 | path | `ConfigNamespace` |
@@ -92,6 +93,7 @@ pub const STATE_FORMAT_KEY: &[u8] = &[0x01];
 pub const APPLIED_ROW_KEY: &[u8] = &[0x02];
 pub const CLUSTER_RECORD_KEY: &[u8] = &[0x03];
 pub const AUDIT_HEAD_KEY: &[u8] = &[0x04];
+pub(crate) const REWRITTEN_KEY: &[u8] = &[0x05];
 pub const STAMP_KEYS_PREFIX: u8 = 0x10;
 pub const NONCES_PREFIX: u8 = 0x11;
 pub const NAMESPACES_PREFIX: u8 = 0x12;

@@ -33,6 +33,7 @@ mod rebuild;
 mod record_headers;
 mod recover;
 mod replica_hash;
+mod rewrite;
 pub mod snapshot;
 mod snapshot_dir;
 mod state;

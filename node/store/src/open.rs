@@ -151,17 +151,18 @@ fn open_components(dir: &Path, options: &Options, lock: Arc<DataDirLock>) -> Res
     let state = SharedState::new(state_args, visible, snapshot);
     align_state_and_log(&state, &log)?;
     estimate_log_bytes(&counters, &log);
+    let store_stats = StoreStats {
+        counters,
+        log: log.database,
+        log_options: Arc::new(log.database_options),
+        state: Arc::clone(&state),
+    };
     Ok(Store {
         reader: StateReader::new(Arc::clone(&state)),
-        backup: BackupSource::new(Arc::clone(&state), log.store.clone()),
+        backup: BackupSource::new(store_stats.clone(), log.store.clone()),
         inbox: SnapshotInbox::new(Arc::clone(&state)),
         state_machine: StateMachine::new(Arc::clone(&state), log.store.clone()),
-        stats: StoreStats {
-            counters,
-            log: log.database,
-            log_options: Arc::new(log.database_options),
-            state,
-        },
+        stats: store_stats,
         log: log.store,
         identity,
         fault,

@@ -10,7 +10,7 @@ mod receive;
 mod tests;
 
 pub use self::build::SnapshotBuilder;
-pub(crate) use self::build::build;
+pub(crate) use self::build::{build, build_unless};
 pub(crate) use self::install::{install_snapshot, open_state};
 pub use self::receive::{SnapshotInbox, SnapshotReceiver};
 pub use crate::compat::snapshot::*;

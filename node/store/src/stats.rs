@@ -51,6 +51,11 @@ impl StoreStats {
         self.counters.total_log_bytes().saturating_sub(at_snapshot)
     }
 
+    /// Grows by the size of each appended log entry.
+    pub fn total_log_bytes(&self) -> u64 {
+        self.counters.total_log_bytes()
+    }
+
     pub fn synced_batches(&self) -> u64 {
         self.counters.synced_batches.load(Ordering::Relaxed)
     }

@@ -7,6 +7,8 @@ mod refusals;
 mod retention;
 mod rotation;
 mod search;
+mod small_volumes;
+mod volume;
 
 use confman_core::principal::Principal;
 use serde_json::{Value, json};
@@ -19,9 +21,13 @@ use crate::metrics::wait_metric;
 
 /// Starts a cluster whose root admins are Ada, Bob and the reader key.
 async fn start(settings: Settings) -> (Cluster, TokenIssuer) {
+    Box::pin(bootstrap(Cluster::start(settings))).await
+}
+
+async fn bootstrap(cluster: Cluster) -> (Cluster, TokenIssuer) {
     let tokens = TokenIssuer::new();
     let admins = ["user:corp/ada", "user:corp/bob", "key:reader"].map(|it| Principal::parse(it).expect("a subject"));
-    let ready = Cluster::start(settings).ready(|body| {
+    let ready = cluster.ready(|body| {
         body.identity.issuers = vec![tokens.issuer()];
         body.root_admins = admins.to_vec();
     });

@@ -6,6 +6,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
+use confman_store::backup::BackupError;
 use http::Response;
 
 use super::{admin, write};
@@ -22,7 +23,32 @@ pub async fn take(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let backups = app.backups.clone();
     let result = tokio::spawn(async move { backups.take().await }).await;
     let result = result.map_err(|_| TakeBackupError::Stopping).and_then(|result| result);
-    reply::json(&result.map_err(|error| backup_problem(&error))?)
+    match result {
+        Ok(backup) => reply::json(&backup),
+        Err(TakeBackupError::Source(error @ (BackupError::Erasing | BackupError::Purging { .. }))) => {
+            Err(purge_problem(app, error.to_string()).await)
+        }
+        Err(error) => Err(backup_problem(&error)),
+    }
+}
+
+/// Adds to `reason` the members that lack the space for their purge.
+async fn purge_problem(app: &App, reason: String) -> Problem {
+    let mut parts = vec![reason];
+    if let Some(cluster) = app.reader.state().cluster() {
+        for member in app.reporter.cluster_status(&cluster).await.members {
+            let missing = member.report.map_or(0, |report| report.purge_missing_bytes);
+            if missing > 0 {
+                let mebibytes = missing.div_ceil(1 << 20);
+                parts.push(format!(
+                    "{} lacks {mebibytes} MiB of free space: expand its volume",
+                    member.address
+                ));
+            }
+        }
+    }
+    parts.push("try again afterwards".to_owned());
+    Problem::new(ProblemType::Conflict, parts.join("; "))
 }
 
 /// Lists the complete backups. The list is empty if no destination is configured.

@@ -19,6 +19,7 @@ pub(super) struct StateMetrics {
     overdue_expiries: IntGauge,
     invalid_standby_changes: IntGauge,
     pending_sweeps: IntGauge,
+    purge_missing_bytes: IntGauge,
 }
 
 impl StateMetrics {
@@ -39,6 +40,10 @@ impl StateMetrics {
                 "sweeps_pending",
                 "Unfinished erasures and re-encryptions, plus 1 while this node's files have what the last one replaced.",
             ),
+            purge_missing_bytes: builder.gauge(
+                "purge_missing_bytes",
+                "Free space that this node lacks to purge its files after an erasure, re-encryption or retention.",
+            ),
         }
     }
 
@@ -48,6 +53,7 @@ impl StateMetrics {
         let running = state.cluster().map_or(0, |it| it.sweeps.pending.len() as u64);
         let is_purged = matches!(sample.stats.pending_purge(), Ok(None));
         set(&self.pending_sweeps, running + u64::from(!is_purged));
+        set(&self.purge_missing_bytes, sample.stats.purge_missing_bytes());
         set(&self.api_keys, sample.api_keys as u64);
         match state.read(|view| view.count_requests(RequestState::PendingReview, MAX_COUNTED_REQUESTS)) {
             Ok(open) => set(&self.open_requests, open as u64),

@@ -45,6 +45,8 @@ pub enum LogError {
         "entry {index} of the log is missing; empty the data directory of this node, so that it joins as a new member"
     )]
     Hole { index: u64 },
+    #[error("failed to purge the files of this node")]
+    Purge(#[source] std::io::Error),
 }
 
 /// The log's bounds and metadata, as found on disk at startup.

@@ -12,9 +12,10 @@ use openraft::EntryPayload;
 use openraft::storage::{IOFlushed, RaftLogStorage as _};
 use openraft::type_config::TypeConfigExt as _;
 
-use crate::keys::Family;
+use crate::backup::BackupError;
+use crate::keys::{Family, REWRITTEN_KEY};
 use crate::model::{EncodedProposal, Entry, TypeConfig};
-use crate::snapshot::build;
+use crate::snapshot::{build, install_snapshot};
 use crate::test_store::{append_up_to, child_dir, dump, log_id, open, run_crashing_child, temp_store, write};
 use crate::{PageBudget, Store};
 
@@ -22,7 +23,7 @@ const SECRET: &str = "Vq3xT9mLw2ZpK7hRb5NcY8dF";
 /// The log index at which the sweep ends.
 const END: u64 = 9;
 const CRASH_POINTS: [&str; 5] = [
-    "build-after-compaction",
+    "purge-after-rewrite",
     "build-after-checkpoint",
     "snapshot-before-manifest",
     "build-before-rename",
@@ -105,10 +106,23 @@ fn assert_no_replaced_rows(store: &Store) {
     assert_eq!(garbage.expect("a property"), Some(0));
 }
 
+fn purge_state(store: &Store) {
+    if !store.stats.is_state_rewritten().expect("a read") {
+        store.stats.rewrite_state().expect("a rewrite");
+    }
+    store.stats.replace_old_snapshot().expect("a snapshot");
+}
+
+fn replicated_rows(store: &Store) -> Vec<(Family, Vec<u8>, Vec<u8>)> {
+    let mut rows = dump(store);
+    rows.retain(|(_, key, _)| key != REWRITTEN_KEY);
+    rows
+}
+
 /// Takes the steps of a node after a sweep, and checks that the secret and the `old` files are gone.
 async fn assert_purges(mut store: Store, dir: &Path, old: &[PathBuf]) {
-    let before = dump(&store);
-    build(&store.stats.state).expect("a snapshot");
+    let before = replicated_rows(&store);
+    purge_state(&store);
     assert_no_replaced_rows(&store);
     store.stats.compact_log(END).expect("the log can be read");
     assert_eq!(store.stats.pending_purge().ok(), Some(Some(END)), "not purged yet");
@@ -124,13 +138,13 @@ async fn assert_purges(mut store: Store, dir: &Path, old: &[PathBuf]) {
     }
     let store = open(dir);
     assert_eq!(store.stats.pending_purge().ok(), Some(None));
-    assert_eq!(dump(&store), before);
+    assert_eq!(replicated_rows(&store), before);
 }
 
 #[test]
 fn child_builds() {
     let Some(dir) = child_dir() else { return };
-    build(&open(&dir).stats.state).expect("a snapshot");
+    purge_state(&open(&dir));
 }
 
 #[tokio::test]
@@ -139,12 +153,12 @@ async fn crash_during_purge_loses_nothing_and_purge_resumes() {
         let (dir, mut store) = temp_store();
         let old = fill(&mut store, dir.path()).await;
         sweep(&store);
-        let before = dump(&store);
+        let before = replicated_rows(&store);
         drop(store);
         let status = run_crashing_child("purge::tests::child_builds", step, dir.path());
         assert_eq!(status.code(), None, "the child did not abort at {step}");
         let store = open(dir.path());
-        assert_eq!(dump(&store), before, "{step}");
+        assert_eq!(replicated_rows(&store), before, "{step}");
         assert_purges(store, dir.path(), &old).await;
     }
 }
@@ -154,13 +168,13 @@ async fn purge_waits_for_read_that_sees_replaced_rows() {
     let (dir, mut store) = temp_store();
     let old = fill(&mut store, dir.path()).await;
     let (sender, built) = mpsc::channel();
-    let shared = &store.stats.state;
+    let stats = &store.stats;
     std::thread::scope(|scope| {
         store.reader.read(|view| {
             let budget = PageBudget { items: 1, bytes: 1 };
             view.list_rows(Table::Versions, None, budget).expect("a row");
             sweep(&store);
-            scope.spawn(move || sender.send(build(shared).is_ok()));
+            scope.spawn(move || sender.send(stats.rewrite_state().is_ok()));
             assert!(built.recv_timeout(Duration::from_millis(200)).is_err());
         });
     });
@@ -169,14 +183,52 @@ async fn purge_waits_for_read_that_sees_replaced_rows() {
 }
 
 #[tokio::test]
-async fn backup_right_after_sweep_builds_clean_snapshot() {
+async fn backup_is_refused_until_last_user_of_old_snapshot_ends() {
     let (dir, mut store) = temp_store();
-    let old = fill(&mut store, dir.path()).await;
+    fill(&mut store, dir.path()).await;
     sweep(&store);
+    // This snapshot is up to date, but has the old files.
+    let in_transfer = build(&store.stats.state).expect("a snapshot");
+    purge_state(&store);
+    store.log.purge(log_id(END)).await.expect("the log can be purged");
+    append_up_to(&mut store, END + 1).await;
+    store.stats.compact_log(END).expect("the files can be listed");
     let entries = dir.path().join("entries");
+    let refused = store.backup.collect_backup(&entries);
+    assert!(matches!(refused, Err(BackupError::Purging { .. })));
+
+    drop(in_transfer);
+    store.stats.compact_log(END).expect("the log can be compacted");
     let backup = store.backup.collect_backup(&entries).expect("a backup");
-    let covered = backup.snapshot.and_then(|it| it.manifest().meta.last_log_id);
-    assert_eq!((covered, backup.last), (Some(log_id(END)), log_id(END)));
-    assert!(fs::read(entries).expect("a file").is_empty());
-    assert_purges(store, dir.path(), &old).await;
+    assert_eq!(backup.last, log_id(END));
+    assert_eq!(files_with_secret(dir.path()), Vec::<PathBuf>::new());
+}
+
+#[tokio::test]
+async fn installed_snapshot_needs_rewrite_unless_its_sender_has_done_it() {
+    let (dir, mut sender) = temp_store();
+    fill(&mut sender, dir.path()).await;
+    sweep(&sender);
+    for is_rewritten in [false, true] {
+        let snapshot = build(&sender.stats.state).expect("a snapshot");
+        let (other_dir, other) = temp_store();
+        install_snapshot(&other.stats.state, &snapshot.manifest().meta, &snapshot).expect("it installs");
+        assert_eq!(other.stats.is_state_rewritten().ok(), Some(is_rewritten));
+        purge_state(&other);
+        assert_eq!(files_with_secret(other_dir.path()), Vec::<PathBuf>::new());
+        purge_state(&sender);
+    }
+}
+
+#[tokio::test]
+async fn silently_failed_compaction_is_no_rewrite() {
+    let (dir, mut store) = temp_store();
+    fill(&mut store, dir.path()).await;
+    sweep(&store);
+    build(&store.stats.state).expect("a snapshot");
+    let visible = store.stats.state.visible_state();
+    visible.generation.database().cancel_all_background_work(true);
+    assert!(store.stats.rewrite_state().is_err());
+    assert_eq!(store.stats.is_state_rewritten().ok(), Some(false));
+    assert_eq!(store.fault.current(), None);
 }

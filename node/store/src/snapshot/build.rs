@@ -50,17 +50,26 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
 /// Snapshots the current state, or returns the newest snapshot if it is up to date. The checkpoint flushes the state,
 /// so the log up to the snapshot may then be purged. Blocking.
 pub(crate) fn build(shared: &SharedState) -> Result<SnapshotDir, SnapshotError> {
+    let applied = shared.visible_state().applied.last_applied;
+    build_unless(shared, |current| current.manifest().meta.last_log_id >= applied)
+}
+
+/// Like [`build`], but `is_enough` decides whether the newest snapshot is kept.
+pub(crate) fn build_unless(
+    shared: &SharedState,
+    is_enough: impl FnOnce(&SnapshotDir) -> bool,
+) -> Result<SnapshotDir, SnapshotError> {
     let _guard = shared.snapshot_lock.lock();
     let visible = shared.visible_state();
     let current = shared.snapshot.lock().clone();
     if let Some(current) = &current
-        && current.manifest().meta.last_log_id >= visible.applied.last_applied
+        && is_enough(current)
     {
         return Ok(current.clone());
     }
     let log_bytes = shared.counters.total_log_bytes();
     let dir = shared.snapshots_dir.join(format!("{BUILDING_PREFIX}state"));
-    let manifest = create_purged_checkpoint(&visible.generation, &dir, current.as_ref())?;
+    let manifest = create_checkpoint(&visible.generation, &dir, current.as_ref())?;
     write_manifest(&dir, &manifest)?;
     crash_point::reach("build-before-rename");
     let snapshot = promote_to_newest(shared, &dir, manifest)?;
@@ -74,9 +83,18 @@ pub(super) fn promote_to_newest(
     dir: &Path,
     manifest: SnapshotManifest,
 ) -> Result<SnapshotDir, SnapshotError> {
-    let target = shared
+    let mut target = shared
         .snapshots_dir
         .join(snapshot_dir_name(manifest.meta.last_log_id.as_ref()));
+    if shared
+        .snapshot
+        .lock()
+        .as_ref()
+        .is_some_and(|newest| newest.dir() == target)
+    {
+        // A purge replaces a snapshot with one of the same position.
+        target.set_extension("purged");
+    }
     if target.exists() {
         // A crash left this directory behind before it became the newest snapshot, so nothing refers to it.
         fs::remove_dir_all(&target).map_err(SnapshotError::file_error("remove", &target))?;
@@ -98,29 +116,6 @@ pub(super) fn create_empty_dir(dir: &Path) -> Result<(), SnapshotError> {
         fs::remove_dir_all(dir).map_err(SnapshotError::file_error("remove", dir))?;
     }
     fs::create_dir(dir).map_err(SnapshotError::file_error("create", dir))
-}
-
-/// Creates a checkpoint without the bytes that the sweeps in it have replaced.
-fn create_purged_checkpoint(
-    generation: &Generation,
-    dir: &Path,
-    previous: Option<&SnapshotDir>,
-) -> Result<SnapshotManifest, SnapshotError> {
-    let covered = previous.and_then(|it| it.manifest().meta.last_log_id);
-    let mut purged = covered.map_or(0, |it| it.index);
-    loop {
-        let due = generation.purge_index()?;
-        if due > purged {
-            generation.compact().map_err(SnapshotError::Checkpoint)?;
-            crash_point::reach("build-after-compaction");
-            purged = due;
-        }
-        let manifest = create_checkpoint(generation, dir, previous)?;
-        // Another sweep may have finished meanwhile.
-        if generation.purge_index()? <= purged {
-            return Ok(manifest);
-        }
-    }
 }
 
 fn create_checkpoint(
