@@ -34,8 +34,8 @@ impl TextSearch {
         let masked = masked_keys(view, &row)?;
         let mut parts = BTreeSet::new();
         for (part, key, value) in row.value_parts() {
-            let is_masked = value.protection().is_some() || masked.contains(&key) || is_marked(&key);
-            if !is_masked && self.is_in(&String::from_utf8_lossy(value.canonical_bytes()), MAX_ESCAPE_DEPTH) {
+            let is_hidden = value.protection().is_some() || masked.contains(&key) || is_marked(&key);
+            if !is_hidden && self.is_in(&String::from_utf8_lossy(value.canonical_bytes()), MAX_ESCAPE_DEPTH) {
                 parts.insert(part);
             }
         }
