@@ -175,6 +175,7 @@ impl Release {
             for path in &paths {
                 remove(json, path);
             }
+            replace_erased_places(json);
         })?;
         Ok(Response::from_parts(head, Body::from(bytes)))
     }
@@ -236,6 +237,16 @@ pub(super) fn hide_audit_members(headers: &HeaderMap, events: &mut [AuditEvent])
     }
     for change in events.iter_mut().filter_map(|event| event.change.as_mut()) {
         change.rests_on = None;
+    }
+}
+
+/// Release 0.4 cannot decode a request whose erasure has a `place`. Without any target, its plugin would approve the
+/// request with no plan shown. So it gets one that has no plan, with which it can list and reject, but not approve.
+fn replace_erased_places(request: &mut Value) {
+    if let Some(Value::Array(targets)) = request.pointer_mut("/erasure/targets")
+        && targets.iter().any(|target| target["kind"] == "place")
+    {
+        *targets = vec![json!({"kind": "event", "id": "(places that need a client of 0.5 or later)"})];
     }
 }
 
@@ -313,6 +324,17 @@ mod tests {
         ] {
             let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(agent))]);
             assert_eq!(Release::of(&headers), release, "{agent}");
+        }
+    }
+
+    #[tokio::test]
+    async fn erasure_of_places_stays_an_erasure_that_0_4_can_decode() {
+        for (kind, expected) in [("place", "event"), ("version", "version")] {
+            let response = reply::json(&json!({"erasure": {"targets": [{"kind": kind}]}})).expect("a response");
+            let adapted = Release::V4.hide_members(RouteId::ReadPublishRequest, response).await;
+            let bytes = to_bytes(adapted.expect("a response").into_body(), usize::MAX).await;
+            let request: Value = serde_json::from_slice(&bytes.expect("a body")).expect("JSON");
+            assert_eq!(request["erasure"]["targets"][0]["kind"], expected);
         }
     }
 
