@@ -11,7 +11,6 @@
 
 use std::convert::Infallible;
 use std::panic::AssertUnwindSafe;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
@@ -184,7 +183,21 @@ async fn handle(
     waited: &mut Duration,
 ) -> Result<Response<Body>, Problem> {
     let (mut ctx, body) = Box::pin(admit(app, route, trace, request)).await?;
-    if let Some(unchanged) = poll::run_long_poll(app, &ctx, waited).await? {
+    let result = handle_admitted(app, &mut ctx, body, waited).await;
+    if !result.as_ref().is_ok_and(access_log::is_plain) {
+        access_log::note_caller(&ctx.caller);
+    }
+    result
+}
+
+async fn handle_admitted(
+    app: &App,
+    ctx: &mut RequestContext,
+    body: Body,
+    waited: &mut Duration,
+) -> Result<Response<Body>, Problem> {
+    let route = ctx.route;
+    if let Some(unchanged) = poll::run_long_poll(app, ctx, waited).await? {
         return Ok(unchanged);
     }
     if !waited.is_zero() {
@@ -195,11 +208,11 @@ async fn handle(
         let principal = ctx.authenticated()?.person.principal.clone();
         ctx.reservation = Some(BodyReservation::new(app.bodies.clone(), principal));
     }
-    let release = Release::for_response(app, &ctx);
+    let release = Release::for_response(app, ctx);
     if release == Release::Current {
-        return dispatch(app, &ctx, body).await;
+        return dispatch(app, ctx, body).await;
     }
-    let handler = dispatch(app, &ctx, body);
+    let handler = dispatch(app, ctx, body);
     Box::pin(async move { release.hide_members(route.id, handler.await?).await }).await
 }
 
@@ -228,9 +241,6 @@ async fn admit(
     let slot = acquire_slot(app, route, &head)?;
     let caller = authenticate(app, route, &head).await?;
     proof::check_head(&caller, &head)?;
-    if let Caller::Known(known, _) | Caller::Anonymous(known) = &caller {
-        notes::update(|notes| notes.caller = Some(Arc::clone(known)));
-    }
     Ok((
         RequestContext::from_head(route, caller, trace.clone(), slot, head)?,
         body,

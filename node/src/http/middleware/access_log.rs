@@ -1,5 +1,7 @@
 //! Decides which requests enter the access log, for every route and protocol: refusals, and reads of secrets.
 
+use std::sync::Arc;
+
 use axum::body::Body;
 use confman_api::access_log::{self, Entry, Event};
 use confman_api::limits;
@@ -11,6 +13,7 @@ use http::{Response, StatusCode};
 use serde_json::Value;
 
 use crate::auth::notes::{self, RequestNotes};
+use crate::http::extract::context::Caller;
 use crate::http::response::reply;
 use crate::net::remote::RemoteAddress;
 
@@ -57,7 +60,14 @@ pub(in crate::http) fn record(
     access_log::record(event, entry);
 }
 
-fn is_plain(response: &Response<Body>) -> bool {
+/// Call it only for a result that is not plain: all requests of one caller contend for this reference count.
+pub(in crate::http) fn note_caller(caller: &Caller) {
+    if let Caller::Known(known, _) | Caller::Anonymous(known) = caller {
+        notes::update(|notes| notes.caller = Some(Arc::clone(known)));
+    }
+}
+
+pub(in crate::http) fn is_plain(response: &Response<Body>) -> bool {
     response.status() != StatusCode::NOT_FOUND && !reply::returns_secret(response)
 }
 
