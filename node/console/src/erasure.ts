@@ -1,6 +1,7 @@
 // What an erasure names, and how to tell its requests and traces from others.
-import type { ErasureRow, ErasureTarget, Namespace, PublishRequest } from "./api/types";
+import type { ErasureRow, ErasureTarget, Namespace, PublishRequest, Schemas } from "./api/types";
 import { ancestorsOf, isWithin, joinPath } from "./paths";
+import { formatBytes } from "./text";
 
 const NODES = "user:system:confman-node";
 
@@ -71,4 +72,17 @@ export function widerScope(scope: string, paths: string[], namespaces: Namespace
   if (reachesAll(scope)) return undefined;
   const above = lineages.get(scope) ?? ancestorsOf(scope);
   return above.find((path) => lineages.has(path) && reachesAll(path)) ?? "/";
+}
+
+/** A sentence for each member that may not have purged the erasure which ended with `endId`, as in `evt_INDEX_0`. */
+export function purgeObstacles(members: Schemas["ClusterMemberView"][], endId: string | undefined): string[] {
+  const endIndex = Number(endId?.split("_")[1] ?? 0);
+  return members.flatMap(({ address, report }) => {
+    if (!report) return `${address} does not answer.`;
+    if ((report.clusterVersion ?? 1) < 5) return `${address} does not check its files before release 0.5.0.`;
+    if (report.lastAppliedIndex < endIndex) return `${address} has not caught up.`;
+    const missing = report.purgeMissingBytes ?? 0;
+    if (missing > 0) return `${address} lacks ${formatBytes(missing)} of free space: expand its volume.`;
+    return report.isPurgePending ? `${address} has not purged its files yet.` : [];
+  });
 }

@@ -89,7 +89,8 @@ impl Reporter {
             readers: Vec::new(),
             observation: Vec::new(),
             rewrite_bytes: self.stats.state_rewrite_bytes(),
-            is_purge_pending: self.stats.expects_purge() || !matches!(self.stats.pending_purge(), Ok(None)),
+            // Retention puts its purge off for up to a day, during which an erasure must not look unfinished.
+            is_purge_pending: self.stats.is_sweeping() || !matches!(self.stats.pending_purge(), Ok(None)),
             purge_missing_bytes: self.stats.purge_missing_bytes(),
         }
     }

@@ -89,6 +89,12 @@ impl StoreStats {
         cluster.is_some_and(|cluster| cluster.sweeps.needs_purge || !cluster.sweeps.pending.is_empty())
     }
 
+    /// Whether an erasure or a re-encryption is running.
+    pub fn is_sweeping(&self) -> bool {
+        let cluster = self.state.visible_state().cluster.clone();
+        cluster.is_some_and(|cluster| !cluster.sweeps.pending.is_empty())
+    }
+
     /// The free space that this member lacks for a pending or expected purge.
     pub fn purge_missing_bytes(&self) -> u64 {
         self.counters.purge_missing_bytes.load(Ordering::Relaxed)

@@ -8,6 +8,7 @@ pub(crate) mod difference;
 pub(crate) mod erasure;
 pub(crate) mod inbox;
 pub(crate) mod outcome;
+pub(crate) mod purge;
 pub(crate) mod select;
 pub(crate) mod standby;
 pub(crate) mod unknown;

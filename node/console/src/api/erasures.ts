@@ -1,7 +1,8 @@
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 
+import { purgeObstacles } from "../erasure";
 import { readAudit } from "./audit";
-import { api, dataOf } from "./client";
+import { api, dataOf, hasStatus } from "./client";
 import type { ErasureTarget, PublishRequest, Schemas } from "./types";
 import { once } from "./writes";
 
@@ -41,6 +42,18 @@ async function findEnd({ id, namespace, steps }: PublishRequest): Promise<Schema
 /** The audit event with which the nodes ended an approved erasure, or null while it runs. */
 export function useErasureEnd(request: PublishRequest): UseQueryResult<Schemas["AuditEvent"] | null> {
   return useQuery({ queryKey: ["workflow", "erasure-end", request.id], queryFn: () => findEnd(request) });
+}
+
+/** Why members may still have the bytes of the erasure that the event `endId` ended. Only admins of / may ask. */
+export function usePurgeObstacles(endId: string | undefined): UseQueryResult<string[]> {
+  return useQuery({
+    queryKey: ["cluster", "purge", endId],
+    queryFn: async () => purgeObstacles((await dataOf(api.GET("/api/v1/admin/status"))).members, endId),
+    refetchInterval: ({ state }) => {
+      const isDone = endId !== undefined && state.data?.length === 0;
+      return !isDone && !hasStatus(state.error, 403, 404) && 2000;
+    },
+  });
 }
 
 export function requestErasure(erasure: Erasure): Promise<ErasurePlan> {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use confman_api::audit::AuditKind;
 use confman_api::client::{AuditOrder, AuditQuery, RequestFilter};
-use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView};
+use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FINISHED};
 use confman_api::internal::Operation;
 use confman_api::listing::Paging;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
@@ -18,7 +18,7 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::output::table::{Cell, Table, WARNING};
 use crate::request::outcome::with_progress;
-use crate::request::{format_fields, inbox, is_final};
+use crate::request::{format_fields, inbox, is_final, purge};
 use crate::text::sanitize;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -147,13 +147,13 @@ fn replaces(later: &PublishRequest, earlier: &PublishRequest) -> bool {
         && !lines(later, '-').is_disjoint(&lines(earlier, '+'))
 }
 
-/// Waits for the event with which the nodes end the approved erasure `request`, and returns its comment.
+/// Waits until every member has purged the approved erasure `request`, as far as the caller can see, and says how it ended.
 pub(crate) async fn await_end(
     nodes: &NodeConnection,
     request: &PublishRequestView,
     timeout: Duration,
 ) -> Result<String, Failure> {
-    let hint = ".\nIt goes on without you, and the nodes comment on the request when it has finished";
+    let hint = ".\nIt goes on without you, and `kubectl confman doctor` shows admins of / what it waits for";
     let query = AuditQuery {
         kind: Some(AuditKind::ErasureFinished),
         request: Some(request.id.clone()),
@@ -173,13 +173,53 @@ pub(crate) async fn await_end(
                 &paging,
             );
             // An error is most likely an election, after which the new leader resumes the erasure.
-            if let Some(end) = newest.await.ok().and_then(|mut page| page.items.pop()) {
-                return Ok(end.event.comment.unwrap_or_default());
+            let end = newest.await.ok().and_then(|mut page| page.items.pop());
+            let index = end.as_ref().map_or(0, |end| end.event.position.index);
+            let comment = end.map(|end| end.event.comment.unwrap_or_default());
+            match (check_purge(nodes, index).await, comment) {
+                (Purge::Done, Some(comment)) => return Ok(comment),
+                (Purge::Unknown(why), Some(comment)) => {
+                    let hidden = comment.replace(FINISHED, "the erased copies can no longer be read");
+                    return Ok(format!("{hidden}. The members' files may still have them: {why}"));
+                }
+                (Purge::Waiting(why), _) => {
+                    progress.update(sanitize(&format!("{} is being carried out: {why}", request.id)));
+                }
+                (Purge::Done | Purge::Unknown(_), None) => {}
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     })
     .await
+}
+
+enum Purge {
+    Done,
+    Waiting(String),
+    /// Waiting would not tell the caller more.
+    Unknown(&'static str),
+}
+
+async fn check_purge(nodes: &NodeConnection, end: u64) -> Purge {
+    let status = match nodes.client.get_cluster_status().await {
+        Ok(status) => status,
+        Err(error)
+            if error
+                .problem()
+                .is_some_and(|problem| matches!(problem.status, 403 | 404)) =>
+        {
+            return Purge::Unknown("an admin of / can check that with `kubectl confman doctor`");
+        }
+        Err(_) => return Purge::Waiting("the members' status cannot be read".to_owned()),
+    };
+    let obstacles = purge::list_obstacles(&status, end);
+    if !obstacles.is_empty() {
+        Purge::Waiting(obstacles.join("; "))
+    } else if purge::has_older_member(&status) {
+        Purge::Unknown("members before 0.5.0 do not check that")
+    } else {
+        Purge::Done
+    }
 }
 
 /// Lists the open erasures, or only those that await the caller. Empty if the nodes do not say.

@@ -2,7 +2,7 @@
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
-import { useErasureEnd, useErasurePlan } from "../../api/erasures";
+import { useErasureEnd, useErasurePlan, usePurgeObstacles } from "../../api/erasures";
 import { useNamespace } from "../../api/queries";
 import type { ErasureTarget, PublishRequest } from "../../api/types";
 import { useIsAdmin } from "../../auth/login";
@@ -65,15 +65,29 @@ export function ErasureReview({ request }: { request: PublishRequest }): ReactNo
 
 function Progress({ request }: { request: PublishRequest }): ReactNode {
   const end = useErasureEnd(request).data;
-  if (end === null) return <Notice tone="info" title="The copies are being erased" />;
+  const obstacles = usePurgeObstacles(end?.id).data;
+  const waitsFor = obstacles?.map((obstacle) => <p key={obstacle}>{obstacle}</p>);
+  if (end === null) {
+    return (
+      <Notice tone="info" title="The copies are being erased">
+        {waitsFor}
+      </Notice>
+    );
+  }
   // If the event cannot be read, as on nodes before 0.5.0, the timeline still shows the nodes' report.
   if (!end?.detail) return null;
   const inUse = end.detail.remainingCopies ?? 0;
+  const isPurged = obstacles?.length === 0;
+  const tone = isPurged ? "success" : "info";
   return (
-    <Notice tone={inUse > 0 ? "warning" : "success"} title="The erasure has finished">
+    <Notice
+      tone={inUse > 0 ? "warning" : tone}
+      title={isPurged ? "The erasure has finished" : "The erased copies can no longer be read"}
+    >
+      {waitsFor ?? <p>Admins of / see here whether every member has removed the bytes from its files.</p>}
       <p>
-        It ended <Time at={end.time} />. Each node then removes the bytes from its files; one that is down does so when
-        it returns. Older backups and copies outside Confman keep them, so rotate the secret.
+        The copies were removed from the history <Time at={end.time} />. Older backups and copies outside Confman keep
+        them, so rotate the secret.
       </p>
       {inUse > 0 && <p>Copies that stay because they are in use: {inUse}. Replace them, and erase again.</p>}
     </Notice>

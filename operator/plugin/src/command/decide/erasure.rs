@@ -69,7 +69,5 @@ pub(super) async fn run(
     }
     let end = sanitize(&Box::pin(await_end(nodes, request, input.timeout)).await?);
     let kept = plan.as_ref().map(Plan::render_kept).unwrap_or_default();
-    output.print_aside(&format!(
-        "{id}: {end}\n{kept}Each member now removes the bytes from its files. Rotate the secret, if you have not.\n"
-    ))
+    output.print_aside(&format!("{id}: {end}\n{kept}Rotate the secret, if you have not.\n"))
 }

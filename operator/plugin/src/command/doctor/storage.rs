@@ -1,12 +1,13 @@
-//! Names the largest tables of the state, and warns about volumes that are filling.
+//! Names the largest tables of the state, and warns about volumes that are filling and purges that have not ended.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use confman_api::cluster::{ClusterStatusView, DiskView};
+use confman_api::cluster::{ClusterMemberView, ClusterStatusView, DiskView};
 
 use super::finding::Finding;
 use crate::client::nodes::NodeConnection;
+use crate::request::purge;
 use crate::text::format_bytes;
 
 const CHECK_NAME: &str = "storage";
@@ -52,7 +53,24 @@ fn check_status(status: &ClusterStatusView) -> Vec<Finding> {
         );
         Some(Finding::warning("volume", message).with_fix(remedy(&tables)))
     });
-    std::iter::once(sizes).chain(filling).collect()
+    let purges = status.members.iter().filter_map(check_purge);
+    std::iter::once(sizes).chain(filling).chain(purges).collect()
+}
+
+fn check_purge(member: &ClusterMemberView) -> Option<Finding> {
+    let Some(report) = &member.report else {
+        let message = format!(
+            "{} does not answer, so its files may have what was erased",
+            member.address
+        );
+        return Some(Finding::warning("purge", message).with_fix("bring it back, and it purges them by itself"));
+    };
+    let fix = if report.purge_missing_bytes > 0 {
+        "raise spec.storage.size, and the purge resumes"
+    } else {
+        "wait; if this lasts and no member lacks space, read that member's log"
+    };
+    Some(Finding::warning("purge", purge::describe_pending(member)?).with_fix(fix))
 }
 
 /// The largest tables that are not empty, largest first.
