@@ -25,8 +25,9 @@ fn both_kinds() -> Value {
 async fn prepare(safeguards: Value) -> (Staged, Value) {
     let mut governance = roles();
     governance["roles"]["admin"] = json!(["user:root", "user:corp/amy", "user:corp/abe"]);
+    let tree = Tree::parent(governance.clone()).await;
     governance["workflow"]["channels"] = json!({"kubernetes": true, "http": true});
-    let tree = Tree::parent(governance).await;
+    tree.govern(&tree.parent, governance).await;
     tree.publish(&tree.parent, json!({"colour": "blue"})).await;
     let settings = json!({
         "governance": {"roles": {"viewer": ["user:system:confman-courier"]}},

@@ -262,7 +262,7 @@ async fn follower_without_room_reports_it_refuses_backups_and_resumes_after_rest
 async fn erasure_of_large_values_needs_room_for_only_one_copy() {
     let site = Box::pin(Site::start(SMALL_RESERVE)).await;
     for node in NODES {
-        site.fill(node, 130, 0).await;
+        site.fill(node, 130, SMALL_RESERVE).await;
     }
     site.begin(Maintenance::Erasure).await;
     site.assert_all_purge().await;

@@ -255,7 +255,7 @@ fn string(schema: &Value, owner: &str, member: &str) -> Value {
         "state" => "Published",
         "newType" | "previousType" | "type" => "number",
         "publicKey" => "AAAA",
-        "address" | "ip" => "127.0.0.1",
+        "address" | "addresses" | "ip" => "127.0.0.1",
         "url" => "https://example.com/a",
         "inheritedBy" | "inheritsFrom" | "namespace" | "namespaces" | "path" => "/a",
         "revisedBy" => "pr-1",
