@@ -23,6 +23,8 @@ cluster:
   createNamespace: true
   # Root admins, as `kubectl auth whoami` prints them: at least two people.
   admins: []
+  # Lets the admins submit, review, undo and freeze in every Kubernetes namespace, and scale this cluster.
+  adminsOnCall: false
   # Other fields of the ConfmanCluster's spec. Subjects in rootAdmins are added to the admins, without RoleBindings.
   # Set identity.preset to EKS, GKE, AKS or OpenShift on those platforms.
   spec: {}

@@ -13,6 +13,7 @@ cluster:
   name: first
   namespace: confman-demo
   createNamespace: false
+  adminsOnCall: true
   admins: [ada, "arn:aws:iam::1:user/bob", "system:serviceaccount:flux-system:helm-controller"]
   spec:
     replicas: 5

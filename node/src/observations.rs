@@ -1,6 +1,8 @@
 //! Keeps what the operator last saw of each rollout's pods and checks. Like the reader log, it is bounded, lives in memory
 //! only, and is merged with that of the other nodes when somebody asks for it.
 
+mod checks;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
@@ -24,6 +26,9 @@ const MAX_DELETED_PODS: usize = 1000;
 pub(crate) struct Observed {
     pub(crate) latest: RolloutObservation,
     deleted: Vec<DeletedPod>,
+    /// True if it is too old to show, and only adds its samples to a newer observation.
+    #[serde(default)]
+    pub(crate) is_stale: bool,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -45,6 +50,7 @@ impl Observed {
         if self.latest.at <= other.latest.at {
             std::mem::swap(&mut self, &mut other);
         }
+        checks::merge(&mut self.latest, &mut other.latest);
         for before in other.latest.workloads {
             // A list that may have been cut short does not tell which pods are gone.
             let is_complete =
@@ -84,7 +90,16 @@ impl Observed {
 
 struct Entry {
     received: Instant,
+    has_checks: bool,
     json: Box<[u8]>,
+}
+
+impl Entry {
+    /// Samples outlast the rest, since the operator may have gone on to report to another node.
+    fn is_kept(&self, now: Instant) -> bool {
+        let retention = if self.has_checks { checks::RETENTION } else { RETENTION };
+        now < self.received + retention
+    }
 }
 
 #[derive(Default)]
@@ -93,13 +108,15 @@ pub(crate) struct ObservationLog {
 }
 
 impl ObservationLog {
-    pub(crate) fn record(&self, path: NamespacePath, latest: RolloutObservation, now: Instant) {
+    pub(crate) fn record(&self, path: NamespacePath, mut latest: RolloutObservation, now: Instant) {
+        checks::add_results(&mut latest);
         let mut observed = Observed {
             latest,
             deleted: Vec::new(),
+            is_stale: false,
         };
         let mut entries = self.entries.lock();
-        entries.retain(|_, entry| now < entry.received + RETENTION);
+        entries.retain(|_, entry| entry.is_kept(now));
         if let Some(known) = entries.get(&path).and_then(|entry| Observed::decode(&entry.json)) {
             // A late report must not prolong the life of the one that it loses to.
             if known.latest.at > observed.latest.at {
@@ -108,7 +125,15 @@ impl ObservationLog {
             observed = known.merge(observed);
         }
         let json = serde_json::to_vec(&observed).unwrap_or_default().into_boxed_slice();
-        entries.insert(path, Entry { received: now, json });
+        let has_checks = !observed.latest.checks.is_empty();
+        entries.insert(
+            path,
+            Entry {
+                received: now,
+                has_checks,
+                json,
+            },
+        );
         let size = |entry: &Entry| entry.json.len() + ENTRY_OVERHEAD_BYTES;
         while entries.values().map(size).sum::<usize>() > MAX_BYTES {
             let oldest = entries.values().map(|entry| entry.received).min();
@@ -119,16 +144,86 @@ impl ObservationLog {
     /// Returns the [`Observed`] of `path` as JSON, or nothing if there is no recent one.
     pub(crate) fn encode(&self, path: &NamespacePath, now: Instant) -> Vec<u8> {
         let entries = self.entries.lock();
-        let recent = entries.get(path).filter(|entry| now < entry.received + RETENTION);
-        recent.map(|entry| entry.json.to_vec()).unwrap_or_default()
+        let Some(entry) = entries.get(path).filter(|entry| entry.is_kept(now)) else {
+            return Vec::new();
+        };
+        if now < entry.received + RETENTION {
+            return entry.json.to_vec();
+        }
+        let Some(mut observed) = Observed::decode(&entry.json) else {
+            return Vec::new();
+        };
+        observed.is_stale = true;
+        observed.latest.workloads.clear();
+        serde_json::to_vec(&observed).unwrap_or_default()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use confman_testing::builders::path;
+    use serde_json::json;
 
     use super::*;
+
+    /// Reports at `second` the `value` of a check, for a change at the second `changed`.
+    fn report(log: &ObservationLog, second: i64, changed: Option<i64>, value: Option<&str>) {
+        let time = |second: i64| Timestamp::from_millis(second * 1000);
+        let at = time(second);
+        let check = value.map(|value| json!({"name": "errors", "threshold": "max 1", "value": value, "at": at}));
+        let seen = json!({"at": at, "revision": 1, "changedAt": changed.map(time), "workloads": [],
+            "checks": check.as_slice()});
+        log.record(
+            path("/a"),
+            serde_json::from_value(seen).expect("an observation"),
+            Instant::now(),
+        );
+    }
+
+    fn read(log: &ObservationLog, later: Duration) -> Observed {
+        Observed::decode(&log.encode(&path("/a"), Instant::now() + later)).expect("an observation")
+    }
+
+    fn values(observed: &Observed) -> Vec<&str> {
+        let samples = observed.latest.checks.iter().flat_map(|check| &check.samples);
+        samples.map(|sample| sample.value.as_str()).collect()
+    }
+
+    #[test]
+    fn samples_of_all_nodes_outlast_failure_until_next_change() {
+        let (first, second) = (ObservationLog::default(), ObservationLog::default());
+        report(&first, 10, Some(5), Some("1"));
+        report(&second, 10, Some(5), Some("1"));
+        report(&second, 20, Some(5), Some("2"));
+        report(&first, 30, Some(5), Some("3"));
+        report(&first, 40, Some(5), Some("inf"));
+        report(&second, 50, None, None);
+        assert!(read(&first, RETENTION).is_stale);
+        let failed = read(&first, RETENTION).merge(read(&second, Duration::ZERO));
+        assert!(!failed.is_stale);
+        assert_eq!(values(&failed), ["1", "2", "3"]);
+        assert_eq!(failed.latest.changed_at, Some(Timestamp::from_millis(5000)));
+
+        // The second node has the newest report, but has missed the next change.
+        report(&first, 70, Some(60), Some("7"));
+        report(&second, 80, None, None);
+        let next = read(&second, Duration::ZERO).merge(read(&first, Duration::ZERO));
+        assert_eq!(values(&next), ["7"]);
+
+        report(&first, 100_000, None, None);
+        assert!(read(&first, Duration::ZERO).latest.checks.is_empty());
+    }
+
+    #[test]
+    fn long_history_is_thinned_and_keeps_both_ends() {
+        let log = ObservationLog::default();
+        for second in 1..=130 {
+            report(&log, second, Some(0), Some(&second.to_string()));
+        }
+        let observed = read(&log, Duration::ZERO);
+        let kept = values(&observed);
+        assert_eq!((kept.len(), kept[0], kept[60], kept[119]), (120, "1", "71", "130"));
+    }
 
     #[test]
     fn log_is_bounded_and_observations_expire() {
@@ -138,6 +233,7 @@ mod tests {
             revision: 1,
             message: Some("x".repeat(MAX_BYTES / 2)),
             workloads: Vec::new(),
+            changed_at: None,
             checks: Vec::new(),
             unstaged_config_maps: Vec::new(),
         };

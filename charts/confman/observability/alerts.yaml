@@ -120,6 +120,13 @@ groups:
         annotations:
           summary: Old backups could not be deleted within the last day, so they accumulate.
           description: See docs/operations/monitoring.md#confmanbackuppruningfails for the runbook.
+      - alert: ConfmanPurgeLacksSpace
+        expr: confman_purge_missing_bytes > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: A node lacks the free space to purge erased values from its files, which stops backups.
+          description: See docs/operations/monitoring.md#confmanpurgelacksspace for the runbook.
       - alert: ConfmanExpiryOverdue
         expr: max by (cluster, namespace, job) (confman_expiries_overdue) > 0
         for: 1m

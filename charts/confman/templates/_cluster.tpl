@@ -2,7 +2,7 @@
 .Values.cluster as JSON. The defaults repeat values.yaml, which `helm upgrade --reuse-values` does not read.
 */}}
 {{- define "confman.cluster" -}}
-{{- $defaults := dict "create" false "name" "confman" "namespace" "confman" "createNamespace" true "admins" list "spec" dict }}
+{{- $defaults := dict "create" false "name" "confman" "namespace" "confman" "createNamespace" true "admins" list "adminsOnCall" false "spec" dict }}
 {{- range $field, $value := .Values.cluster }}
 {{- $_ := set $defaults $field $value }}
 {{- end }}

@@ -111,6 +111,33 @@ fn every_pod_selects_image_architecture() -> anyhow::Result<()> {
 }
 
 #[test]
+fn admins_on_call_may_freeze_and_scale_but_not_edit_cluster() -> anyhow::Result<()> {
+    let values = "cluster.create=true,cluster.admins={ada,bob}";
+    assert!(!render_chart("--set", values)?.contains("confman-on-call"));
+    let rendered = render_chart("--set", &format!("{values},cluster.adminsOnCall=true"))?;
+    let mut patched = Vec::new();
+    for document in rendered
+        .split("\n---\n")
+        .filter(|text| text.contains("confman-on-call"))
+    {
+        let object: Value = serde_yaml::from_str(document)?;
+        for rule in object["rules"].as_array().into_iter().flatten() {
+            if rule["verbs"].to_string().contains("patch") {
+                patched.extend(rule["resources"].as_array().cloned().unwrap_or_default());
+            }
+        }
+    }
+    for (resource, expected) in [
+        ("confignamespaces", true),
+        ("confmanclusters/scale", true),
+        ("confmanclusters", false),
+    ] {
+        assert_eq!(patched.contains(&json!(resource)), expected, "{resource}");
+    }
+    Ok(())
+}
+
+#[test]
 fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
     let cases = [
         ("operator.replicas=many", "/operator/replicas"),
@@ -139,6 +166,7 @@ fn invalid_value_is_rejected_by_name() -> anyhow::Result<()> {
             "cluster.create=true,cluster.admins={ada,bob},cluster.namespace=confman-system",
             "cluster.namespace: confman-system",
         ),
+        ("cluster.adminsOnCall=true", "needs cluster.create"),
         ("cluster.name=1st", "/cluster/name"),
         (
             "networkPolicy.enabled=true",

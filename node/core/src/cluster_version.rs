@@ -52,6 +52,8 @@ pub enum Feature {
     TeamSchemas,
     /// A publication by the last approval records the approver's IP address.
     PublisherAddress,
+    /// A rollout that begins to wait for a publisher records an audit event and sends a webhook.
+    RolloutWaits,
 }
 
 impl Feature {
@@ -74,6 +76,7 @@ impl Feature {
             | Self::RolloutSettings
             | Self::UnsettledChanges
             | Self::OneRollout
+            | Self::RolloutWaits
             | Self::SpiffeMachines
             | Self::TeamSchemas
             | Self::PublisherAddress => 5,

@@ -132,6 +132,10 @@ pub enum WebhookEvent {
     RotationDue,
     /// A publish request got a comment.
     Commented,
+    /// A rollout waits for a publisher. It is subscribed to and queued as [`Self::Submitted`], because released clients
+    /// cannot read settings that name another event.
+    #[serde(skip)]
+    RolloutWaiting,
 }
 
 impl WebhookEvent {
@@ -145,6 +149,7 @@ impl WebhookEvent {
             Self::Published => "confman.config.published",
             Self::RolledBack => "confman.config.rolled-back",
             Self::RotationDue => "confman.config.rotation-due",
+            Self::RolloutWaiting => "confman.rollout.waiting",
         }
     }
 }

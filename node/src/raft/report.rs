@@ -207,7 +207,8 @@ impl Reporter {
             .nodes()
             .map(|(id, member)| self.fetch_member_observation(*id, member, path));
         let found = futures::future::join_all(fetches).await;
-        found.into_iter().flatten().reduce(Observed::merge)
+        let merged = found.into_iter().flatten().reduce(Observed::merge);
+        merged.filter(|observed| !observed.is_stale)
     }
 
     async fn fetch_member_observation(&self, id: NodeId, member: &Member, path: &NamespacePath) -> Option<Observed> {

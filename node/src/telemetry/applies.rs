@@ -66,6 +66,7 @@ impl ApplyTimings {
             } => {
                 self.metrics
                     .record_apply(command_name(command), now.duration_since(started));
+                self.metrics.record_changes(&applied.changes);
                 let events = self.record_audit_events(applied);
                 self.state.lock().insert(EntryTiming {
                     index: position.index,

@@ -4,6 +4,7 @@
 //! `sample` method for any gauges that are read at scrape time. To add an area, add a module and a field to `Inner`.
 
 mod backup;
+mod changes;
 mod http;
 mod pull_requests;
 mod raft;
@@ -62,6 +63,7 @@ struct Inner {
     pull_requests: pull_requests::PullRequestMetrics,
     backup: backup::BackupMetrics,
     tls: tls::TlsMetrics,
+    changes: changes::ChangeMetrics,
 }
 
 impl Default for Metrics {
@@ -78,6 +80,7 @@ impl Default for Metrics {
         let pull_requests = pull_requests::PullRequestMetrics::new(&mut builder);
         let backup = backup::BackupMetrics::new(&mut builder);
         let tls = tls::TlsMetrics::new(&mut builder);
+        let changes = changes::ChangeMetrics::new(&mut builder);
         let RegistryBuilder { registry, descriptions } = builder;
         Self {
             inner: Arc::new(Inner {
@@ -92,6 +95,7 @@ impl Default for Metrics {
                 pull_requests,
                 backup,
                 tls,
+                changes,
             }),
         }
     }
@@ -125,6 +129,7 @@ impl Metrics {
         self.inner.raft.sample(sample);
         self.inner.store.sample(sample);
         self.inner.state.sample(sample);
+        self.inner.changes.sample(sample.state);
         encode(&self.inner.registry)
     }
 }

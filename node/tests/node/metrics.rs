@@ -97,6 +97,11 @@ async fn all_metrics_are_exposed_with_bounded_labels() {
     ] {
         assert_eq!(sample_value(&text, name), Some(expected), "{name}");
     }
+    let changed =
+        sample_value(&text, "confman_last_change_timestamp_seconds").and_then(|time| time.parse::<i64>().ok());
+    let elapsed = confman_node::time::now().as_millis() / 1000 - changed.expect("the write is marked");
+    assert!(elapsed.abs() < 600, "{elapsed}");
+    assert!(!text.contains("team_namespace=\"\""), "the namespace has a team");
     let commits =
         sample_value(&text, "confman_raft_commit_duration_seconds_count").and_then(|count| count.parse().ok());
     assert!(
@@ -164,6 +169,7 @@ fn is_bounded(label: &str, value: &str) -> bool {
                 || one_of(&["verified", "not-covered", "forge-unavailable", "error"])
         }
         "table" => one_of(&["versions", "requests", "comments", "audit", "idempotency", "other"]),
+        "team_namespace" => value.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-'),
         "outcome" => value == "ok",
         "cause" => one_of(&[
             "no-leader",

@@ -21,7 +21,12 @@ pub struct RolloutObservation {
     pub message: Option<String>,
     /// The workloads of all stages.
     pub workloads: Vec<ObservedWorkload>,
-    /// The checks that are being evaluated.
+    /// When the stage, bake or watch of `checks` got its changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>, format = DateTime)]
+    pub changed_at: Option<Timestamp>,
+    /// The checks that are being evaluated. After a rollout has ended or failed, its last checks stay for a day, or until
+    /// the next one begins.
     pub checks: Vec<ObservedCheck>,
     /// The projected `ConfigMap`s that belong to no stage, and so get each change when it is published.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -104,4 +109,18 @@ pub struct ObservedCheck {
     /// When it was evaluated.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
+    /// Its results that are finite numbers, oldest first: at most 120, of which the older ones are thinned. A sample before
+    /// `changedAt` is the worst value of the minute before the change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub samples: Vec<CheckSample>,
+}
+
+/// One result of a metric check.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CheckSample {
+    /// When the check was evaluated.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+    /// The worst value of the result, as a decimal number such as `0.07`.
+    pub value: String,
 }

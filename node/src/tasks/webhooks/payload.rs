@@ -6,7 +6,7 @@ mod slack;
 mod teams;
 
 pub use crate::compat::tasks_webhooks_payload::*;
-use confman_core::audit::AuditEvent;
+use confman_core::audit::{AuditEvent, AuditKind};
 use confman_core::ids::ClusterId;
 use confman_core::principal::Principal;
 use confman_core::publish_request::PullRequestRecord;
@@ -48,7 +48,7 @@ pub struct EventDetails {
     pub actor: String,
     /// The request's digest, which reviewers approve, or the value's digest if there was no request.
     pub digest: Option<String>,
-    /// The reason, if Confman itself undid or rejected the request.
+    /// The reason, if Confman itself undid or rejected the request, or what a waiting rollout has passed.
     pub cause: Option<String>,
     /// The requester's reason, for chat messages. It may quote a value, so only targets that receive values get it.
     pub reason: Option<String>,
@@ -81,8 +81,14 @@ impl EventDetails {
         let pull = workflow.and_then(|workflow| workflow.pull_request.as_deref());
         let last_approval = pull.and_then(|pull| pull.approvals.last());
         let actor = last_approval.map_or(&audit_event.actor.principal, |approval| &approval.principal);
+        let detail = audit_event.detail();
+        let is_waiting = event == WebhookEvent::Submitted && detail.kind == AuditKind::RolloutMoved;
         Self {
-            event,
+            event: if is_waiting {
+                WebhookEvent::RolloutWaiting
+            } else {
+                event
+            },
             event_id: audit_event.id.clone(),
             time: audit_event.time.to_string(),
             cluster_id: cluster_id.to_string(),
@@ -94,7 +100,11 @@ impl EventDetails {
             state: workflow.map(|workflow| workflow.state.to_string()),
             actor: actor.to_string(),
             digest: digest.map(|digest| digest.to_string()),
-            cause: cause.map(str::to_owned),
+            cause: if is_waiting {
+                detail.note
+            } else {
+                cause.map(str::to_owned)
+            },
             reason: None,
             changes: Vec::new(),
             pull_requests: pull.into_iter().cloned().collect(),
@@ -121,7 +131,12 @@ impl EventDetails {
             text: format!("Open pull request {}", pull.number),
             url: pull.url.clone(),
         });
-        request.into_iter().chain(pulls).collect()
+        let is_waiting = self.event == WebhookEvent::RolloutWaiting;
+        let start_page = console.filter(|_| is_waiting).map(|console| Link {
+            text: "Open the console".to_owned(),
+            url: format!("{console}/ui/"),
+        });
+        request.into_iter().chain(start_page).chain(pulls).collect()
     }
 
     fn latest_pull_requests(&self) -> impl Iterator<Item = &PullRequestRecord> {
@@ -156,6 +171,7 @@ impl EventDetails {
             WebhookEvent::RolledBack => "A configuration value was rolled back",
             WebhookEvent::Commented => "A publish request has a new comment",
             WebhookEvent::RotationDue => "A configuration value is due for rotation",
+            WebhookEvent::RolloutWaiting => "A rollout waits for a reviewer to promote it",
         }
     }
 

@@ -1,5 +1,5 @@
 //! Helpers that register a metric and record its description for the generated reference page. Label values are
-//! `&'static str`, so user input cannot become a label.
+//! `&'static str`, so user input cannot become a label. Where they are strings, the caller bounds them.
 
 use std::fmt::Write as _;
 use std::sync::atomic::{AtomicI64, AtomicU64};
@@ -155,6 +155,19 @@ impl RegistryBuilder {
         let gauge = IntGauge::default();
         self.registry.register(name, help, gauge.clone());
         gauge
+    }
+
+    /// Registers the gauge family `confman_NAME{LABEL}`, whose label values are known only at run time.
+    pub(crate) fn dynamic_gauge(
+        &mut self,
+        name: &str,
+        label: &'static str,
+        help: &'static str,
+    ) -> Family<[(&'static str, String); 1], IntGauge> {
+        self.describe(name, "gauge", &[label], help);
+        let family = Family::default();
+        self.registry.register(name, help, family.clone());
+        family
     }
 
     pub(crate) fn gauge_vec<const N: usize>(

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use confman_core::ids::NamespacePath;
 use confman_core::principal::{Actor, Principal};
-use confman_core::proposal::{Command, PutNamespace};
+use confman_core::proposal::{Command, MoveRollout, PutNamespace, RolloutStep};
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, TargetHealth};
 use confman_launcher::wait::{ensure, eventually};
@@ -241,4 +241,52 @@ async fn gone_response_abandons_delivery_without_retry() {
     assert_eq!((health.delivered, health.dead), (0, 1));
     assert_eq!(receiver.requests().len(), 1);
     node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn manual_stage_sends_one_message_for_each_wait() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let node = start(dir.path()).await;
+    let receiver = Receiver::plain(Behaviour::status(200, "")).await;
+    let mut hook = target("hook", &receiver);
+    hook["events"] = json!(["submitted"]);
+    let stages =
+        json!([{"name": "first", "readers": ["key:a"]}, {"name": "second", "readers": ["key:b"], "isManual": true}]);
+    let labels = json!({"confman.io/safeguards": json!({"rollout": {"stages": stages}}).to_string()});
+    put_settings(
+        &node,
+        json!({"governance": {"inherit": true}, "webhooks": [hook], "labels": labels}),
+    )
+    .await;
+    publish(&node, "a").await;
+    let report = |has_soaked, blocked: Option<&str>| RolloutStep::Report {
+        ends_at: None,
+        has_soaked,
+        blocked: blocked.map(str::to_owned),
+    };
+    for (step, expected) in [
+        (RolloutStep::Start, 0),
+        (report(true, None), 0),
+        (RolloutStep::Advance, 0),
+        (report(true, None), 1),
+        (report(true, Some("a quota")), 1),
+        (report(false, None), 1),
+        (report(true, None), 2),
+    ] {
+        let namespace = node.app().reader.state().namespace(&teams()).expect("it exists");
+        let command = Command::MoveRollout(MoveRollout {
+            namespace: teams(),
+            revision: namespace.rollout_or_watch().expect("a rollout").revision,
+            step,
+            batch: None,
+        });
+        let result = node.app().proposer.propose_as_leader(command).await.expect("a leader");
+        result.verdict.expect("it moves");
+        let queued = health(&node, "hook").map_or(0, |health| health.waiting + health.delivered);
+        assert_eq!(queued, expected);
+    }
+    let body: Value = serde_json::from_slice(&wait_first_request(&receiver).await.body).expect("JSON");
+    assert_eq!(body["type"], "confman.rollout.waiting");
+    let cause = body["data"]["cause"].as_str().expect("a cause");
+    assert!(cause.starts_with("stage second has soaked"), "{cause}");
 }

@@ -138,6 +138,7 @@ fn evaluate_if_due(
         actions.requeue_within((EVALUATION_INTERVAL - age).unsigned_abs());
         return HealthSignal::Healthy;
     }
+    let baseline_start = baseline.start;
     let is_new = status.failed_before.is_none();
     let baseline = is_new.then(|| get_or_request_samples(baseline, facts, actions));
     let current_query = Query {
@@ -150,6 +151,9 @@ fn evaluate_if_due(
         (Some(Some(error @ Err(_))), _) => error,
         (Some(Some(Ok(baseline))), Some(result)) => {
             status.failed_before = Some(baseline.iter().any(|value| rule.threshold.is_breached_by(*value)));
+            if let Some(worst) = worst_value(rule, baseline) {
+                actions.baselines.insert(status.name.clone(), (baseline_start, worst));
+            }
             result
         }
         (None, Some(result)) => result,
@@ -167,13 +171,17 @@ fn evaluate_if_due(
     }
 }
 
-fn record_result(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, String>, now: Timestamp) {
+fn worst_value(rule: &CheckRule, values: &[f64]) -> Option<f64> {
     // Ignore NaN, which a ratio yields when there is no traffic.
-    let values = result.iter().flatten().copied().filter(|value| !value.is_nan());
-    let worst = match rule.threshold {
+    let values = values.iter().copied().filter(|value| !value.is_nan());
+    match rule.threshold {
         Threshold::Max(_) => values.reduce(f64::max),
         Threshold::Min(_) => values.reduce(f64::min),
-    };
+    }
+}
+
+fn record_result(status: &mut CheckStatus, rule: &CheckRule, result: &Result<Vec<f64>, String>, now: Timestamp) {
+    let worst = worst_value(rule, result.as_deref().unwrap_or_default());
     let state = match worst {
         Some(value) if rule.threshold.is_breached_by(value) => CheckState::Breaching,
         Some(_) => CheckState::Passing,

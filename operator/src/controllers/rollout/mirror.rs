@@ -1,6 +1,6 @@
 //! Describes a plan for those who only look: in `status.rollouts`, and to the nodes for `rollout status` and the console.
 
-use confman_api::rollout::{ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
+use confman_api::rollout::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
 use confman_crds::{DeliveryState, FailedChange, GoodContent, RolloutStatus, StageStatus, WorkloadStatus};
 
 use super::facts::{PodState, parse_time};
@@ -112,11 +112,16 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
 pub(super) fn observation(pass: &Pass<'_>) -> RolloutObservation {
     let to_api = |time: jiff::Timestamp| confman_api::ids::Timestamp::from_millis(time.as_millisecond());
     let checks = pass.progress.checks.iter().filter_map(|check| {
+        let baseline = pass.actions.baselines.get(&check.name).map(|(at, value)| CheckSample {
+            at: to_api(*at),
+            value: value.to_string(),
+        });
         Some(ObservedCheck {
             name: check.name.clone(),
             threshold: check.threshold.clone(),
             value: check.value.clone(),
             at: to_api(parse_time(check.checked_at.as_ref())?),
+            samples: baseline.into_iter().collect(),
         })
     });
     let declared = pass
@@ -132,6 +137,7 @@ pub(super) fn observation(pass: &Pass<'_>) -> RolloutObservation {
         revision: pass.observed.state.view.revision,
         message: pass.own.message.clone(),
         workloads: pass.members.iter().map(|member| observe_member(pass, member)).collect(),
+        changed_at: parse_time(pass.progress.started_at.as_ref()).map(to_api),
         checks: checks.collect(),
         unstaged_config_maps: unstaged.cloned().collect(),
     }

@@ -54,12 +54,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
         }
         RolloutStep::Advance => {
             let position = position?;
-            let is_urgent = moving.rollout.attempt.as_ref().is_some_and(|it| it.is_urgent);
-            if let Some(stage) = moving
-                .plan
-                .reader_stage(position)
-                .filter(|stage| stage.is_manual && !is_urgent)
-            {
+            if let Some(stage) = moving.manual_stage() {
                 Err(refuse(format!(
                     "stage {} waits for a publisher to promote it",
                     stage.name
@@ -103,9 +98,17 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             blocked,
         } => {
             check_length("blocked", blocked.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
+            let had_soaked = moving
+                .rollout
+                .attempt
+                .as_ref()
+                .is_some_and(|attempt| attempt.has_soaked);
             moving.rollout.blocked.clone_from(blocked);
             if let Some(attempt) = &mut moving.rollout.attempt {
                 (attempt.ends_at, attempt.has_soaked) = (*ends_at, *has_soaked);
+            }
+            if *has_soaked && !had_soaked {
+                return moving.finish_soak();
             }
             return moving.finish(None);
         }

@@ -8,6 +8,7 @@ use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::staging::put_rollout;
+use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
 use crate::effect::inheriting_descendants;
 use crate::ids::NamespacePath;
@@ -16,9 +17,10 @@ use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
 use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, waits_for_ancestor};
-use crate::safeguards::RolloutPlan;
+use crate::safeguards::{ReaderStageRules, RolloutPlan};
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, Unsettled};
+use crate::webhook::WebhookEvent;
 
 /// The most changes that an audit event names.
 const MAX_NAMED_CHANGES: usize = 10;
@@ -42,6 +44,8 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     /// The changes whose rollout the command ends.
     ended: Vec<RolloutOutcome>,
     decided: Vec<String>,
+    /// The webhook to send for the audit event of the move.
+    webhook: Option<WebhookEvent>,
 }
 
 impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
@@ -60,6 +64,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             stopped: Vec::new(),
             ended: Vec::new(),
             decided: Vec::new(),
+            webhook: None,
         })
     }
 
@@ -73,6 +78,13 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     /// The position of the running stage, past the last one during the bake; `None` if nothing is running.
     pub(super) fn position(&self) -> Option<usize> {
         self.plan.position(self.rollout.attempt.as_ref()?.stage.as_deref())
+    }
+
+    /// The running stage, if only a publisher can move its changes on.
+    pub(super) fn manual_stage(&self) -> Option<&ReaderStageRules> {
+        let is_urgent = self.rollout.attempt.as_ref()?.is_urgent;
+        let stage = self.plan.reader_stage(self.position()?);
+        stage.filter(|stage| stage.is_manual && !is_urgent)
     }
 
     /// Whether the running stage has had its soak. The nodes can tell that themselves if there is no health to observe.
@@ -315,6 +327,25 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
     }
 
+    /// Stores the rollout at the end of a soak, and tells the publishers if it now waits for them.
+    pub(super) fn finish_soak(mut self) -> ApplyResult<StateUpdate, V> {
+        let Some(stage) = self.manual_stage().filter(|_| self.context.has(Feature::RolloutWaits)) else {
+            return self.finish(None);
+        };
+        let description = format!(
+            "waiting for a publisher: stage {} has soaked with {}",
+            name_in_event(self.context, &stage.name),
+            self.describe(&self.rollout.running())
+        );
+        let event = AuditEventBuilder::new(
+            AuditAction::NamespaceUpdated,
+            &Principal::operator(),
+            &self.namespace.path,
+        );
+        self.webhook = Some(WebhookEvent::Submitted);
+        self.finish(Some((event, description)))
+    }
+
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
     pub(super) fn finish(self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
         let outcome = Outcome::RolloutMoved {
@@ -327,6 +358,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let mut journal = Journal::new(self.context);
         if let Some((event, description)) = event {
             journal.record_event(event.comment(Some(&format!("rollout: {description}"))));
+            if let Some(webhook) = self.webhook {
+                journal.enqueue_webhooks(self.context, &self.lineage, webhook)?;
+            }
         }
         let path = &self.namespace.path;
         for ended in &self.ended {

@@ -1,0 +1,72 @@
+{{- $cluster := include "confman.cluster" . | fromJson }}
+{{- if and $cluster.adminsOnCall (not $cluster.create) }}
+{{- fail "cluster.adminsOnCall needs cluster.create; for another cluster, bind the ClusterRoles yourself" }}
+{{- end }}
+{{- if $cluster.adminsOnCall }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-on-call
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [confman.io]
+    resources: [confmanclusters, configsets]
+    verbs: [get, list, watch]
+  - apiGroups: [confman.io]
+    resources: [publishrequests]
+    verbs: [get, list, watch, create, update, patch]
+  - apiGroups: [confman.io]
+    resources: [confignamespaces]
+    verbs: [get, list, watch, update, patch, approve, govern]
+  - apiGroups: [confman.io]
+    resources: [confignamespaces/status, publishrequests/status]
+    verbs: [get, patch]
+  {{- include "confman.loginRules" . | nindent 2 }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: confman-on-call
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: confman-on-call
+subjects:
+  {{- range $cluster.admins }}
+  - {apiGroup: rbac.authorization.k8s.io, kind: User, name: {{ quote . }}}
+  {{- end }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: confman-on-call
+  namespace: {{ quote $cluster.namespace }}
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+rules:
+  # Only the subresource: whoever may edit the cluster chooses its image, and so controls it alone.
+  - apiGroups: [confman.io]
+    resources: [confmanclusters/scale]
+    resourceNames: [{{ quote $cluster.name }}]
+    verbs: [get, update, patch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: confman-on-call
+  namespace: {{ quote $cluster.namespace }}
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: confman-on-call
+subjects:
+  {{- range $cluster.admins }}
+  - {apiGroup: rbac.authorization.k8s.io, kind: User, name: {{ quote . }}}
+  {{- end }}
+{{- end }}

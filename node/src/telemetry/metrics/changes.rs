@@ -1,0 +1,114 @@
+//! The time of each team's last change, with which teams mark changes on their own graphs.
+//!
+//! The metrics port is unauthenticated and must not reveal paths, so a team goes by its Kubernetes namespace.
+
+use std::collections::BTreeMap;
+
+use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
+use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::state::Change;
+use confman_store::StateReader;
+use parking_lot::Mutex;
+use prometheus_client::metrics::family::Family;
+
+use super::register::{IntGauge, RegistryBuilder};
+
+const LABEL: &str = "team_namespace";
+const MAX_NAMESPACES: usize = 1_000;
+
+pub(super) struct ChangeMetrics {
+    changed_at: Mutex<BTreeMap<NamespacePath, Timestamp>>,
+    last_change: Family<[(&'static str, String); 1], IntGauge>,
+}
+
+impl ChangeMetrics {
+    pub(super) fn new(builder: &mut RegistryBuilder) -> Self {
+        Self {
+            changed_at: Mutex::default(),
+            last_change: builder.dynamic_gauge(
+                "last_change_timestamp_seconds",
+                LABEL,
+                "Last change of a team's values or step of its rollout, as Unix time; at most 1000 series.",
+            ),
+        }
+    }
+
+    fn record(&self, path: &NamespacePath, time: Timestamp) {
+        let mut changed_at = self.changed_at.lock();
+        if let Some(known) = changed_at.get_mut(path) {
+            *known = time;
+            return;
+        }
+        if changed_at.len() >= MAX_NAMESPACES {
+            // Forget the older half at once, so that few writes pay for it.
+            let mut entries: Vec<_> = std::mem::take(&mut *changed_at).into_iter().collect();
+            entries.sort_by_key(|(_, time)| *time);
+            changed_at.extend(entries.into_iter().skip(MAX_NAMESPACES / 2));
+        }
+        changed_at.insert(path.clone(), time);
+    }
+
+    pub(super) fn sample(&self, state: &StateReader) {
+        let changed_at = self.changed_at.lock().clone();
+        self.last_change.clear();
+        for (path, time) in changed_at {
+            let claim = path
+                .self_and_ancestors()
+                .find_map(|owner| state.namespace(&owner)?.claim.clone());
+            let team = claim.map(|claim| claim.kubernetes_namespace).unwrap_or_default();
+            let gauge = self.last_change.get_or_create(&[(LABEL, team)]);
+            gauge.set(gauge.get().max(time.as_millis() / 1000));
+        }
+    }
+}
+
+impl super::Metrics {
+    /// Notes the namespaces whose applications are affected by the `changes` of one log entry.
+    pub(crate) fn record_changes(&self, changes: &[Change]) {
+        let mut time = None;
+        for change in changes {
+            if let Change::AppendAudit(event) = change {
+                time = Some(event.time);
+                if affects_applications(event) {
+                    self.inner.changes.record(&event.resource.namespace, event.time);
+                }
+            } else if let (Change::ListInheritedEvent { namespace, .. }, Some(time)) = (change, time) {
+                self.inner.changes.record(namespace, time);
+            }
+        }
+    }
+}
+
+fn affects_applications(event: &AuditEvent) -> bool {
+    if event.action == AuditAction::NamespaceUpdated {
+        return matches!(
+            event.detail().kind,
+            AuditKind::RolloutMoved
+                | AuditKind::RolloutPromoted
+                | AuditKind::RolloutHeldBack
+                | AuditKind::RolloutStopped
+        );
+    }
+    matches!(
+        event.action,
+        AuditAction::ConfigPublished | AuditAction::ConfigUnreviewed | AuditAction::ConfigRolledBack
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_testing::builders::path;
+
+    use super::*;
+
+    #[test]
+    fn only_namespaces_that_changed_last_are_kept() {
+        let metrics = ChangeMetrics::new(&mut RegistryBuilder::default());
+        for number in 0..=1_000 {
+            metrics.record(&path(&format!("/n{number}")), Timestamp::from_millis(number));
+        }
+        let kept = metrics.changed_at.lock().clone();
+        assert_eq!(kept.len(), 501);
+        assert_eq!(kept.values().min(), Some(&Timestamp::from_millis(500)));
+    }
+}
