@@ -2,6 +2,7 @@
 //! at `--url`.
 
 pub(crate) mod http_api;
+pub(crate) mod kubernetes;
 
 use std::time::Duration;
 
@@ -10,12 +11,16 @@ use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
+use crate::change::proposal::Proposal;
+use crate::change::value::RequestArgs;
+use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options, is_uid};
 use crate::client::credential;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
+use crate::request::outcome::WaitArgs;
 
 /// Timeout of the check whether Kubernetes has an object for the target.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -31,6 +36,109 @@ pub(crate) enum Target<'a> {
     Request(&'a str),
     /// The command names no target.
     Any,
+}
+
+/// Where a command finds namespaces and submits requests.
+#[derive(Clone)]
+pub(crate) enum Backend {
+    Kubernetes(Box<Connection>),
+    Direct(Box<NodeConnection>),
+}
+
+impl Backend {
+    pub(crate) async fn select(options: &Options, target: Target<'_>) -> Result<Self, Failure> {
+        if Box::pin(is_direct_mode(options, target)).await {
+            return Ok(Self::Direct(Box::new(NodeConnection::connect_direct(options)?)));
+        }
+        Ok(Self::Kubernetes(Box::new(Connection::open(options)?)))
+    }
+
+    /// Returns the connection to Kubernetes, if requests are its objects.
+    pub(crate) fn kubernetes(&self) -> Option<&Connection> {
+        match self {
+            Self::Kubernetes(connection) => Some(connection.as_ref()),
+            Self::Direct(_) => None,
+        }
+    }
+
+    /// Resolves a key or namespace, by default the topmost one.
+    pub(crate) async fn locate(&self, path: Option<&str>) -> Result<ConfigLocation, Failure> {
+        match (self, path) {
+            (Self::Kubernetes(connection), Some(path)) => Box::pin(ConfigLocation::find(connection, path)).await,
+            (Self::Kubernetes(connection), None) => Box::pin(ConfigLocation::find_or_default(connection, None)).await,
+            (Self::Direct(_), _) => parse_location(path.unwrap_or("/")),
+        }
+    }
+
+    /// Connects to the nodes that have `location`, or to those of the only cluster.
+    pub(crate) async fn nodes(&self, location: Option<&ConfigLocation>) -> Result<NodeConnection, Failure> {
+        match (self, location) {
+            (Self::Kubernetes(connection), Some(location)) => {
+                Box::pin(NodeConnection::for_location(connection, location)).await
+            }
+            (Self::Kubernetes(connection), None) => Box::pin(NodeConnection::connect(connection, None)).await,
+            (Self::Direct(nodes), _) => Ok(nodes.as_ref().clone()),
+        }
+    }
+
+    /// Reads the live values of a namespace.
+    pub(crate) async fn read(&self, namespace: &str) -> Result<EffectiveView, Failure> {
+        match self {
+            Self::Kubernetes(connection) => Box::pin(EffectiveView::read(connection, namespace)).await,
+            Self::Direct(nodes) => Box::pin(EffectiveView::from_nodes(nodes, parse_namespace(namespace)?)).await,
+        }
+    }
+
+    /// Reads the permanent values of a namespace. Fails early if no request could be submitted for it.
+    pub(crate) async fn read_to_change(&self, namespace: &str, wait: WaitArgs) -> Result<EffectiveView, Failure> {
+        self.check_wait(wait)?;
+        let view = self.read(namespace).await?;
+        if self.kubernetes().is_some() {
+            view.require_object_name()?;
+        }
+        Box::pin(view.into_permanent()).await
+    }
+
+    /// Fails if this backend can never wait as requested.
+    pub(crate) fn check_wait(&self, wait: WaitArgs) -> Result<(), Failure> {
+        match self {
+            Self::Kubernetes(_) => Ok(()),
+            Self::Direct(_) => http_api::check_wait(wait),
+        }
+    }
+
+    /// Submits a request, and prints what it waits for or, with `--wait`, how it ended.
+    pub(crate) async fn submit(
+        &self,
+        options: &Options,
+        proposal: &Proposal<'_>,
+        args: &RequestArgs,
+        wait: WaitArgs,
+    ) -> Result<(), Failure> {
+        match self {
+            Self::Kubernetes(connection) => {
+                let object = Box::pin(proposal.to_object(connection, args)).await?;
+                Box::pin(kubernetes::submit(connection, object, wait)).await
+            }
+            Self::Direct(nodes) => Box::pin(http_api::submit(options, nodes, proposal, args, wait)).await,
+        }
+    }
+
+    /// Returns the request that [`Self::submit`] would create, or fails as it would. Nothing is stored.
+    pub(crate) async fn dry_run(
+        &self,
+        nodes: &NodeConnection,
+        proposal: &Proposal<'_>,
+        args: &RequestArgs,
+        wait: WaitArgs,
+    ) -> Result<PublishRequestView, Failure> {
+        match self {
+            Self::Kubernetes(connection) => {
+                Box::pin(kubernetes::dry_run(connection, nodes, proposal, args, wait)).await
+            }
+            Self::Direct(_) => Box::pin(http_api::dry_run(nodes, proposal, args, wait)).await,
+        }
+    }
 }
 
 /// Returns whether a command should use direct mode. `--url` with a credential is also valid for commands that go
@@ -112,18 +220,9 @@ pub(crate) async fn connect_to_location(
     options: &Options,
     path: Option<&str>,
 ) -> Result<(NodeConnection, ConfigLocation), Failure> {
-    if is_direct_mode(options, path.map_or(Target::Any, Target::Location)).await {
-        return Ok((
-            NodeConnection::connect_direct(options)?,
-            parse_location(path.unwrap_or("/"))?,
-        ));
-    }
-    let connection = Connection::open(options)?;
-    let location = match path {
-        Some(path) => ConfigLocation::find(&connection, path).await?,
-        None => ConfigLocation::find_or_default(&connection, None).await?,
-    };
-    Ok((NodeConnection::for_location(&connection, &location).await?, location))
+    let backend = Backend::select(options, path.map_or(Target::Any, Target::Location)).await?;
+    let location = backend.locate(path).await?;
+    Ok((backend.nodes(Some(&location)).await?, location))
 }
 
 /// Parses the absolute path of a key or namespace.

@@ -3,6 +3,8 @@
 pub(crate) mod draft;
 mod infer;
 pub(crate) mod merge;
+pub(crate) mod proposal;
+pub(crate) mod spelling;
 pub(crate) mod terms;
 pub(crate) mod value;
 pub(crate) mod view;

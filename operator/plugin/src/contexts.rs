@@ -3,6 +3,7 @@
 
 use clap_complete::engine::ArgValueCandidates;
 
+use crate::backend::{Backend, Target};
 use crate::candidates;
 use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
@@ -26,7 +27,7 @@ pub(crate) struct ContextPair {
 pub(crate) struct Context {
     /// The name to show. `None` if the command uses only one context, or for a pod's own ServiceAccount.
     pub(crate) name: Option<String>,
-    pub(crate) connection: Connection,
+    pub(crate) backend: Backend,
 }
 
 impl ContextPair {
@@ -34,9 +35,15 @@ impl ContextPair {
         self.from_context.is_some() || self.to_context.is_some()
     }
 
-    pub(crate) fn open(&self, options: &Options) -> Result<[Context; 2], Failure> {
+    /// Opens the contexts of the namespaces `from` and `to`.
+    pub(crate) async fn open(&self, options: &Options, from: &str, to: &str) -> Result<[Context; 2], Failure> {
         if !self.is_given() {
-            let only = Context::open(options, None)?;
+            // The second namespace takes any request, so it decides, unless the first is named by its object.
+            let target = Target::Location(if from.starts_with('/') { to } else { from });
+            let only = Context {
+                name: None,
+                backend: Backend::select(options, target).await?,
+            };
             return Ok([only.clone(), only]);
         }
         reject_single_cluster_options(options, "--from-context or --to-context")?;
@@ -57,7 +64,10 @@ impl Context {
             context: name.clone().or_else(|| options.context.clone()),
             ..options.clone()
         })?;
-        Ok(Self { name, connection })
+        Ok(Self {
+            name,
+            backend: Backend::Kubernetes(Box::new(connection)),
+        })
     }
 
     /// Runs `work`, so that its failure names this context and the commands that it suggests select it.
@@ -66,8 +76,20 @@ impl Context {
         result.map_err(|failure| name_context(self.name.as_deref(), failure))
     }
 
+    /// Reads the permanent values of a namespace, so that a kill switch is neither a difference nor copied.
     pub(crate) async fn read(&self, namespace: &str) -> Result<EffectiveView, Failure> {
-        self.run(EffectiveView::read(&self.connection, namespace)).await
+        self.read_permanent(self.backend.read(namespace)).await
+    }
+
+    /// Reads `live`, and leaves out its temporary changes, with a note.
+    pub(crate) async fn read_permanent(
+        &self,
+        live: impl Future<Output = Result<EffectiveView, Failure>>,
+    ) -> Result<EffectiveView, Failure> {
+        let live = self.run(live).await?;
+        let permanent = self.run(Box::pin(live.into_permanent())).await?;
+        permanent.print_temporary_keys();
+        Ok(permanent)
     }
 
     /// Names the namespace of `view`, with this context if the command uses several.

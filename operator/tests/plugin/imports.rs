@@ -50,6 +50,8 @@ END
     assert_eq!(direct(export), ("PORT=80\n".to_owned(), Some(0)));
     let imported = direct("echo 'region: eu' | kubectl confman import / --from-file - --format yaml");
     assert_shows(&imported, 0, &["pr-", "0 of 2 approvals"]);
+    let closed = direct("kubectl confman submit /teams/payments/PORT 81 --dry-run --no-kubernetes");
+    assert_shows(&closed, 3, &["takes no requests over HTTP"]);
     let list = "kubectl confman import payments --from-file - --format yaml --flatten . --arrays brackets";
     assert_shows(&run(&format!("echo 'allowed: [a, b, c]' | {list}")), 0, &["3 added"]);
     assert_shows(&approve(), 0, &["3 keys", "Readers       1 in the last 24 hours"]);

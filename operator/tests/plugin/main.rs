@@ -27,3 +27,4 @@ mod terminal;
 mod tutorial;
 mod ui;
 mod undo;
+mod without_kubernetes;

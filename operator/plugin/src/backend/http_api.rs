@@ -5,16 +5,19 @@ use std::time::Duration;
 use confman_api::client::RequestFilter;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
+use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_translate::inheritance;
 
+use crate::change::proposal::Proposal;
+use crate::change::value::RequestArgs;
 use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::warnings;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
-use crate::request::view::status_message;
+use crate::request::view::{amend_advice, outdated_reason, status_message};
 use crate::request::{inbox, print_effective_changes, waiting};
 use crate::text::{comma_separated, sanitize};
 
@@ -44,6 +47,51 @@ pub(crate) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
         ));
     }
     Ok(())
+}
+
+fn check_co_authors(args: &RequestArgs) -> Result<(), Failure> {
+    if let Some(name) = args.on_behalf_of.iter().find(|name| !name.contains(':')) {
+        return Err(FailureKind::Usage.with_message(format!(
+            "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"
+        )));
+    }
+    Ok(())
+}
+
+pub(super) async fn submit(
+    options: &Options,
+    nodes: &NodeConnection,
+    proposal: &Proposal<'_>,
+    args: &RequestArgs,
+    wait: WaitArgs,
+) -> Result<(), Failure> {
+    check_wait(wait)?;
+    check_co_authors(args)?;
+    let opened = nodes.client.open_change_set(&proposal.to_body(args)?).await;
+    let opened = opened.map_err(|error| nodes.to_failure(&proposal.action(), &error))?;
+    Box::pin(report_submission(options, nodes, opened, wait)).await
+}
+
+pub(super) async fn dry_run(
+    nodes: &NodeConnection,
+    proposal: &Proposal<'_>,
+    args: &RequestArgs,
+    wait: WaitArgs,
+) -> Result<PublishRequestView, Failure> {
+    check_wait(wait)?;
+    check_co_authors(args)?;
+    let plan = Box::pin(proposal.plan(nodes, args)).await?;
+    // The nodes' dry run serves both backends, so it does not check the channel.
+    let namespace = nodes.client.get_namespace(&plan.namespace).await;
+    let namespace = namespace.map_err(|error| nodes.to_failure(&proposal.action(), &error))?;
+    let channels = namespace.and_then(|namespace| namespace.effective?.workflow.channels);
+    if channels.is_some_and(|open| !open.http) {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{} takes no requests over HTTP. Submit it through Kubernetes, or have an admin change workflow.channels",
+            plan.namespace
+        )));
+    }
+    Ok(plan)
 }
 
 /// Prints the status of a new request. With `--wait`, first polls until the request reaches a final state.
@@ -106,6 +154,17 @@ pub(crate) async fn send_decision(
         Decision::Withdraw => client.withdraw(id, Some(request.digest), comment).await,
         Decision::Undo => client.undo(id, request.digest, comment).await,
     };
+    // The nodes' own advice is for callers of the HTTP API.
+    if let Err(error) = &decided
+        && error.problem().and_then(Problem::kind) == Some(ProblemType::Superseded)
+        && !request.key_changes().is_empty()
+    {
+        let why = outdated_reason(request).unwrap_or("a key changed meanwhile");
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{id} is superseded, nothing was published: {why}.\n{}",
+            amend_advice(id)
+        )));
+    }
     let mut decided = decided.map_err(|error| nodes.to_failure(&format!("{} {id}", decision.verb()), &error))?;
     if !decided.state.is_final() {
         // Only the response to a GET says what the request still waits for.
@@ -146,6 +205,19 @@ pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decisi
     items.retain(|item| decision == Decision::Withdraw || awaits_publisher(item) == (decision == Decision::Publish));
     let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
     exactly_one(&items, description, &advice)
+}
+
+/// Returns the ID of the only open request. An approved standby change does not count.
+pub(crate) async fn find_only_open(nodes: &NodeConnection) -> Result<String, Failure> {
+    let mut items = inbox::list_open(nodes, RequestFilter::default()).await?;
+    items.retain(|item| {
+        let is_standby = item
+            .temporary
+            .as_ref()
+            .is_some_and(|temporary| temporary.standby.is_some());
+        !(is_standby && item.state == RequestState::Approved)
+    });
+    exactly_one(&items, "is open", "Name a closed one by its ID")
 }
 
 fn exactly_one(items: &[PublishRequestItem], description: &str, advice: &str) -> Result<String, Failure> {

@@ -4,32 +4,12 @@
 use confman_api::client::{NewValue, Precondition};
 use confman_api::digest::Digest;
 use confman_api::value::{ConfigValue, ValueType};
-use confman_crds::PublishRequest;
-use serde_json::json;
 use serde_json::value::RawValue;
 
-use crate::change::value::{ChangeArgs, object_name_and_key};
-use crate::client::connection::Connection;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
-
-pub(crate) async fn upload_and_build_request(
-    connection: &Connection,
-    change: &ChangeArgs,
-) -> Result<PublishRequest, Failure> {
-    let location = ConfigLocation::find(connection, &change.key).await?;
-    let (object, key) = object_name_and_key(&location)?;
-    let value = change
-        .read_value(false)?
-        .ok_or_else(|| FailureKind::Usage.with_message("a deletion has no draft"))?;
-    let nodes = NodeConnection::for_location(connection, &location).await?;
-    let draft = json!({"digest": upload(&nodes, &location, &value).await?});
-    change
-        .request
-        .build_request(json!({"namespaceRef": {"name": object}, "key": key, "operation": "Put", "draft": draft}))
-}
 
 pub(crate) async fn upload(
     nodes: &NodeConnection,

@@ -38,7 +38,7 @@ pub(crate) struct ChangeArgs {
     value_type: ValueTypeFlags,
     /// Delete the key.
     #[arg(long, conflicts_with_all = ["value", "file", "said"])]
-    delete: bool,
+    pub(crate) delete: bool,
     #[command(flatten)]
     pub(crate) request: RequestArgs,
 }
@@ -68,14 +68,7 @@ impl ChangeArgs {
             Some((object, key)) => (object.to_owned(), key.to_owned()),
             None => object_name_and_key(&ConfigLocation::find(&Connection::open(options)?, &self.key).await?)?,
         };
-        let mut spec = match self.read_value(true)? {
-            None => json!({"operation": "Delete"}),
-            Some(value) => {
-                let mut spec = to_spec_field(&value);
-                spec["operation"] = json!("Put");
-                spec
-            }
-        };
+        let mut spec = operation_spec(self.read_value(true)?.as_ref());
         spec["namespaceRef"] = json!({"name": object});
         spec["key"] = json!(key);
         self.request.build_request(spec)
@@ -122,6 +115,16 @@ pub(crate) fn infer_value(bytes: &[u8], file: Option<&str>) -> Result<ConfigValu
         print_notice(&sanitize(&warning));
     }
     Ok(value)
+}
+
+/// Returns the spec fields that put `value`, or that delete the key.
+pub(super) fn operation_spec(value: Option<&ConfigValue>) -> Value {
+    let Some(value) = value else {
+        return json!({"operation": "Delete"});
+    };
+    let mut spec = to_spec_field(value);
+    spec["operation"] = json!("Put");
+    spec
 }
 
 /// Returns a JSON object with the one spec field that represents `value` without loss.

@@ -110,7 +110,7 @@ impl EffectiveView {
         self.nodes.object_uid == other.nodes.object_uid
     }
 
-    /// Returns a log index at which the namespace had exactly these values. Fails if they have changed since.
+    /// Returns a log index at which the namespace had exactly these permanent values. Fails if they have changed since.
     pub(crate) async fn confirm_index(&self) -> Result<u64, Failure> {
         let (path, filter) = (&self.path, KeyFilter::default());
         // A long poll from index 0 returns at once, with the current index.
@@ -120,11 +120,9 @@ impl EffectiveView {
             .wait_for_keys(path, &filter, 0, Duration::from_secs(1))
             .await;
         let polled = polled.map_err(|error| self.nodes.to_failure(&format!("read {path}"), &error))?;
-        if !Self::from_nodes(&self.nodes, path.clone())
-            .await?
-            .versions()
-            .eq(self.versions())
-        {
+        let live = Self::from_nodes(&self.nodes, path.clone()).await?;
+        let permanent = Box::pin(live.into_permanent()).await?;
+        if !permanent.versions().eq(self.versions()) {
             return Err(FailureKind::Runtime.with_message(format!("{path} changed while it was read: try again")));
         }
         Ok(polled.index)

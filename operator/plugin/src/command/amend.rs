@@ -13,14 +13,13 @@ use confman_formats::export::to_json;
 
 use super::comment::connect_to_request;
 use super::edit::{open_editor, parse_changes, write_temp_file};
-use super::submit::submit;
 use super::ui::kubernetes::build_object;
-use crate::backend::{self, Target, http_api};
+use crate::backend::{Backend, Target, http_api, kubernetes};
 use crate::change::merge;
 use crate::change::terms::TermOptions;
 use crate::change::value::infer_value;
 use crate::change::view::EffectiveView;
-use crate::client::connection::{Connection, Options};
+use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
@@ -116,14 +115,13 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
     }
     // The revision is built from what the plugin has read, so it would lose anything else.
     crate::request::unknown::refuse(&args.name, &request.unknown_content)?;
-    let has_object = request.object.is_some() && !backend::is_direct_mode(options, Target::Request(&args.name)).await;
-    let connection = has_object.then(|| Connection::open(options)).transpose()?;
-    let live = if let Some(connection) = &connection {
-        EffectiveView::read(connection, request.namespace.as_str()).await?
+    let backend = if request.object.is_some() {
+        Backend::select(options, Target::Request(&args.name)).await?
     } else {
-        http_api::check_wait(args.wait)?;
-        EffectiveView::from_nodes(&nodes, request.namespace.clone()).await?
+        Backend::Direct(Box::new(nodes.clone()))
     };
+    backend.check_wait(args.wait)?;
+    let live = backend.read(request.namespace.as_str()).await?;
     let mut changes = requested_changes(&request, &live, args)?;
     let has_editor = !args.no_edit && args.set.is_empty() && args.set_file.is_empty() && args.drop.is_empty();
     let conflicts = merge_all(&live, &mut changes, args.overwrite).await?;
@@ -149,14 +147,14 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             ..ChangeSetBody::new(live.path.clone()).with_terms(args.terms.or(request.terms()))
         };
         let failed = |error| nodes.to_failure(&format!("amend {}", args.name), &error);
-        let Some(connection) = &connection else {
+        let Some(connection) = backend.kubernetes() else {
             let opened = nodes.client.open_change_set(&body).await.map_err(failed)?;
             return http_api::report_submission(options, &nodes, opened, args.wait).await;
         };
         let plan = nodes.client.plan_change_set(&body).await.map_err(failed)?;
         let object = build_object(live.require_object_name()?, &body, &plan);
         let object = object.map_err(|problem| FailureKind::Rejected.with_message(problem.detail))?;
-        submit(connection, object, args.wait).await
+        kubernetes::submit(connection, object, args.wait).await
     });
     let result = submitted.await;
     match (result, file) {

@@ -6,7 +6,7 @@ use confman_api::ids::{ConfigKey, RequestId};
 use confman_crds::{ClusterRef, ConfigNamespace, ConfmanCluster};
 use kube::ResourceExt as _;
 
-use crate::backend::{self, Target};
+use crate::backend::{self, Backend, Target};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
@@ -47,15 +47,15 @@ pub(crate) async fn run(options: &Options, args: &Comment) -> Result<(), Failure
 
 /// Connects to the nodes that have the named request, and returns its ID there.
 pub(super) async fn connect_to_request(options: &Options, name: &str) -> Result<(NodeConnection, RequestId), Failure> {
-    let (nodes, id) = if backend::is_direct_mode(options, Target::Request(name)).await {
-        (NodeConnection::connect_direct(options)?, name.to_owned())
-    } else {
-        let connection = Connection::open(options)?;
-        if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await? {
-            return Ok((nodes, request.id));
+    let (nodes, id) = match Backend::select(options, Target::Request(name)).await? {
+        Backend::Direct(nodes) => (*nodes, name.to_owned()),
+        Backend::Kubernetes(connection) => {
+            if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await? {
+                return Ok((nodes, request.id));
+            }
+            let (cluster, id) = Box::pin(find_request(&connection, name)).await?;
+            (NodeConnection::connect(&connection, Some(&cluster)).await?, id)
         }
-        let (cluster, id) = Box::pin(find_request(&connection, name)).await?;
-        (NodeConnection::connect(&connection, Some(&cluster)).await?, id)
     };
     let id = RequestId::parse(&id).map_err(|error| FailureKind::Usage.with_message(format!("{name}: {error}")))?;
     Ok((nodes, id))

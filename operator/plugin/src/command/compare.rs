@@ -63,9 +63,10 @@ pub(crate) async fn run(options: &Options, args: &Compare) -> Result<(), Failure
 /// Prints the differences, and returns whether there are any. If a descendant cannot be read, prints those of the
 /// others, and then fails.
 async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure> {
-    let [from, to] = args.context_pair.open(options)?;
+    let second_name = args.b.as_ref().unwrap_or(&args.a);
+    let [from, to] = args.context_pair.open(options, &args.a, second_name).await?;
     let first = from.read(&args.a).await?;
-    let second = to.read(args.b.as_ref().unwrap_or(&args.a)).await?;
+    let second = to.read(second_name).await?;
     let (a, b) = (from.label(&first), to.label(&second));
     let has_contexts = args.context_pair.is_given();
     if has_contexts {

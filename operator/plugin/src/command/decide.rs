@@ -17,7 +17,7 @@ use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::backend::{self, Target, http_api};
+use crate::backend::{self, Backend, Target, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, NamespacedObject, Options};
 use crate::client::nodes::NodeConnection;
@@ -95,6 +95,14 @@ impl DecisionInput<'_> {
         matches!(self.decision, Decision::Approve | Decision::Publish)
     }
 
+    fn comments(&self) -> Comments {
+        if self.may_publish() {
+            Comments::Latest
+        } else {
+            Comments::BeforeClosing
+        }
+    }
+
     /// Fails if the decision could publish content that the plugin cannot show. Other decisions get a warning.
     fn check_showable(&self, name: &str, unknown_content: &BTreeSet<String>) -> Result<(), Failure> {
         if self.may_publish() {
@@ -132,10 +140,10 @@ impl DecisionInput<'_> {
 }
 
 pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
-    if backend::is_direct_mode(options, input.name.map_or(Target::Any, Target::Request)).await {
-        return Box::pin(run_direct(options, &input)).await;
-    }
-    let connection = Connection::open(options)?;
+    let connection = match Backend::select(options, input.name.map_or(Target::Any, Target::Request)).await? {
+        Backend::Direct(nodes) => return Box::pin(run_direct(options, *nodes, &input)).await,
+        Backend::Kubernetes(connection) => connection,
+    };
     if let Some(name) = input.name
         && let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await?
         && (body_of(&request).is_some() || (input.decision == Decision::Undo && request.object.is_none()))
@@ -180,7 +188,7 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
     }
     input.check_digest(&name, &digest)?;
     if input.prompt {
-        let is_truncated = view::print_object(connection, &object, &namespace, Comments::Latest).await?;
+        let is_truncated = view::print_object(connection, &object, &namespace, input.comments()).await?;
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new value if the request has");
         input.confirm(&name, &digest, is_truncated.then_some(hint))?;
     } else {
@@ -208,8 +216,8 @@ async fn name_waiting_governance(connection: &Connection, failure: Failure) -> F
     ))
 }
 
-async fn run_direct(options: &Options, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let (nodes, decision) = (NodeConnection::connect_direct(options)?, input.decision);
+async fn run_direct(options: &Options, nodes: NodeConnection, input: &DecisionInput<'_>) -> Result<(), Failure> {
+    let decision = input.decision;
     let name = match input.name {
         Some(name) => name.to_owned(),
         None => http_api::find_only_candidate(&nodes, decision).await?,
@@ -249,7 +257,7 @@ async fn run_on_nodes(
     }
     if input.prompt {
         write(&view.render())?;
-        details::print(nodes, &request, Comments::Latest).await?;
+        details::print(nodes, &request, input.comments()).await?;
         let diff = review.and_then(|review| review.diff.as_ref());
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new values");
         input.confirm(&name, &digest, diff.is_none_or(|diff| diff.truncated).then_some(hint))?;

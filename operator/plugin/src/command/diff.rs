@@ -8,10 +8,9 @@ use std::path::PathBuf;
 use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
 
+use crate::backend::{self, Backend, Target, http_api};
 use crate::candidates;
-use crate::client::connection::Connection;
-use crate::client::location::ConfigLocation;
-use crate::client::nodes::NodeConnection;
+use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
 use crate::output::Format;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
@@ -69,18 +68,22 @@ async fn diff_manifests(connection: &Connection, args: &Diff) -> Result<(), Fail
 
 /// Prints the diff of the `-f` manifests or of the target. A target that contains `/` is a key; anything else is a
 /// request name.
-pub(crate) async fn run(connection: &Connection, args: &Diff) -> Result<(), Failure> {
-    let output = connection.options.output;
+pub(crate) async fn run(options: &Options, args: &Diff) -> Result<(), Failure> {
+    let output = options.output;
     let Some(target) = &args.target else {
-        return diff_manifests(connection, args).await;
+        // What applying a manifest does depends on the object that Kubernetes has stored.
+        return diff_manifests(&Connection::open(options)?, args).await;
     };
     if !target.contains('/') {
-        let object = connection.get_request(target).await?;
-        let difference = RequestDiff::load(connection, &object).await;
+        let difference = match Backend::select(options, Target::Request(target)).await? {
+            Backend::Direct(nodes) => RequestDiff::from_response(&http_api::get_request(&nodes, target).await?),
+            Backend::Kubernetes(connection) => {
+                RequestDiff::load(&connection, &connection.get_request(target).await?).await
+            }
+        };
         return output.print(&json!({"diff": difference.text}), || difference.render());
     }
-    let location = ConfigLocation::find(connection, target).await?;
-    let nodes = NodeConnection::for_location(connection, &location).await?;
+    let (nodes, location) = backend::connect_to_location(options, Some(target)).await?;
     let versions = (args.from, args.to);
     let found = nodes
         .client

@@ -9,10 +9,12 @@ use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::find_wrapper;
 use serde_json::value::RawValue;
 
-use super::submit::{ChangeSetArgs, submit};
+use super::submit::ChangeSetArgs;
+use crate::backend::{Backend, Target};
 use crate::change::merge;
+use crate::change::proposal::Proposal;
 use crate::change::view::EffectiveView;
-use crate::client::connection::Connection;
+use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
@@ -20,7 +22,7 @@ use crate::output::print_notice;
 /// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Edit {
-    /// Name of the `ConfigNamespace`.
+    /// Name of the `ConfigNamespace`, or the path of a namespace.
     #[arg(value_name = "NAMESPACE")]
     name: String,
     #[command(flatten)]
@@ -30,10 +32,9 @@ pub(crate) struct Edit {
 type Values = BTreeMap<ConfigKey, ConfigValue>;
 
 /// Opens the namespace's own values in an editor and submits the changes. Keeps the edited file if that fails.
-pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Failure> {
-    let view = EffectiveView::read(connection, &args.name).await?;
-    view.require_object_name()?;
-    let view = Box::pin(view.into_permanent()).await?;
+pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
+    let backend = Backend::select(options, Target::Location(&args.name)).await?;
+    let view = backend.read_to_change(&args.name, args.change_set.wait).await?;
     view.print_temporary_keys();
     let (mut before, mut hidden_keys) = (Values::new(), BTreeSet::new());
     for value in view.own_values() {
@@ -54,7 +55,7 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
             print_notice("nothing was changed");
             return Ok(());
         }
-        let live = EffectiveView::read(connection, &args.name).await?;
+        let live = backend.read(&args.name).await?;
         for (key, value) in &mut changes {
             let base = view.own_value(key).map_or(0, |edited| edited.version);
             if let Some(conflict) = merge::onto_live(&live, key, base, value).await? {
@@ -62,10 +63,15 @@ pub(crate) async fn run(connection: &Connection, args: &Edit) -> Result<(), Fail
                 return Err(FailureKind::Rejected.with_message(message));
             }
         }
-        let request = live
-            .build_request(connection, &changes, &args.change_set.to_request_args(None))
-            .await?;
-        submit(connection, request, args.change_set.wait).await
+        let request_args = args.change_set.to_request_args(None);
+        backend
+            .submit(
+                options,
+                &Proposal::Values(&live, &changes),
+                &request_args,
+                args.change_set.wait,
+            )
+            .await
     };
     if let Err(failure) = submitted.await {
         let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());

@@ -6,18 +6,23 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::internal::RequestState::{
     Approved, PendingReview, Published, Rejected, Superseded, Unknown, Withdrawn,
 };
+use confman_api::publish_request::PublishRequestView;
 use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
 use serde::Serialize;
 
+use crate::backend::{Backend, Target, http_api};
 use crate::candidates;
-use crate::client::connection::Connection;
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
 use crate::objects::conditions;
+use crate::output::actions;
 use crate::output::suggestion::{KUBECTL_CONFMAN, prefix_for_other_user};
 use crate::output::table::BOLD;
 use crate::request::approvals::ApprovalDetails;
 use crate::request::outcome::{published_message, was_already_live};
+use crate::request::view::{amend_advice, outdated_reason, status_line};
 use crate::request::{
     admin_clause, delivery, format_approvals, hold_reason, is_undoable, outdated_message, requester, select,
     stalled_message, standby, state, state_name, waiting,
@@ -42,14 +47,64 @@ struct Explanation {
     next: String,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &Explain) -> Result<(), Failure> {
+pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure> {
+    let target = args.name.as_deref().map_or(Target::Any, Target::Request);
+    let explanation = match Backend::select(options, target).await? {
+        Backend::Direct(nodes) => Box::pin(explain_on_nodes(&nodes, args)).await?,
+        Backend::Kubernetes(connection) => Box::pin(explain_object(&connection, args)).await?,
+    };
+    options.output.print(&explanation, || render(&explanation))
+}
+
+async fn explain_on_nodes(nodes: &NodeConnection, args: &Explain) -> Result<Explanation, Failure> {
+    let id = match &args.name {
+        Some(name) => name.clone(),
+        None => http_api::find_only_open(nodes).await?,
+    };
+    let request = http_api::get_request(nodes, &id).await?;
+    let mut facts = Vec::new();
+    for step in &request.steps {
+        let verb = format!("{:?}", step.kind).to_lowercase();
+        facts.push(format!("{} {verb} by {}", step.at, step.actor));
+    }
+    facts.extend(ApprovalDetails::from_response(&request).into_lines());
+    if let Some(progress) = request.delivery.as_ref().filter(|_| request.state == Published) {
+        facts.push(progress.message.clone());
+    }
+    let waits = Box::pin(waiting::for_readers(nodes, &request.namespace, Some(id.as_str()))).await;
+    facts.extend(waits.iter().map(String::as_str).map(waiting::to_line));
+    Ok(Explanation {
+        why: status_line(&request),
+        facts,
+        next: next_step(&request),
+    })
+}
+
+fn next_step(request: &PublishRequestView) -> String {
+    let id = &request.id;
+    let has_failed = matches!(request.state, Rejected | Withdrawn | Superseded) || outdated_reason(request).is_some();
+    match &request.revised_by {
+        Some(later) => format!("It has a later revision: {KUBECTL_CONFMAN} explain {later}"),
+        None if has_failed && request.key_changes().is_empty() => "Ask for the change again.".to_owned(),
+        None if has_failed => amend_advice(id),
+        None if request.state == PendingReview => format!("A reviewer: {KUBECTL_CONFMAN} approve {id}"),
+        None => {
+            let way_back = request.actions.iter().find(|open| open.action.is_way_back());
+            way_back
+                .map(|open| actions::describe(open).trim_end().to_owned())
+                .unwrap_or_default()
+        }
+    }
+}
+
+async fn explain_object(connection: &Connection, args: &Explain) -> Result<Explanation, Failure> {
     let object = select::find_open_request(connection, args.name.as_deref(), "is open", |_, _| true).await?;
     let mut explanation = build_explanation(&object);
     let waits = Box::pin(waiting::for_object(connection, &object)).await;
     explanation
         .facts
         .extend(waits.iter().map(String::as_str).map(waiting::to_line));
-    connection.print(&explanation, || render(&explanation))
+    Ok(explanation)
 }
 
 fn build_explanation(object: &PublishRequest) -> Explanation {

@@ -12,10 +12,9 @@ use confman_formats::write::properties;
 use confman_formats::{Flattening, Format};
 use serde_json::Value;
 
-use crate::backend::{self, Target};
-use crate::change::view::EffectiveView;
-use crate::client::connection::{Connection, Options};
-use crate::client::nodes::{NodeConnection, parse_value};
+use crate::backend::{Backend, Target};
+use crate::client::connection::Options;
+use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::enum_parser;
 use crate::output::{self, print_notice, to_yaml_file, write_raw};
@@ -57,15 +56,8 @@ pub(crate) struct Export {
 }
 
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
-    let view = if backend::is_direct_mode(options, Target::Namespace(&args.name)).await {
-        EffectiveView::from_nodes(
-            &NodeConnection::connect_direct(options)?,
-            backend::parse_namespace(&args.name)?,
-        )
-        .await?
-    } else {
-        EffectiveView::read(&Connection::open(options)?, &args.name).await?
-    };
+    let backend = Backend::select(options, Target::Namespace(&args.name)).await?;
+    let view = backend.read(&args.name).await?;
     let view = Box::pin(view.into_permanent()).await?;
     view.print_temporary_keys();
     let (mut values, mut is_sensitive) = (Values::new(), false);

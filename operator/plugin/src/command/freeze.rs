@@ -12,7 +12,7 @@ use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use super::onboard::is_applied_by_gitops;
-use crate::backend::{self, Target, http_api};
+use crate::backend::{Backend, Target, http_api};
 use crate::candidates;
 use crate::change::terms::parse_future_time;
 use crate::client::connection::{Connection, Options};
@@ -65,19 +65,12 @@ pub(crate) async fn unfreeze(options: &Options, args: &NamespaceArgs) -> Result<
 }
 
 async fn set(options: &Options, args: &NamespaceArgs, wanted: Option<&Freeze>) -> Result<(), Failure> {
-    if backend::is_direct_mode(options, Target::Location(&args.name)).await {
-        let (nodes, location) = (
-            NodeConnection::connect_direct(options)?,
-            backend::parse_location(&args.name)?,
-        );
-        return Box::pin(set_on_nodes(options, &nodes, &location, wanted)).await;
+    let backend = Backend::select(options, Target::Location(&args.name)).await?;
+    let location = backend.locate(Some(&args.name)).await?;
+    if let (Some(connection), Some((name, _)), None) = (backend.kubernetes(), &location.object, &location.key) {
+        return Box::pin(set_in_object(connection, name, args.wait, wanted)).await;
     }
-    let connection = Connection::open(options)?;
-    let location = ConfigLocation::find(&connection, &args.name).await?;
-    if let (Some((name, _)), None) = (&location.object, &location.key) {
-        return Box::pin(set_in_object(&connection, name, args.wait, wanted)).await;
-    }
-    let nodes = Box::pin(NodeConnection::for_location(&connection, &location)).await?;
+    let nodes = backend.nodes(Some(&location)).await?;
     Box::pin(set_on_nodes(options, &nodes, &location, wanted)).await
 }
 

@@ -11,9 +11,11 @@ use confman_api::listing::Page;
 use confman_api::principal::Principal;
 use serde_json::json;
 
+use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, SUCCESS, Table};
 use crate::output::write;
 use crate::text::{comma_separated, excerpt};
@@ -41,6 +43,16 @@ pub(crate) async fn run(options: &Options, args: &History) -> Result<(), Failure
     let versions =
         versions.map_err(|error| nodes.to_failure(&format!("read the history of {}", location.path()), &error))?;
     if versions.is_empty() {
+        if let Ok(view) = Box::pin(EffectiveView::from_nodes(&nodes, location.namespace.clone())).await
+            && let Some(inherited) = view.values.get(key).filter(|value| value.origin != view.path)
+        {
+            return Err(FailureKind::NotFound.with_message(format!(
+                "{} is inherited from {}, which has its versions:\n  {KUBECTL_CONFMAN} history {}",
+                location.path(),
+                inherited.origin,
+                shell_quote(&inherited.origin.join(key))
+            )));
+        }
         return Err(FailureKind::NotFound
             .with_message(format!("{} never had a value, or you may not read it", location.path())));
     }

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::RequestSpec;
+use confman_api::publish_request::PublishRequestView;
 use confman_api::rollout::RolloutChangeState;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::write::to_flat_text;
@@ -13,17 +13,17 @@ use confman_formats::{Entry, ImportResult, find_credential};
 use confman_translate::{changes, inheritance};
 use serde_json::json;
 
-use super::submit::{ChangeSetArgs, submit};
-use crate::backend::{self, Target, http_api};
+use super::submit::ChangeSetArgs;
+use crate::backend::{Backend, Target};
+use crate::change::proposal::Proposal;
 use crate::change::view::EffectiveView;
-use crate::client::connection::{Connection, Options};
-use crate::client::nodes::{NodeConnection, parse_value};
+use crate::client::connection::Options;
+use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::{Files, print_messages};
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{print_notice, warnings, write};
 use crate::request::{colorize_diff, format_effective_changes};
-use crate::text::sanitize;
 
 /// A rollout names at most this many keys of a change, which may then have any other too.
 const MAX_ROLLOUT_KEYS: usize = 10;
@@ -40,7 +40,7 @@ pub(crate) struct Import {
     /// Also delete the namespace's own keys that are not imported.
     #[arg(long)]
     prune: bool,
-    /// Show the diff, and submit nothing.
+    /// Show the diff, and submit nothing. Exits as the import would.
     #[arg(long)]
     dry_run: bool,
     #[command(flatten)]
@@ -58,91 +58,70 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if args.prune && imported.entries.is_empty() {
         return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
     }
-    let request_args = args.change_set.to_request_args(None);
-    if !backend::is_direct_mode(options, Target::Namespace(&args.name)).await {
-        let connection = Connection::open(options)?;
-        let view = EffectiveView::read(&connection, &args.name).await?;
-        view.require_object_name()?;
-        let view = Box::pin(view.into_permanent()).await?;
-        let Some(changes) = plan_changes(options, args, &view, &mut imported).await? else {
-            return Ok(());
-        };
-        check_sizes(&view.path, &changes)?;
-        if let Some(key) = changes
-            .keys()
-            .find(|key| is_sensitive(&view, key) && changes[*key].is_some())
-        {
-            return Err(FailureKind::Rejected.with_message(format!(
-                "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
-            )));
-        }
-        let request = view.build_request(&connection, &changes, &request_args).await?;
-        return submit(&connection, request, args.change_set.wait).await;
-    }
-    http_api::check_wait(args.change_set.wait)?;
-    let nodes = NodeConnection::connect_direct(options)?;
-    let view = EffectiveView::from_nodes(&nodes, backend::parse_namespace(&args.name)?).await;
+    let backend = Backend::select(options, Target::Namespace(&args.name)).await?;
+    let view = backend.read_to_change(&args.name, args.change_set.wait).await;
     let view = view.map_err(|mut failure| {
-        if failure.kind == FailureKind::NotFound {
+        if failure.kind == FailureKind::NotFound && backend.kubernetes().is_none() {
             let advice = ".\nimport creates no namespace: an admin creates it with POST /api/v1/namespaces";
             failure.message.push_str(advice);
         }
         failure
     })?;
-    let view = Box::pin(view.into_permanent()).await?;
-    let Some(changes) = plan_changes(options, args, &view, &mut imported).await? else {
+    let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported)).await? else {
         return Ok(());
     };
-    let body = ChangeSetBody {
-        reason: request_args.reason,
-        ..to_change_set_body(&view, &changes).with_terms(request_args.terms.into())
-    };
-    let opened = nodes.client.open_change_set(&body).await;
-    let opened = opened.map_err(|error| nodes.to_failure(&format!("import into {}", view.path), &error))?;
-    http_api::report_submission(options, &nodes, opened, args.change_set.wait).await
-}
-
-fn to_change_set_body(view: &EffectiveView, changes: &Changes) -> ChangeSetBody {
-    let changes = changes.iter().map(|(key, value)| KeyChangeBody {
-        expected_version: Some(view.own_version(key)),
-        ..KeyChangeBody::put_or_delete(key.clone(), value.as_ref())
-    });
-    ChangeSetBody {
-        changes: Some(changes.collect()),
-        ..ChangeSetBody::new(view.path.clone())
-    }
-}
-
-/// Prints the nodes' warnings, and describes the keys whose old or new value is inherited. Uses a dry run, because only
-/// the nodes know which value a deletion reveals.
-async fn preview_effective(view: &EffectiveView, imported: &ImportResult, changes: &Changes) -> Vec<String> {
-    if changes.is_empty() {
-        return Vec::new();
-    }
-    match view
-        .nodes
-        .client
-        .plan_change_set(&to_change_set_body(view, changes))
+    check_fits_object(&backend, &view, &changes)?;
+    let request_args = args.change_set.to_request_args(None);
+    backend
+        .submit(
+            options,
+            &Proposal::Values(&view, &changes),
+            &request_args,
+            args.change_set.wait,
+        )
         .await
-    {
-        Ok(mut planned) => {
-            warnings::print_all(&warnings::from_response(&planned.warnings));
-            if let Some(review) = &mut planned.review {
-                review
-                    .effective
-                    .retain(|change| !is_sensitive_or_credential(view, imported, &change.key));
-                review
-                    .unsettled
-                    .retain(|change| !is_sensitive_or_credential(view, imported, &change.key));
-            }
-            inheritance::effective_lines(&planned)
-        }
-        Err(error) => {
-            let failure = view.nodes.to_failure("show the inherited values and warnings", &error);
-            print_notice(&sanitize(&format!("warning: {}", failure.message)));
-            Vec::new()
-        }
+}
+
+/// With Kubernetes, rejects values that are too large or too secret for an object.
+fn check_fits_object(backend: &Backend, view: &EffectiveView, changes: &Changes) -> Result<(), Failure> {
+    if backend.kubernetes().is_none() {
+        return Ok(());
     }
+    check_sizes(&view.path, changes)?;
+    if let Some((key, _)) = changes
+        .iter()
+        .find(|(key, value)| is_sensitive(view, key) && value.is_some())
+    {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
+        )));
+    }
+    Ok(())
+}
+
+async fn dry_run(
+    backend: &Backend,
+    args: &ChangeSetArgs,
+    view: &EffectiveView,
+    changes: &Changes,
+) -> Result<PublishRequestView, Failure> {
+    check_fits_object(backend, view, changes)?;
+    let proposal = Proposal::Values(view, changes);
+    backend
+        .dry_run(&view.nodes, &proposal, &args.to_request_args(None), args.wait)
+        .await
+}
+
+/// Prints the warnings of a dry run, and describes the keys whose old or new value is inherited. Only the nodes know
+/// which value a deletion reveals.
+fn preview_effective(view: &EffectiveView, imported: &ImportResult, mut planned: PublishRequestView) -> Vec<String> {
+    warnings::print_all(&warnings::from_response(&planned.warnings));
+    if let Some(review) = &mut planned.review {
+        let is_shown = |key: &ConfigKey| !is_sensitive_or_credential(view, imported, key);
+        review.effective.retain(|change| is_shown(&change.key));
+        review.unsettled.retain(|change| is_shown(&change.key));
+    }
+    inheritance::effective_lines(&planned)
 }
 
 /// Rejects values that do not fit into a `PublishRequest` object, with advice on how else to submit them.
@@ -173,6 +152,7 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
 /// dry run, or if nothing changes.
 async fn plan_changes(
     options: &Options,
+    backend: &Backend,
     args: &Import,
     view: &EffectiveView,
     imported: &mut ImportResult,
@@ -238,11 +218,14 @@ async fn plan_changes(
     }
     let is_submitted = !args.dry_run && !changes.is_empty();
     // Preview the inherited values only in a dry run; a submitted request reports them itself.
-    let effective = if args.dry_run {
-        preview_effective(view, imported, &listed).await
-    } else {
-        Vec::new()
-    };
+    let mut effective = Vec::new();
+    let mut refusal = None;
+    if args.dry_run && !listed.is_empty() {
+        match dry_run(backend, &args.change_set, view, &listed).await {
+            Ok(planned) => effective = preview_effective(view, imported, planned),
+            Err(failure) => refusal = Some(failure),
+        }
+    }
     if !options.output.is_machine_readable() {
         write(&(colorize_diff(&diff) + &format_effective_changes(&effective)))?;
     } else if !is_submitted {
@@ -258,7 +241,7 @@ async fn plan_changes(
         count("deleted"),
         if is_submitted { "" } else { "; nothing was submitted" }
     ));
-    Ok(is_submitted.then_some(listed))
+    refusal.map_or(Ok(is_submitted.then_some(listed)), Err)
 }
 
 /// Adds the unchanged keys of the import that a rollout has not finished with. Readers could otherwise get a mix of the

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use confman_api::ids::ConfigKey;
 
-use super::submit::{ChangeSetArgs, submit};
+use super::submit::ChangeSetArgs;
+use crate::change::proposal::Proposal;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
@@ -18,7 +19,7 @@ use crate::text::sanitize;
 pub(crate) struct Promote {
     /// The namespace to copy from.
     from: String,
-    /// The `ConfigNamespace` to copy to. Nothing is deleted there. Default between contexts: the same as FROM.
+    /// The namespace to copy to. Nothing is deleted there. Default between contexts: the same as FROM.
     #[arg(required_unless_present_any = ["from_context", "to_context"])]
     to: Option<String>,
     /// The keys to copy, which follow TO. Default: all of FROM's own keys, without inherited ones.
@@ -31,9 +32,10 @@ pub(crate) struct Promote {
 }
 
 pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure> {
-    let [from_context, to_context] = args.contexts.open(options)?;
+    let to_name = args.to.as_ref().unwrap_or(&args.from);
+    let [from_context, to_context] = args.contexts.open(options, &args.from, to_name).await?;
     let from = from_context.read(&args.from).await?;
-    let to = to_context.read(args.to.as_ref().unwrap_or(&args.from)).await?;
+    let to = to_context.read(to_name).await?;
     let crosses_clusters = args.contexts.is_given() && !from.is_in_cluster_of(&to);
     let named = |key| {
         let missing = || FailureKind::NotFound.with_message(format!("{} has no value", from.path.join(key)));
@@ -67,8 +69,10 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
         if is_sensitive {
             let why = if crosses_clusters {
                 "is neither compared nor copied between clusters"
-            } else {
+            } else if to_context.backend.kubernetes().is_some() {
                 "a request object would show it"
+            } else {
+                "is not copied"
             };
             let why = format!("{key} is sensitive, and {why}; use `submit --draft`");
             if !args.keys.is_empty() {
@@ -93,12 +97,11 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
         (Some(given), false) => given,
         (None, false) => format!("promote from {}", from.path),
     });
-    let connection = &to_context.connection;
-    let submitted = to_context.run(async {
-        let request = to.build_request(connection, &changes, &request_args).await?;
-        submit(connection, request, args.change_set.wait).await
-    });
-    submitted.await
+    let proposal = Proposal::Values(&to, &changes);
+    let submitted = to_context
+        .backend
+        .submit(options, &proposal, &request_args, args.change_set.wait);
+    to_context.run(submitted).await
 }
 
 /// Says where the values come from. It includes the cluster's ID, because a context's name is only the caller's own.

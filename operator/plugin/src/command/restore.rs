@@ -1,24 +1,23 @@
 //! `revert` and `restore`: submit the change set that undoes a request, or that returns a namespace to an earlier time.
 
 use confman_api::change_set::ChangeSetBody;
-use confman_api::ids::{NamespacePath, RequestId, Timestamp};
+use confman_api::ids::{RequestId, Timestamp};
 use confman_api::internal::Rejection;
-use confman_api::publish_request::PublishRequestView;
-use confman_crds::ConfigNamespace;
 use kube::ResourceExt as _;
-use serde_json::{Value, json};
 
-use super::submit::{ChangeSetArgs, submit};
-use crate::client::connection::Connection;
+use super::submit::ChangeSetArgs;
+use crate::backend::{Backend, Target, http_api};
+use crate::change::proposal::Proposal;
+use crate::change::terms::parse_past_time;
+use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
-use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Revert {
-    /// Name of the published `PublishRequest`.
+    /// Name or ID of the published request.
     request: String,
     #[command(flatten)]
     change_set: ChangeSetArgs,
@@ -27,82 +26,112 @@ pub(crate) struct Revert {
 /// Arguments of `restore`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Restore {
-    /// Name of the `ConfigNamespace`.
+    /// Name of the `ConfigNamespace`, or the path of a namespace.
     #[arg(value_name = "NAMESPACE")]
     name: String,
-    /// The time whose values are restored, such as 2026-03-01T12:00:00Z. Keys added since are deleted.
-    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    /// The time whose values are restored, such as 2026-03-01T12:00:00Z, or 1h for an hour ago.
+    /// Keys added since are deleted.
+    #[arg(long, value_name = "TIME", value_parser = parse_past_time)]
     to: Timestamp,
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
 
-pub(crate) async fn revert(connection: &Connection, args: &Revert) -> Result<(), Failure> {
-    let object = connection.get_request(&args.request).await?;
-    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    let uid = object.uid().unwrap_or_default();
-    let id = RequestId::parse(&uid)
-        .map_err(|error| FailureKind::Runtime.with_message(format!("{}: {error}", args.request)))?;
+pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failure> {
+    let backend = Backend::select(options, Target::Request(&args.request)).await?;
+    let (id, location) = Box::pin(locate_request(&backend, &args.request)).await?;
     let action = format!("revert {}", args.request);
-    plan_and_submit(connection, &namespace, &action, &args.change_set, |body| {
-        body.reverts = Some(id);
+    let mut body = ChangeSetBody::new(location.namespace.clone());
+    body.reverts = Some(id.clone());
+    let submitted = Box::pin(plan_and_submit(
+        options,
+        &backend,
+        &location,
+        &body,
+        &action,
+        &args.change_set,
+    ))
+    .await;
+    // The nodes' messages name the request by its ID, so substitute the name that the user gave.
+    submitted.map_err(|failure| {
+        failure
+            .kind
+            .with_message(failure.message.replace(id.as_str(), &args.request))
     })
-    .await
-    // The nodes' messages name the request by its UID, so substitute the name that the user gave.
-    .map_err(|failure| failure.kind.with_message(failure.message.replace(&uid, &args.request)))
 }
 
-pub(crate) async fn restore(connection: &Connection, args: &Restore) -> Result<(), Failure> {
-    let location = ConfigLocation::find(connection, &args.name).await?;
-    let (Some((name, _)), None) = (&location.object, &location.key) else {
+/// Returns the ID and the namespace of a request.
+async fn locate_request(backend: &Backend, name: &str) -> Result<(RequestId, ConfigLocation), Failure> {
+    match backend {
+        Backend::Direct(nodes) => {
+            let request = http_api::get_request(nodes, name).await?;
+            let location = ConfigLocation {
+                namespace: request.namespace,
+                key: None,
+                object: None,
+            };
+            Ok((request.id, location))
+        }
+        Backend::Kubernetes(connection) => {
+            let object = connection.get_request(name).await?;
+            let namespace_name = &object.spec.namespace_ref.name;
+            let namespace = connection.get_config_namespace(namespace_name).await?;
+            let id = RequestId::parse(&object.uid().unwrap_or_default())
+                .map_err(|error| FailureKind::Runtime.with_message(format!("{name}: {error}")))?;
+            Ok((id, ConfigLocation::resolve(&[namespace], namespace_name)?))
+        }
+    }
+}
+
+pub(crate) async fn restore(options: &Options, args: &Restore) -> Result<(), Failure> {
+    let backend = Backend::select(options, Target::Location(&args.name)).await?;
+    let location = backend.locate(Some(&args.name)).await?;
+    if backend.kubernetes().is_some() && (location.object.is_none() || location.key.is_some()) {
         return Err(FailureKind::Usage.with_message(format!(
             "{} is not a ConfigNamespace of this Kubernetes namespace",
             args.name
         )));
-    };
-    let namespace = connection.get_config_namespace(name).await?;
-    let action = format!("restore {} to {}", location.namespace, args.to);
-    plan_and_submit(connection, &namespace, &action, &args.change_set, |body| {
-        body.restore_to = Some(args.to);
-    })
+    }
+    let mut body = ChangeSetBody::new(location.as_namespace()?);
+    body.restore_to = Some(args.to);
+    let action = format!("restore {} to {}", body.namespace, args.to);
+    Box::pin(plan_and_submit(
+        options,
+        &backend,
+        &location,
+        &body,
+        &action,
+        &args.change_set,
+    ))
     .await
 }
 
-/// Computes the changes in a dry run on the nodes, then submits them through Kubernetes like any other request.
+/// Computes the changes in a dry run on the nodes, then submits them like any other request.
 async fn plan_and_submit(
-    connection: &Connection,
-    namespace: &ConfigNamespace,
+    options: &Options,
+    backend: &Backend,
+    location: &ConfigLocation,
+    body: &ChangeSetBody,
     action: &str,
     args: &ChangeSetArgs,
-    customize: impl FnOnce(&mut ChangeSetBody),
 ) -> Result<(), Failure> {
-    let path = NamespacePath::parse(&namespace.spec.path)
-        .map_err(|error| FailureKind::Runtime.with_message(error.to_string()))?;
-    let mut body = ChangeSetBody::new(path);
-    customize(&mut body);
-    let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
-    let plan = nodes.client.plan_change_set(&body).await;
-    let plan = plan.map_err(|error| nodes.to_failure_with(action, &error, |rejection| {
+    let nodes = backend.nodes(Some(location)).await?;
+    let advise = |rejection: &Rejection| {
         let Rejection::VersionMismatch { key, .. } = rejection else {
             return None;
         };
-        let key = shell_quote(&format!("{}/{key}", namespace.name_any()));
+        let key = shell_quote(&match &location.object {
+            Some((name, _)) => format!("{name}/{key}"),
+            None => body.namespace.join(key),
+        });
         Some(format!(
             "It has changed since. Choose a version from `{KUBECTL_CONFMAN} history {key}`, then: {KUBECTL_CONFMAN} rollback {key} --to-version N"
         ))
-    }))?;
-    let spec = json!({"namespaceRef": {"name": namespace.name_any()}, "changes": planned_changes(&plan),
-        "expectedRevision": plan.expected_revision});
-    let request = args.to_request_args(Some(action)).build_request(spec)?;
-    submit(connection, request, args.wait).await
-}
-
-/// Converts the rollbacks and deletions in `plan` to `spec.changes`, each pinned to the key version that the plan saw.
-pub(super) fn planned_changes(plan: &PublishRequestView) -> Vec<Value> {
-    let single = |key| (key, plan.operation, plan.to_version, plan.expected_version);
-    let set = plan.changes.iter();
-    let set = set.map(|it| (&it.key, it.operation, it.to_version, it.expected_version));
-    let all = plan.key.iter().map(single).chain(set);
-    all.map(|(key, operation, to, live)| json!({"key": key, "operation": operation, "toVersion": to, "expectedVersion": live}))
-        .collect()
+    };
+    let plan = nodes.client.plan_change_set(body).await;
+    let plan = plan.map_err(|error| nodes.to_failure_with(action, &error, advise))?;
+    let request_args = args.to_request_args(Some(action));
+    backend
+        .submit(options, &Proposal::Planned(location, &plan), &request_args, args.wait)
+        .await
 }

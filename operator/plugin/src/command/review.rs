@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use crate::backend::{self, Target, http_api};
+use crate::backend::{self, Backend, Target, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
@@ -41,10 +41,14 @@ pub(crate) struct Review {
 }
 
 pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure> {
-    if backend::is_direct_mode(options, args.name.as_deref().map_or(Target::Any, Target::Request)).await {
-        return run_direct(options, args).await;
+    match Backend::select(options, args.name.as_deref().map_or(Target::Any, Target::Request)).await? {
+        Backend::Direct(nodes) => Box::pin(run_direct(options, *nodes, args)).await,
+        Backend::Kubernetes(connection) => Box::pin(run_in_kubernetes(&connection, args)).await,
     }
-    let connection = &Connection::open(options)?;
+}
+
+async fn run_in_kubernetes(connection: &Connection, args: &Review) -> Result<(), Failure> {
+    let options = &connection.options;
     if let Some(name) = &args.name {
         if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(connection, name)).await? {
             return Box::pin(show_response(options, &nodes, &request)).await;
@@ -83,8 +87,8 @@ pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure>
     })
 }
 
-async fn run_direct(options: &Options, args: &Review) -> Result<(), Failure> {
-    let (nodes, output) = (NodeConnection::connect_direct(options)?, options.output);
+async fn run_direct(options: &Options, nodes: NodeConnection, args: &Review) -> Result<(), Failure> {
+    let output = options.output;
     if let Some(name) = &args.name {
         let request = http_api::get_request(&nodes, name).await?;
         return Box::pin(show_response(options, &nodes, &request)).await;

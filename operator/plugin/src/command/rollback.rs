@@ -1,13 +1,12 @@
 //! `rollback`: requests an earlier version of a key. The old value is published as a new version.
 
 use clap_complete::engine::ArgValueCandidates;
-use serde_json::json;
 
-use super::submit::submit;
+use crate::backend::{Backend, Target};
 use crate::candidates;
-use crate::change::value::{RequestArgs, object_name_and_key};
-use crate::client::connection::Connection;
-use crate::client::location::ConfigLocation;
+use crate::change::proposal::Proposal;
+use crate::change::value::RequestArgs;
+use crate::client::connection::Options;
 use crate::failure::Failure;
 use crate::request::outcome::WaitArgs;
 
@@ -26,9 +25,9 @@ pub(crate) struct Rollback {
     wait: WaitArgs,
 }
 
-pub(crate) async fn run(connection: &Connection, args: &Rollback) -> Result<(), Failure> {
-    let (object, key) = object_name_and_key(&ConfigLocation::find(connection, &args.key).await?)?;
-    let spec =
-        json!({"namespaceRef": {"name": object}, "key": key, "operation": "Rollback", "toVersion": args.to_version});
-    submit(connection, args.request.build_request(spec)?, args.wait).await
+pub(crate) async fn run(options: &Options, args: &Rollback) -> Result<(), Failure> {
+    let backend = Backend::select(options, Target::Location(&args.key)).await?;
+    let location = backend.locate(Some(&args.key)).await?;
+    let proposal = Proposal::Rollback(&location, args.to_version.into());
+    backend.submit(options, &proposal, &args.request, args.wait).await
 }

@@ -4,15 +4,13 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::client::{WatchEvent, WatchOptions};
 use confman_api::watch::{ChangeKind, ChangeView};
 
-use crate::candidates;
-use crate::client::connection::Connection;
-use crate::client::location::ConfigLocation;
-use crate::client::nodes::NodeConnection;
+use crate::client::connection::Options;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{DIM, SUCCESS, WARNING};
 use crate::output::{print_notice, write};
 use crate::text::{excerpt, sanitize};
+use crate::{backend, candidates};
 
 /// Arguments of `watch`.
 #[derive(Clone, Debug, clap::Args)]
@@ -26,9 +24,8 @@ pub(crate) struct Watch {
 }
 
 /// Prints one line per change. With `-o json` or `-o yaml`, each line is a JSON object.
-pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Failure> {
-    let location = ConfigLocation::find_or_default(connection, args.root.as_deref()).await?;
-    let nodes = NodeConnection::for_location(connection, &location).await?;
+pub(crate) async fn run(options: &Options, args: &Watch) -> Result<(), Failure> {
+    let (nodes, location) = backend::connect_to_location(options, args.root.as_deref()).await?;
     let namespace = location.as_namespace()?;
     let kinds = if args.values {
         vec![ChangeKind::Values]
@@ -49,7 +46,7 @@ pub(crate) async fn run(connection: &Connection, args: &Watch) -> Result<(), Fai
             WatchEvent::Reset(_) => print_notice(&format!(
                 "Changes may have been missed here: {KUBECTL_CONFMAN} audit shows them all"
             )),
-            WatchEvent::Change(_, change) if connection.options.output.is_machine_readable() => {
+            WatchEvent::Change(_, change) if options.output.is_machine_readable() => {
                 let unwritable =
                     |error| FailureKind::Runtime.with_message(format!("the change cannot be printed: {error}"));
                 write(&(serde_json::to_string(&change).map_err(unwritable)? + "\n"))?;

@@ -2,9 +2,8 @@
 
 use confman_api::whoami::{CredentialKind, WhoamiView};
 
-use crate::backend::{self, Target};
-use crate::client::connection::{Connection, Options};
-use crate::client::nodes::NodeConnection;
+use crate::backend::{Backend, Target};
+use crate::client::connection::Options;
 use crate::failure::Failure;
 use crate::output::table::Table;
 use crate::request::format_fields;
@@ -13,11 +12,7 @@ use crate::text::sanitize;
 /// Prints the caller's subject, whether they count as a person, and their roles. With `-o json` or `-o yaml`, prints
 /// the node's response instead.
 pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
-    let nodes = if backend::is_direct_mode(options, Target::Any).await {
-        NodeConnection::connect_direct(options)?
-    } else {
-        NodeConnection::connect(&Connection::open(options)?, None).await?
-    };
+    let nodes = Backend::select(options, Target::Any).await?.nodes(None).await?;
     let caller = nodes.whoami().await?;
     options.output.print(&caller, || render(&caller))
 }

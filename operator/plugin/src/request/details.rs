@@ -27,6 +27,8 @@ pub(crate) enum Comments {
     All,
     /// The start of the last few, so that a long thread does not push the diff away from a prompt.
     Latest,
+    /// The same before a rejection or withdrawal, where it does not matter whether an approval would count.
+    BeforeClosing,
 }
 
 /// Prints the details of a Kubernetes object's request, which has the ID `id` in `cluster`.
@@ -73,6 +75,7 @@ pub(crate) async fn print(
         write(&format_fields([("Readers", format_readers(&readers))]))?;
     }
     let own = request.review.as_ref().and_then(|review| review.own_approval);
+    let own = own.filter(|_| shown != Comments::BeforeClosing);
     if let Some(own) = own.filter(|_| request.state == RequestState::PendingReview && nodes.reviews_as_caller()) {
         write(&format_fields([("Your approval", format_own_approval(own))]))?;
     }
@@ -153,7 +156,7 @@ fn format_decisions(steps: &[StepView]) -> String {
 }
 
 fn format_comments(comments: &[CommentView], own: &RequestId, shown: Comments) -> String {
-    let is_brief = shown == Comments::Latest;
+    let is_brief = shown != Comments::All;
     let omitted = if is_brief {
         comments.len().saturating_sub(LATEST_COMMENTS)
     } else {

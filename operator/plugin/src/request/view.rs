@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView, Terms};
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
@@ -99,10 +100,14 @@ impl RequestView {
             },
             operations: comma_separated(operations.collect::<BTreeSet<_>>()),
             value_type: comma_separated(request.value_type),
-            state: request.state.to_string(),
+            state: state_label(request.state, outdated_reason(request).is_some()),
             hold_reason: response_hold_reason(request).map(str::to_owned),
             undo_status: response_undo_summary(request).or_else(|| Some(format!("until {}", request.undo_until?))),
-            outdated_note: comma_separated(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
+            outdated_note: match outdated_reason(request) {
+                Some(why) if !request.key_changes().is_empty() => format!("{why}\n{}", amend_advice(&request.id)),
+                Some(why) => why.to_owned(),
+                None => comma_separated(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
+            },
             requester: request.requested_by.to_string(),
             co_authors: ("Contributors", comma_separated(others)),
             reason: request.reason.clone(),
@@ -258,7 +263,7 @@ pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
             (None, None) => item.namespace.to_string(),
         },
         operations: format!("{:?}", item.operation),
-        state: item.state.to_string().into(),
+        state: state_label(item.state, item.outdated).into(),
         approvals: match item.approvals {
             Some(count) => format!(
                 "{} of {}{}",
@@ -288,7 +293,33 @@ pub(crate) fn status_message(request: &PublishRequestView) -> String {
     ApprovalDetails::from_response(request).append_to(status_line(request))
 }
 
-fn status_line(request: &PublishRequestView) -> String {
+fn state_label(state: RequestState, is_outdated: bool) -> String {
+    if is_outdated {
+        "Outdated".to_owned()
+    } else {
+        state.to_string()
+    }
+}
+
+/// Returns why an open request can no longer be published.
+pub(crate) fn outdated_reason(request: &PublishRequestView) -> Option<&str> {
+    request.review.as_ref()?.outdated.as_deref()
+}
+
+pub(crate) fn amend_advice(id: &RequestId) -> String {
+    format!("To submit it again on top of the live values: {KUBECTL_CONFMAN} amend {id}")
+}
+
+/// Returns whether the nodes closed the request without a review, because it would have changed nothing.
+pub(crate) fn is_already_live(request: &PublishRequestView) -> bool {
+    let changes = request.key_changes();
+    let has_new_version = changes
+        .iter()
+        .any(|change| !change.unchanged && change.published_version > Some(change.base_version));
+    request.state == RequestState::Published && request.approvers.is_empty() && !changes.is_empty() && !has_new_version
+}
+
+pub(crate) fn status_line(request: &PublishRequestView) -> String {
     let id = &request.id;
     let undo = request
         .undo_until
@@ -296,6 +327,8 @@ fn status_line(request: &PublishRequestView) -> String {
     let end = request.temporary.as_ref().and_then(|it| it.expires_at);
     let undo = standby::expiry_clause(end) + &undo.unwrap_or_default();
     match (request.state, request.published_version) {
+        _ if let Some(why) = outdated_reason(request) => format!("{id}: outdated; {why}"),
+        _ if is_already_live(request) => format!("{id}: every key is already as requested, so nothing has changed"),
         (RequestState::PendingReview, _) => format!("{id}: {}", response_approvals(request, " approvals")),
         (RequestState::Approved, _) if let Some(name) = request.standby => {
             standby::available_message(id.as_str(), name.as_str(), &KUBECTL_CONFMAN.to_string())

@@ -53,8 +53,8 @@ pub(super) async fn compare(
     for name in left.paths.keys().chain(right.paths.keys()).collect::<BTreeSet<_>>() {
         let paths = [left.paths.get(name), right.paths.get(name)];
         let mut child = if let [Some(a), Some(b)] = paths {
-            let a = from.run(EffectiveView::from_nodes(&first.nodes, a.clone())).await?;
-            let b = to.run(EffectiveView::from_nodes(&second.nodes, b.clone())).await?;
+            let a = Box::pin(from.read_permanent(EffectiveView::from_nodes(&first.nodes, a.clone()))).await?;
+            let b = Box::pin(to.read_permanent(EffectiveView::from_nodes(&second.nodes, b.clone()))).await?;
             report.add_pair([from.label(&a), to.label(&b)], [&a, &b])?
         } else {
             let [a, b] = &labels;

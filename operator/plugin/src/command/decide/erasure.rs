@@ -11,7 +11,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
-use crate::request::details::{self, Comments};
+use crate::request::details;
 use crate::request::erasure::{Plan, await_end};
 use crate::request::outcome::Decision;
 use crate::request::view::RequestView;
@@ -53,7 +53,7 @@ pub(super) async fn run(
         output.print_aside(&plan.render())?;
     }
     if input.prompt {
-        details::print(nodes, request, Comments::Latest).await?;
+        details::print(nodes, request, input.comments()).await?;
         input.confirm(id, &digest, None)?;
     }
     let decided = Box::pin(http_api::send_decision(

@@ -13,7 +13,7 @@ use crate::governance::{GovernanceDiff, GovernanceState, Governed, nothing_pendi
 use crate::objects::conditions;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::write;
-use crate::request::details::{self, Comments};
+use crate::request::details;
 use crate::request::outcome::{Decision, WaitStep, review_rejection, watch_until};
 
 /// Shows the loosening, prompts for confirmation, and submits a decision on exactly what was shown.
@@ -38,7 +38,7 @@ pub(super) async fn run<K: Governed>(
     input.check_showable(&qualified_name, &change.unknown_content)?;
     if input.prompt {
         write(&change.describe(&qualified_name, path, pending))?;
-        details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::Latest).await?;
+        details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, input.comments()).await?;
         let hint = format!("the nodes show it to admins, as publish request {}", pending.request_id);
         input.confirm(&qualified_name, digest, change.is_truncated.then_some(hint))?;
     }

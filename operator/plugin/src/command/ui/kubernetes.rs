@@ -20,9 +20,10 @@ use serde_json::{Value, json};
 
 use super::backend::Backend;
 use super::reply::{self, Reply, failure_to_problem};
+use crate::backend::kubernetes::create_and_await_acceptance;
+use crate::change::proposal::planned_changes;
 use crate::change::value::RequestArgs;
 use crate::command::decide::{self, DecisionInput};
-use crate::command::{restore, submit};
 use crate::governance::Governed;
 use crate::request::outcome::Decision;
 
@@ -114,8 +115,7 @@ async fn open_request(backend: &Backend, body: &ChangeSetBody) -> Result<Option<
         .await?;
     let request = build_object(&claim.name, body, &plan)?;
     let opened =
-        submit::create_and_await_acceptance(&backend.connection_for_namespace(&claim.kubernetes_namespace), request)
-            .await;
+        create_and_await_acceptance(&backend.connection_for_namespace(&claim.kubernetes_namespace), request).await;
     let id = target::parse_request_id(&opened.map_err(failure_to_problem)?.object.uid().unwrap_or_default())?;
     get_request(backend, &id).await.map(Some)
 }
@@ -131,7 +131,7 @@ pub(in crate::command) fn build_object(
             .iter()
             .map(|change| to_spec_change(change, plan))
             .collect::<Result<_, _>>()?,
-        None => restore::planned_changes(plan),
+        None => planned_changes(plan),
     };
     let spec = json!({"namespaceRef": {"name": config_namespace}, "changes": changes, "reason": body.reason,
         "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision, "amends": body.amends});

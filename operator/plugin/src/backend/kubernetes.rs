@@ -1,0 +1,181 @@
+//! The Kubernetes backend: creates `PublishRequest` objects, and waits for the cluster's answer in their status.
+
+use std::time::Duration;
+
+use confman_api::internal::Operation;
+use confman_api::publish_request::PublishRequestView;
+use confman_api::value::ValueType;
+use confman_crds::PublishRequest;
+use kube::ResourceExt as _;
+use kube::api::PostParams;
+
+use crate::change::proposal::Proposal;
+use crate::change::value::RequestArgs;
+use crate::client::connection::Connection;
+use crate::client::nodes::NodeConnection;
+use crate::failure::{Failure, FailureKind, kube_failure};
+use crate::output::{print_notice, warnings};
+use crate::request::difference::status_effective_lines;
+use crate::request::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
+use crate::request::{
+    delivery, is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes,
+};
+
+/// How long to wait for the cluster to accept or reject a new request.
+const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
+/// Limit on the numbered names tried for one change while its earlier request objects still exist.
+const MAX_IDENTICAL_REQUESTS: u32 = 100;
+
+/// Checks a request as the nodes and the API server would, without creating it.
+pub(super) async fn dry_run(
+    connection: &Connection,
+    nodes: &NodeConnection,
+    proposal: &Proposal<'_>,
+    args: &RequestArgs,
+    wait: WaitArgs,
+) -> Result<PublishRequestView, Failure> {
+    let object = Box::pin(proposal.to_object(connection, args)).await?;
+    if wait.wait == Some(WaitUntil::Delivered) {
+        delivery::require_rollout_or_watch(connection, &object).await?;
+    }
+    // An object names its co-authors as Kubernetes users, which the HTTP API does not take.
+    let mut for_nodes = args.clone();
+    for_nodes.on_behalf_of.clear();
+    let plan = Box::pin(proposal.plan(nodes, &for_nodes)).await?;
+    let has_values = !matches!(proposal, Proposal::Draft(..));
+    for change in plan.key_changes() {
+        let is_secret = change.sensitive && change.value_type != Some(ValueType::SecretRef);
+        if has_values && is_secret && change.operation == Operation::Put {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "{} is sensitive, and a request object would show it; use `submit --draft`",
+                change.key
+            )));
+        }
+    }
+    let parameters = PostParams {
+        dry_run: true,
+        ..PostParams::default()
+    };
+    match connection.api::<PublishRequest>().create(&parameters, &object).await {
+        Ok(_) => Ok(plan),
+        Err(kube::Error::Api(status)) if status.reason == "AlreadyExists" => Ok(plan),
+        Err(error) => Err(kube_failure(&proposal.action(), &error)),
+    }
+}
+
+/// Creates the request and waits until the cluster accepts it. With `--wait`, also waits until it is decided or
+/// delivered.
+pub(crate) async fn submit(connection: &Connection, request: PublishRequest, wait: WaitArgs) -> Result<(), Failure> {
+    if wait.wait == Some(WaitUntil::Delivered) {
+        delivery::require_rollout_or_watch(connection, &request).await?;
+    }
+    let accepted = Box::pin(create_and_await_acceptance(connection, request)).await?;
+    let name = accepted.object.name_any();
+    print_effective_changes(status_effective_lines(&accepted.object));
+    warnings::print_all(&warnings::from_object(&accepted.object));
+    let is_open = !is_final(&accepted.object);
+    if wait.wait.is_some() && is_open {
+        print_notice(&accepted.message);
+    }
+    let outcome = match wait.wait {
+        Some(WaitUntil::Delivered) => {
+            let advice = format!("explain {name}");
+            outcome::watch_until(connection, &name, &advice, wait.timeout, delivery::delivery_outcome).await?
+        }
+        Some(WaitUntil::Published) if is_open => {
+            let inspect =
+                |it: &PublishRequest| outcome::final_outcome(it).or_else(|| outcome::standby_message(it).map(Ok));
+            outcome::wait_for_request(connection, &name, wait.timeout, inspect).await?
+        }
+        Some(WaitUntil::Published) | None => accepted,
+    };
+    connection.print(&outcome.object, || outcome.message.clone() + "\n")
+}
+
+/// Creates the `PublishRequest` and waits until the cluster accepts it. If the cluster rejects a newly created object,
+/// the object is deleted.
+pub(crate) async fn create_and_await_acceptance(
+    connection: &Connection,
+    request: PublishRequest,
+) -> Result<WaitOutcome<PublishRequest>, Failure> {
+    let (mut name, mut is_new) = create_or_reuse(connection, request.clone()).await?;
+    let mut accepted = wait_until_accepted(connection, &name).await;
+    // The cluster treats a re-applied manifest as a duplicate. A user who repeats the command wants a new request, even
+    // if the earlier object is gone, so retry under the next name.
+    let mut duplicates = Vec::new();
+    while is_new
+        && let Ok(outcome) = &accepted
+        && is_duplicate(&outcome.object)
+    {
+        duplicates.push(outcome.object.clone());
+        match create_or_reuse(connection, request.clone()).await {
+            Ok(next) => {
+                (name, is_new) = next;
+                accepted = wait_until_accepted(connection, &name).await;
+            }
+            Err(failure) => (is_new, accepted) = (false, Err(failure)),
+        }
+    }
+    for object in duplicates {
+        if let Err(failure) = connection.delete_request(&object).await {
+            print_notice(&format!(
+                "{} may still be there: {}",
+                object.name_any(),
+                failure.message
+            ));
+        }
+    }
+    if accepted.is_err() && is_new {
+        delete_if_rejected(connection, &name).await;
+    }
+    accepted
+}
+
+async fn wait_until_accepted(connection: &Connection, name: &str) -> Result<WaitOutcome<PublishRequest>, Failure> {
+    outcome::wait_for_request(connection, name, Some(ACCEPT_TIMEOUT), |object| {
+        let waiting = || {
+            let status = object.status.as_ref().filter(|status| status.digest.is_some())?;
+            Some(Ok(pending_message(name, status)))
+        };
+        outcome::final_outcome(object).or_else(waiting)
+    })
+    .await
+}
+
+/// Deletes request `name` if the cluster rejected its submission. Otherwise the operator would keep retrying, and the
+/// request might unexpectedly be accepted later.
+async fn delete_if_rejected(connection: &Connection, name: &str) {
+    let deleted = match connection.get_request(name).await {
+        Ok(object) if is_submission_rejected(&object) => connection.delete_request(&object).await,
+        Ok(_) => return,
+        Err(failure) => Err(failure),
+    };
+    if let Err(failure) = deleted {
+        print_notice(&format!("{name} may still be there: {}", failure.message));
+    }
+}
+
+/// Creates the object under its content-derived name, and returns the name and whether the object is new. An open
+/// request with that name is reused; a finished or rejected one leads to a numbered name.
+async fn create_or_reuse(connection: &Connection, mut request: PublishRequest) -> Result<(String, bool), Failure> {
+    let api = connection.api::<PublishRequest>();
+    let base_name = request.name_any();
+    for number in 2..=MAX_IDENTICAL_REQUESTS {
+        let name = request.name_any();
+        match api.create(&PostParams::default(), &request).await {
+            Ok(_) => return Ok((name, true)),
+            Err(kube::Error::Api(status)) if status.code == 409 && status.reason == "AlreadyExists" => {
+                let existing = connection.get_request(&name).await?;
+                if !is_final(&existing) && !is_submission_rejected(&existing) {
+                    print_notice(&format!("{name} already requests this change"));
+                    return Ok((name, false));
+                }
+                request.metadata.name = Some(format!("{base_name}-{number}"));
+            }
+            Err(error) => return Err(kube_failure(&format!("submit {name}"), &error)),
+        }
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "this change was submitted {MAX_IDENTICAL_REQUESTS} times, and every request still exists: delete some of {base_name}-…"
+    )))
+}

@@ -1,0 +1,143 @@
+//! What a command asks to change, whichever backend takes it: as a body for the nodes, or as a `PublishRequest`.
+
+use std::collections::BTreeMap;
+
+use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
+use confman_api::digest::Digest;
+use confman_api::ids::ConfigKey;
+use confman_api::internal::Operation;
+use confman_api::publish_request::PublishRequestView;
+use confman_api::value::ConfigValue;
+use confman_crds::PublishRequest;
+use serde_json::{Value, json};
+
+use crate::change::value::{RequestArgs, object_name_and_key, operation_spec};
+use crate::change::view::EffectiveView;
+use crate::client::connection::Connection;
+use crate::client::location::ConfigLocation;
+use crate::client::nodes::NodeConnection;
+use crate::failure::Failure;
+
+/// The changes of a request that has not been submitted yet. A value of `None` deletes its key.
+pub(crate) enum Proposal<'a> {
+    Value(&'a ConfigLocation, Option<&'a ConfigValue>),
+    /// A value that is uploaded as the key's draft, so that the request has only its digest.
+    Draft(&'a ConfigLocation, &'a ConfigValue, Digest),
+    /// An earlier version of a key.
+    Rollback(&'a ConfigLocation, u64),
+    /// Several values, which are refused if one of the keys has changed since the view was read.
+    Values(&'a EffectiveView, &'a BTreeMap<ConfigKey, Option<ConfigValue>>),
+    /// The rollbacks and deletions that the nodes computed for a namespace.
+    Planned(&'a ConfigLocation, &'a PublishRequestView),
+}
+
+impl Proposal<'_> {
+    /// Completes the phrase "cannot …".
+    pub(crate) fn action(&self) -> String {
+        match *self {
+            Self::Value(location, _) | Self::Draft(location, ..) => format!("submit {}", location.path()),
+            Self::Rollback(location, _) => format!("roll back {}", location.path()),
+            Self::Values(view, _) => format!("change {}", view.path),
+            Self::Planned(_, plan) => format!("change {}", plan.namespace),
+        }
+    }
+
+    pub(crate) fn to_body(&self, args: &RequestArgs) -> Result<ChangeSetBody, Failure> {
+        let mut expected_revision = None;
+        let (namespace, changes) = match *self {
+            Self::Value(location, value) => (&location.namespace, vec![key_change(location, value, args)?]),
+            Self::Draft(location, _, digest) => {
+                let mut change = key_change(location, None, args)?;
+                change.operation = Operation::Put;
+                change.draft = Some(digest);
+                (&location.namespace, vec![change])
+            }
+            Self::Rollback(location, version) => {
+                let mut change = key_change(location, None, args)?;
+                change.operation = Operation::Rollback;
+                change.to_version = Some(version);
+                (&location.namespace, vec![change])
+            }
+            Self::Values(view, values) => {
+                let changes = values.iter().map(|(key, value)| KeyChangeBody {
+                    expected_version: Some(view.own_version(key)),
+                    ..KeyChangeBody::put_or_delete(key.clone(), value.as_ref())
+                });
+                (&view.path, changes.collect())
+            }
+            Self::Planned(_, plan) => {
+                expected_revision = plan.expected_revision;
+                let changes = plan.key_changes().into_iter().map(|change| KeyChangeBody {
+                    operation: change.operation,
+                    to_version: change.to_version,
+                    expected_version: change.expected_version,
+                    ..KeyChangeBody::put_or_delete(change.key, None)
+                });
+                (&plan.namespace, changes.collect())
+            }
+        };
+        Ok(ChangeSetBody {
+            changes: Some(changes),
+            expected_revision,
+            reason: args.reason.clone(),
+            on_behalf_of: args.on_behalf_of.iter().cloned().collect(),
+            ..ChangeSetBody::new(namespace.clone()).with_terms(args.terms.into())
+        })
+    }
+
+    pub(crate) async fn to_object(
+        &self,
+        connection: &Connection,
+        args: &RequestArgs,
+    ) -> Result<PublishRequest, Failure> {
+        let (location, mut spec) = match *self {
+            Self::Value(location, value) => (location, operation_spec(value)),
+            Self::Draft(location, _, digest) => (location, json!({"operation": "Put", "draft": {"digest": digest}})),
+            Self::Rollback(location, version) => (location, json!({"operation": "Rollback", "toVersion": version})),
+            Self::Values(view, values) => return view.build_request(connection, values, args).await,
+            Self::Planned(location, plan) => {
+                let name = location.object.as_ref().map(|(name, _)| name);
+                let spec = json!({"namespaceRef": {"name": name}, "changes": planned_changes(plan),
+                    "expectedRevision": plan.expected_revision});
+                return args.build_request(spec);
+            }
+        };
+        let (object, key) = object_name_and_key(location)?;
+        spec["namespaceRef"] = json!({"name": object});
+        spec["key"] = json!(key);
+        args.build_request(spec)
+    }
+
+    /// Has the nodes check the request without storing it.
+    pub(crate) async fn plan(&self, nodes: &NodeConnection, args: &RequestArgs) -> Result<PublishRequestView, Failure> {
+        // A dry run uploads no draft, so it sends the value itself.
+        let body = if let Self::Draft(location, value, _) = *self {
+            Self::Value(location, Some(value)).to_body(args)?
+        } else {
+            self.to_body(args)?
+        };
+        let planned = nodes.client.plan_change_set(&body).await;
+        planned.map_err(|error| nodes.to_failure(&self.action(), &error))
+    }
+}
+
+fn key_change(
+    location: &ConfigLocation,
+    value: Option<&ConfigValue>,
+    args: &RequestArgs,
+) -> Result<KeyChangeBody, Failure> {
+    Ok(KeyChangeBody {
+        expected_version: args.expected_version,
+        ..KeyChangeBody::put_or_delete(location.require_key()?.clone(), value)
+    })
+}
+
+/// Converts the rollbacks and deletions in `plan` to `spec.changes`, each pinned to the key version that the plan saw.
+pub(crate) fn planned_changes(plan: &PublishRequestView) -> Vec<Value> {
+    let single = |key| (key, plan.operation, plan.to_version, plan.expected_version);
+    let set = plan.changes.iter();
+    let set = set.map(|it| (&it.key, it.operation, it.to_version, it.expected_version));
+    let all = plan.key.iter().map(single).chain(set);
+    all.map(|(key, operation, to, live)| json!({"key": key, "operation": operation, "toVersion": to, "expectedVersion": live}))
+        .collect()
+}

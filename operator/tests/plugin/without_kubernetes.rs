@@ -1,0 +1,138 @@
+//! The commands with `--url` and an API key, but no kubeconfig. Kubernetes only prepares the published values.
+
+use confman_crds::ConfigNamespace;
+use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
+use serde_json::json;
+
+use crate::cluster::{Cluster, OPS_API_KEY};
+use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
+
+const KEY: &str = "/teams/payments/rate-limit";
+
+fn command_line(arguments: &str) -> String {
+    format!(
+        "env KUBECONFIG=/nowhere CONFMAN_API_KEY={OPS_API_KEY} TMPDIR=. KUBE_EDITOR='sed -i s/20/25/' kubectl-confman {arguments}"
+    )
+}
+
+fn check(terminal: &Terminal, arguments: &str, code: i32, parts: &[&str]) -> String {
+    let output = terminal.capture(&command_line(arguments));
+    assert_shows(&output, code, parts);
+    output.0
+}
+
+/// Runs a command that submits a request, checks the request's diff, and returns its ID.
+fn check_request(terminal: &Terminal, arguments: &str, diff: &[&str]) -> String {
+    let screen = check(terminal, arguments, 0, &["0 of 2 approvals"]);
+    let id = screen
+        .split([':', '\n'])
+        .find(|word| word.starts_with("pr-"))
+        .expect("an ID");
+    check(terminal, &format!("diff {id}"), 0, diff);
+    id.to_owned()
+}
+
+/// Publishes a value through Kubernetes, and returns the request's ID.
+fn publish(terminal: &Terminal, value: &str) -> String {
+    let (screen, _) = terminal.capture(&format!(
+        "kubectl confman submit payments/rate-limit {value} -o json 2>/dev/null"
+    ));
+    let object: serde_json::Value = serde_json::from_str(&screen).expect("JSON");
+    let name = object["metadata"]["name"].as_str().expect("a name");
+    let approved = terminal.capture_confirmed(&format!("kubectl confman approve {name} --context bob"));
+    assert_shows(&approved, 0, &["published"]);
+    object["metadata"]["uid"].as_str().expect("a UID").to_owned()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn commands_work_with_the_nodes_alone() {
+    let workflow = json!({"requireApproval": true, "minApprovers": 1, "channels": ["kubernetes", "http"]});
+    let cluster = Cluster::with_defaults(json!({"workflow": workflow})).await;
+    let terminal = &cluster.terminal();
+    let schema = json!({"properties": {"rate-limit": {"maximum": 100}}});
+    let patch = json!({"spec": {"schema": {"inline": schema.to_string()}}});
+    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
+    let patched = namespaces.merge("payments", &patch).await.expect("platform governs");
+    let generation = patched.metadata.generation;
+    let is_bound = |object: &ConfigNamespace| {
+        object
+            .status
+            .iter()
+            .any(|status| status.observed_generation == generation)
+    };
+    namespaces.wait_until("payments", "the schema is bound", is_bound).await;
+    publish(terminal, "10");
+    let second = publish(terminal, "20");
+
+    check_dry_runs(terminal);
+    check(terminal, &format!("submit {KEY} 20"), 0, &["nothing has changed"]);
+    check(terminal, &format!("diff {KEY}"), 0, &["-10", "+20"]);
+    check(
+        terminal,
+        &format!("explain {second}"),
+        0,
+        &["published as version 2", "approved by user:bob"],
+    );
+    let revert = check_request(terminal, &format!("revert {second}"), &["-20", "+10"]);
+    check(
+        terminal,
+        "explain",
+        0,
+        &["0 of 2 approvals", &format!("approve {revert}")],
+    );
+    check(terminal, &format!("withdraw {revert}"), 0, &["withdrawn"]);
+    check_request(terminal, &format!("rollback {KEY} --to-version 1"), &["-20", "+10"]);
+    check_request(terminal, "restore /teams/payments --to 1h", &["-20"]);
+    let edit = check_request(terminal, "edit /teams/payments", &["-20", "+25"]);
+
+    let _watch = terminal.start(&format!("exec {} >watched 2>&1", command_line("watch /teams/payments")));
+    wait_until_watched(terminal, "Watching /teams/payments").await;
+    publish(terminal, "30");
+    wait_until_watched(terminal, "rate-limit version 3: 30").await;
+    check(terminal, "review --all", 0, &["Outdated"]);
+    check(
+        terminal,
+        &format!("review {edit}"),
+        0,
+        &["State         Outdated", &format!("amend {edit}")],
+    );
+
+    publish(terminal, "40 --expires-after 1h");
+    check(
+        terminal,
+        "compare / /teams/payments --exit-code",
+        7,
+        &["+30", "without the temporary changes of rate-limit"],
+    );
+    check_request(terminal, "promote /teams/payments /", &["+30"]);
+}
+
+/// Both backends give the same answers, and neither leaves a request behind.
+fn check_dry_runs(terminal: &Terminal) {
+    assert_shows(&terminal.capture("echo 'rate-limit: 101' > high.yaml"), 0, &[]);
+    let cases = [
+        ("submit /teams/payments/rate-limit 21", 0, "+21"),
+        ("submit /teams/payments/rate-limit 101", 3, "\n  /rate-limit: "),
+        ("submit /teams/payments/ratelimit 21", 0, "did you mean rate-limit?"),
+        ("import /teams/payments --from-file high.yaml", 3, "\n  /rate-limit: "),
+    ];
+    for (arguments, code, shown) in cases {
+        check(terminal, &format!("{arguments} --dry-run"), code, &[shown]);
+        assert_shows(
+            &terminal.capture(&format!("kubectl confman {arguments} --dry-run")),
+            code,
+            &[shown],
+        );
+    }
+    check(terminal, "review --all", 0, &["No request is open"]);
+}
+
+async fn wait_until_watched(terminal: &Terminal, text: &str) {
+    eventually("the watch prints it", async || {
+        let (screen, _) = terminal.capture("cat watched");
+        ensure(screen.contains(text), screen)
+    })
+    .await;
+}
