@@ -171,6 +171,19 @@ impl Validator {
         dry_run(view, at, &proposal)
     }
 
+    /// Like [`Self::dry_run`], for a command that has no verdict yet. Returns `None` if it does not pass validation.
+    pub(crate) fn rehearse(
+        &self,
+        view: &SnapshotView<'_>,
+        mut command: Command,
+    ) -> Result<Option<Result<Outcome, Rejection>>, ReadError> {
+        match self.prepare_in(view, &mut command) {
+            Ok(()) => self.dry_run(view, command).map(Some),
+            Err(ValidationError::State(error)) => Err(error),
+            Err(ValidationError::Refused(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => Ok(None),
+        }
+    }
+
     pub fn secrets(&self) -> &Secrets {
         &self.secrets
     }

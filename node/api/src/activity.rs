@@ -9,6 +9,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::audit::OmissionReason;
+use crate::delivery::DeliveryView;
 use crate::diff::{SettingsDiffView, present};
 
 /// One atomic change to a namespace's values or settings.
@@ -45,6 +46,9 @@ pub struct ActivityView {
     pub settings: Option<SettingsDiffView>,
     /// The changed keys, in the request's order. Only `config.` actions have values.
     pub keys: Vec<ActivityKey>,
+    /// Where the change is on its way to applications. Present for changes of values.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delivery: Option<DeliveryView>,
 }
 
 /// The publish request behind a change.

@@ -39,6 +39,7 @@ pub mod comment;
 mod compat;
 pub mod config;
 pub mod cursor;
+pub mod delivery;
 pub mod diff;
 pub mod draft;
 pub mod effective;

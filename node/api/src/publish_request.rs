@@ -22,6 +22,7 @@ use crate::approval_status::{ApprovalCountView, OwnApprovalView, PullRequestsVie
 use crate::attention::AttentionView;
 use crate::change_set::{KeyChangeView, put};
 use crate::config::PositionView;
+use crate::delivery::{ActionView, DeliveryView, UnreachedView};
 use crate::diff::{DiffView, SettingsDiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::erasure::RequestErasureView;
@@ -145,6 +146,15 @@ with_terms! {
         pub pull_requests: Option<PullRequestsView>,
         /// The request's state transitions, oldest first.
         pub steps: Vec<StepView>,
+        /// Where the change is on its way to applications. Present when a single request is read.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub delivery: Option<DeliveryView>,
+        /// What the caller can do now, best first. Present when a single request is read.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub actions: Vec<ActionView>,
+        /// For a standby change that is read alone: the first 100 readable descendants that an activation does not reach.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub unreached: Vec<UnreachedView>,
         /// Details for reviewers. Present when a single request is read, in a dry run, and after a write that leaves a
         /// request open if approver rules or `workflow.pullRequests` apply to it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -467,6 +477,9 @@ pub struct PublishRequestItem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<String>)]
     pub changed_keys: Vec<ConfigKey>,
+    /// Where the change is on its way to applications. Absent if only the operator can tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delivery: Option<DeliveryView>,
     /// With `waiting-for=author`: what the request needs from the caller.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attention: Vec<AttentionView>,
@@ -513,6 +526,7 @@ impl PublishRequestItem {
             waiting: None,
             undo_until: None,
             changed_keys: Vec::new(),
+            delivery: None,
             attention: Vec::new(),
         }
     }
@@ -707,7 +721,9 @@ impl PublishRequestView {
     /// Decodes a response, and fills in `unknown_content`.
     pub fn decode(json: &[u8]) -> serde_json::Result<Self> {
         // These members report on a request. Any other may be a term, since terms are top-level members.
-        const REPORTS: [&str; 8] = [
+        const REPORTS: [&str; 11] = [
+            "actions",
+            "delivery",
             "object",
             "pullRequests",
             "review",
@@ -715,6 +731,7 @@ impl PublishRequestView {
             "steps",
             "temporary",
             "undone",
+            "unreached",
             "warnings",
         ];
         let mut decoded = crate::tolerant::decode::<Self>(json)?;
@@ -729,6 +746,7 @@ impl PublishRequestView {
 
     /// Builds the view of `request`, hiding secrets. Returns `None` if its value is not JSON, which means a corrupt
     /// record.
+    #[expect(clippy::too_many_lines, reason = "one line for each member")]
     pub fn from_request(request: PublishRequest) -> Option<Self> {
         let approvers = all_approvers(&request);
         let (key, operation) = (request.key().cloned(), request.operation());
@@ -825,6 +843,9 @@ impl PublishRequestView {
             undone: undone.map(|undone| UndoneView::from_record(*undone)),
             pull_requests: pull_request_check.map(|check| PullRequestsView::from_check(*check)),
             steps: steps.into_iter().map(StepView::from_step).collect(),
+            delivery: None,
+            actions: Vec::new(),
+            unreached: Vec::new(),
             review: None,
             unknown_content: BTreeSet::new(),
             warnings: Vec::new(),

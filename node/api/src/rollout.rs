@@ -14,7 +14,8 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub use self::observation::{ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
+pub use self::observation::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
+use crate::delivery::ActionView;
 
 /// The header that says which values a response has: `live`, `canary` or `held`. Send it as `live` to get the published
 /// values, as people do.
@@ -68,6 +69,9 @@ pub struct RolloutView {
     /// What the operator last saw of the workloads and checks; absent if it has not reported recently.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed: Option<RolloutObservation>,
+    /// What the caller can do now, best first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub actions: Vec<ActionView>,
 }
 
 /// A published change that has not finished its bake.

@@ -365,6 +365,8 @@ routes! {
         parameters::ACTIVITY_PARAMS, headers: LISTING_HEADERS, success: Success::Listing("a page of changes", &["ActivityPage"]);
     Activity: Public Get "/api/v1/activity/{*path}", Known, "Lists the published changes of a subtree, newest first",
         parameters::ACTIVITY_PARAMS, headers: LISTING_HEADERS, success: Success::Listing("a page of changes", &["ActivityPage"]);
+    Now: Public Get "/api/v1/now", Known, "Lists rollouts, failures, freezes, temporary values and what waits for the caller",
+        SINGLE_READ_PARAMS, success: Success::Json("the items, worst first", &["NowView"]);
     SearchRoot: Public Get "/api/v1/search", Known, "Searches the keys and values of all namespaces",
         parameters::SEARCH_PARAMS, headers: LISTING_HEADERS, success: Success::Listing("a page of matches", &["SearchPage"]);
     Search: Public Get "/api/v1/search/{*path}", Known, "Searches the keys and values of a subtree",

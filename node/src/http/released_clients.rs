@@ -229,6 +229,11 @@ pub(super) fn hides_comments(headers: &HeaderMap) -> bool {
     Release::of(headers) < Release::V3
 }
 
+/// Whether responses have `delivery`, `actions` and `unreached`. Removing them afterwards would respell the values.
+pub(super) fn shows_delivery(headers: &HeaderMap) -> bool {
+    Release::of(headers) == Release::Current
+}
+
 /// Removes `change.restsOn` from a page of audit events if the client would fail on it. [`PLACES`] cannot list the audit
 /// routes, because they also stream exports.
 pub(super) fn hide_audit_members(headers: &HeaderMap, events: &mut [AuditEvent]) {

@@ -37,9 +37,9 @@ use super::released_clients::Release;
 use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
-    encryption_keys, erasures, health, history, identity, internal, keys, merge, namespaces, parse, poll, projection,
-    publications, publish_requests, readers, rollback, rollouts, schemas, search, spring, stamp_keys, unversioned,
-    watch, whoami,
+    encryption_keys, erasures, health, history, identity, internal, keys, merge, namespaces, now, parse, poll,
+    projection, publications, publish_requests, readers, rollback, rollouts, schemas, search, spring, stamp_keys,
+    unversioned, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::auth::notes;
@@ -281,6 +281,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::ObserveRollout => rollouts::observe(app, ctx, body).boxed(),
         RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
+        RouteId::Now => now::read(app, ctx).boxed(),
         RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).boxed(),
         RouteId::ActivateStandby => publish_requests::decide::activate(app, ctx, body).boxed(),
         RouteId::DismissApproval => publish_requests::decide::dismiss(app, ctx, body).boxed(),

@@ -1,6 +1,7 @@
 //! Tests staged delivery. The tests move the rollout as the operator does; `make rollouts` has real pods.
 
 mod decisions;
+mod delivery;
 mod histories;
 mod joined;
 mod observations;

@@ -229,6 +229,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ListRevisions
         | RouteId::Activity
         | RouteId::ActivityRoot
+        | RouteId::Now
         | RouteId::Search
         | RouteId::SearchRoot
         | RouteId::Metrics => 200,

@@ -179,6 +179,7 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::DecideRollout => drop(client.decide_rollout(&namespace, &abort_body()).await),
         RouteId::ActivityRoot => drop(client.list_activity(&root, None, None, &first_page).await),
         RouteId::Activity => drop(client.list_activity(&namespace, None, None, &first_page).await),
+        RouteId::Now => drop(client.now().await),
         RouteId::SearchRoot => drop(client.search(&root, "x", &first_page).await),
         RouteId::Search => drop(client.search(&namespace, "x", &first_page).await),
         RouteId::WatchRoot => drop(client.watch(watch_options(root)).next().await),

@@ -23,6 +23,10 @@ use crate::cluster::{
 };
 use crate::comment::{CommentBody, CommentView};
 use crate::config::{ConfigValueView, KeyView, MetaPatch, PositionView, WrittenView};
+use crate::delivery::{
+    ActionKind, ActionNeeds, ActionView, DeliveryState, DeliveryStep, DeliveryView, NowItem, NowKind, NowView,
+    UnreachedView,
+};
 use crate::diff::{BinaryView, DiffEntryView, DiffView, SettingsDiffView};
 use crate::draft::{DraftView, DraftWrittenView};
 use crate::effective::EffectiveValueView;
@@ -53,8 +57,9 @@ use crate::publish_request::{
 use crate::readers::{Protocol, ReaderView, ReadersView};
 use crate::revision::{KeyDiffView, RevisionDiffView, RevisionView, RevisionsView};
 use crate::rollout::{
-    AttemptView, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutAction, RolloutChangeState,
-    RolloutChangeView, RolloutDecisionBody, RolloutObservation, RolloutPodView, RolloutReaderView, RolloutView,
+    AttemptView, CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutAction,
+    RolloutChangeState, RolloutChangeView, RolloutDecisionBody, RolloutObservation, RolloutPodView, RolloutReaderView,
+    RolloutView,
 };
 use crate::schema::{BrokenRequestView, SchemaItem, SchemaReport, SchemaView, SchemaWrittenView};
 use crate::search::SearchMatch;
@@ -83,6 +88,16 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<KeyChangeView>()
         .schema_from::<ImpactView>()
         .schema_from::<AttentionView>()
+        .schema_from::<ActionKind>()
+        .schema_from::<ActionNeeds>()
+        .schema_from::<ActionView>()
+        .schema_from::<DeliveryState>()
+        .schema_from::<DeliveryStep>()
+        .schema_from::<DeliveryView>()
+        .schema_from::<NowItem>()
+        .schema_from::<NowKind>()
+        .schema_from::<NowView>()
+        .schema_from::<UnreachedView>()
         .schema_from::<SettingsDiffView>()
         .schema_from::<EffectiveChangeView>()
         .schema_from::<ChangedValueView>()
@@ -200,6 +215,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ObservedPod>()
         .schema_from::<PodHealth>()
         .schema_from::<ObservedCheck>()
+        .schema_from::<CheckSample>()
         .schema_from::<RolloutReaderView>()
         .schema_from::<RolloutDecisionBody>()
         .schema_from::<RolloutAction>()

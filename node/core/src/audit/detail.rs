@@ -10,7 +10,7 @@ use super::kind::AuditKind;
 use super::wording::{DISMISSAL, ENDED_EARLY, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name};
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::erasure::Erasure;
-use crate::ids::Timestamp;
+use crate::ids::{RequestId, Timestamp};
 use crate::principal::Principal;
 use crate::publish_request::{Operation, PublishRequest, Step, StepKind};
 
@@ -114,6 +114,30 @@ impl AuditEvent {
             detail.erased_in = Some(attestation_id);
         }
         detail
+    }
+
+    /// Describes this event for the timeline of request `id`, if it moves or ends a rollout of that request.
+    pub fn rollout_step_of(&self, id: &RequestId) -> Option<String> {
+        if let Some(workflow) = &self.workflow {
+            let detail = (workflow.request_id == *id).then(|| self.detail())?;
+            let result = own_words(self.comment.as_deref()?);
+            return Some(format!(
+                "{result} for {}: {}",
+                detail.target?,
+                detail.note.unwrap_or_default()
+            ));
+        }
+        let description = self.comment.as_deref()?.strip_prefix("rollout: ")?;
+        let is_named = own_words(description)
+            .split([' ', ',', ';'])
+            .any(|word| word == id.as_str());
+        if self.action != AuditAction::NamespaceUpdated || !is_named {
+            return None;
+        }
+        Some(match description.strip_prefix("holding back ") {
+            Some(rest) => format!("withheld {rest}"),
+            None => description.to_owned(),
+        })
     }
 }
 

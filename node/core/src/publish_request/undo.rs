@@ -29,7 +29,7 @@ impl PublishRequest {
     }
 
     /// The log index at which the request was published.
-    pub(crate) fn published_index(&self) -> Option<u64> {
+    pub fn published_index(&self) -> Option<u64> {
         let step = self.steps.iter().find(|step| step.kind == StepKind::Published);
         step.map(|step| step.position.index)
     }

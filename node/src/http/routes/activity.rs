@@ -21,6 +21,7 @@ use super::scan::{self, Scan, ScanResult};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
+use crate::http::released_clients::shows_delivery;
 use crate::validate::Gate;
 
 /// These can change what applications read, through `inherit` and `final`, without publishing a version.
@@ -30,6 +31,7 @@ struct Filter {
     from: Option<Timestamp>,
     key: Option<ConfigKey>,
     author: Option<ActorFilter>,
+    with_delivery: bool,
 }
 
 pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
@@ -39,6 +41,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
         from,
         key: parse_parameter(ctx, "key", ConfigKey::parse)?,
         author: parse_parameter(ctx, "author", ActorFilter::parse)?,
+        with_delivery: shows_delivery(ctx.headers()),
     };
     if to.is_some() && to < from {
         return Err(bad_parameter("to", "must not be before from"));
@@ -85,6 +88,9 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
                 continue;
             }
             item.settings = values.load_settings(&scan.caller, &event)?;
+            if filter.with_delivery && PUBLISHING_ACTIONS.contains(&event.action) {
+                item.delivery = changes::describe_delivery(scan, &event, request.as_ref())?;
+            }
             items.push(item);
         }
         if is_listed && let Some(item) = items.last_mut() {

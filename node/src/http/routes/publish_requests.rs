@@ -1,5 +1,6 @@
 //! The handlers for publish requests, and the request views that they share.
 
+pub(super) mod actions;
 mod activation;
 mod attention;
 mod conflicts;
@@ -12,6 +13,7 @@ mod restore;
 mod review;
 pub(in crate::http) mod revisions;
 mod settings;
+mod unreached;
 
 use axum::body::Body;
 use confman_api::approval_status::PullRequestsView;
@@ -30,11 +32,14 @@ use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 use http::Response;
 
+use self::actions::ActionFinder;
+use super::delivery;
 use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext, not_found, storage_problem};
+use crate::http::released_clients::shows_delivery;
 use crate::http::response::reply;
 use crate::raft::read::ReadPoint;
 use crate::validate::MaskedRequest;
@@ -124,7 +129,39 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         review.refusals = refusals;
         denials::refuse_if_outdated(review);
     }
+    if shows_delivery(ctx.headers()) {
+        view = Box::pin(with_delivery(app, ActionFinder::new(app, ctx)?, view)).await?;
+    }
     reply::json_with_freshness(read_point, &view)
+}
+
+/// Adds where the change is, and what the caller can do with it.
+async fn with_delivery(
+    app: &App,
+    finder: ActionFinder,
+    mut shown: PublishRequestView,
+) -> Result<PublishRequestView, Problem> {
+    let completed = app.read_blocking(move |view| {
+        // A request that has been decided meanwhile would contradict the rest of the response.
+        let Some(request) = view.request(&shown.id)?.filter(|request| request.state == shown.state) else {
+            return Ok(shown);
+        };
+        shown.delivery = delivery::of_request(view, &finder.caller, &request)?;
+        if let Some(found) = &mut shown.delivery {
+            found.steps = delivery::steps::find(view, &finder.caller, &request)?;
+        }
+        shown.unreached = unreached::find(view, &finder.caller, &request)?;
+        shown.actions = finder.for_request(view, &request)?;
+        if let Some(review) = &shown.review {
+            shown.actions.extend(finder.for_review(&request, review));
+        }
+        Ok(shown)
+    });
+    let mut shown = completed.await?;
+    if let Some(found) = &mut shown.delivery {
+        delivery::count_pods(app, found).await;
+    }
+    Ok(shown)
 }
 
 /// Builds a request's view with its review details. The view names other namespaces only if `caller` may read them.

@@ -21,11 +21,13 @@ use http::{Response, StatusCode};
 
 use self::view::Audience;
 use super::projection::namespace_parameter;
+use super::publish_requests::actions::ActionFinder;
 use super::watch::check_readable;
 use super::write;
 use crate::auth::access::{is_allowed, iter_ancestry};
 use crate::http::extract::body;
 use crate::http::extract::context::{Caller, RequestContext, missing_credential};
+use crate::http::released_clients::shows_delivery;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
 use crate::readers::ReaderRecord;
@@ -139,6 +141,13 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
             .extend(names.map(|name| format!("the users of ConfigMap {name}")));
     }
     view.observed = latest;
+    if shows_delivery(ctx.headers()) {
+        let finder = ActionFinder::new(app, ctx)?;
+        let owner = path.clone();
+        view.actions = app
+            .read_blocking(move |state| finder.for_rollout(state, &owner))
+            .await?;
+    }
     view.readers.truncate(limits::PAGE_SIZE.value);
     Ok(view)
 }

@@ -127,6 +127,7 @@ fn read_as(schema: &str, json: &Value) -> Result<Value, String> {
         "NamespacePage" => read::<Page<crate::namespaces::NamespaceView>>(json),
         "NamespaceView" => read::<crate::namespaces::NamespaceView>(json),
         "NamespaceWrittenView" => read::<crate::namespaces::NamespaceWrittenView>(json),
+        "NowView" => read::<crate::delivery::NowView>(json),
         "ParsedView" => read::<crate::parse::ParsedView>(json),
         "PendingView" => read::<crate::namespaces::PendingView>(json),
         "Problem" => read::<crate::problem::Problem>(json),

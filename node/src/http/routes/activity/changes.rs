@@ -2,6 +2,7 @@
 
 use confman_api::activity::{ActivityKey, ActivityRequest, ActivityValue, ActivityView};
 use confman_api::audit::{AuditValue, OmissionReason};
+use confman_api::delivery::DeliveryView;
 use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::entry::{ConfigEntry, Version};
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -13,6 +14,7 @@ use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{inheritance_layers, lineage};
 use crate::http::routes::audit::values::{LoadError, PUBLISHING_ACTIONS, ValueLoader};
+use crate::http::routes::delivery;
 use crate::http::routes::scan::Scan;
 use crate::time::now;
 
@@ -52,7 +54,29 @@ pub(super) fn describe(
             .map(|request| describe_request(scan.view, request)),
         settings: None,
         keys: Vec::new(),
+        delivery: None,
     })
+}
+
+pub(super) fn describe_delivery(
+    scan: &Scan<'_, '_>,
+    event: &AuditEvent,
+    request: Option<&PublishRequest>,
+) -> Result<Option<DeliveryView>, ReadError> {
+    let index = event.position.index;
+    if let Some(request) = request.filter(|request| request.published_index() == Some(index)) {
+        return delivery::of_request(scan.view, &scan.caller, request);
+    }
+    // A direct write has one key. The undo of a request may have more, so this event cannot tell whether it is replaced.
+    let number = event.change.as_ref().and_then(|change| change.new_version);
+    let version = event.resource.key.as_ref().zip(number).filter(|_| request.is_none());
+    delivery::of_change(
+        scan.view,
+        &scan.caller,
+        &event.resource.namespace,
+        index,
+        version.as_slice(),
+    )
 }
 
 /// Returns the approvals that counted, which a version records. Without a version, returns all that were given.

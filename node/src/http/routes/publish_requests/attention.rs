@@ -12,6 +12,7 @@ use confman_core::audit::{AuditAction, AuditEvent, AuditKind};
 use confman_core::ids::{NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState, StepKind};
+use confman_core::rollout::HeldState;
 use confman_core::state::StateView as _;
 use confman_store::{AuditRange, FilterAction, PageBudget, ReadError, RequestRange, ScanOrder, SnapshotView};
 
@@ -35,7 +36,7 @@ const ACTIONS: [AuditAction; 5] = [
 pub(super) struct OwnRequests {
     pub(super) requests: BTreeMap<RequestId, PublishRequest>,
     /// The last outcome of each rollout, by request, namespace and target; `None` unless it has failed.
-    rollouts: BTreeMap<(RequestId, NamespacePath, String), Option<AttentionView>>,
+    rollouts: BTreeMap<(RequestId, NamespacePath, Option<String>), Option<AttentionView>>,
     since: Timestamp,
 }
 
@@ -107,7 +108,9 @@ impl OwnRequests {
         if let Some(target) = &detail.target {
             let has_failed = matches!(detail.kind, AuditKind::RolloutFailed | AuditKind::RolloutAborted);
             let failure = has_failed.then(|| note("rolloutFailed", None, event.time, detail.note.as_deref()));
-            let rollout = (id.clone(), event.resource.namespace.clone(), target.clone());
+            // A namespace has one ledger, whatever its target is called. Only the operator's own rollouts are separate.
+            let target = (event.actor.principal != Principal::nodes()).then(|| target.clone());
+            let rollout = (id.clone(), event.resource.namespace.clone(), target);
             self.rollouts.entry(rollout).or_insert(failure);
         }
     }
@@ -164,12 +167,20 @@ impl OwnRequests {
             return Ok(Some(note("superseded", None, step.at, step.comment.as_deref())));
         }
         let mut outcomes = self.rollouts.iter().filter(|((id, ..), _)| *id == request.id);
-        let Some(failure) = outcomes.find_map(|(_, failure)| failure.as_ref()) else {
+        let Some((path, mut failure)) = outcomes.find_map(|((_, path, _), failure)| Some((path, failure.clone()?)))
+        else {
             return Ok(None);
         };
+        // The outcome of an abort lacks its reason, which the ledger has.
+        if let Some(rollout) = view.namespaces().get(path).and_then(|owner| owner.rollout_or_watch())
+            && let Some(change) = rollout.find(&request.id)
+            && let HeldState::Failed(cause) = &change.state
+        {
+            failure.text = Some(cause.clone());
+        }
         for change in request.effective_changes() {
             if view.entry(&request.namespace, change.key)?.map(|it| it.last_version) == change.published_version {
-                return Ok(Some(failure.clone()));
+                return Ok(Some(failure));
             }
         }
         Ok(None)

@@ -29,7 +29,9 @@ use crate::auth::subtree::ReadableSubtree;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::extract::cursor;
+use crate::http::released_clients::shows_delivery;
 use crate::http::response::listing;
+use crate::http::routes::delivery;
 use crate::http::routes::text_query::fold;
 use crate::time::now;
 
@@ -48,6 +50,7 @@ enum Waiting {
 }
 
 /// The parameters of one request to list publish requests.
+#[expect(clippy::struct_excessive_bools, reason = "they are independent parameters")]
 struct RequestListQuery {
     actor: AuthenticatedCaller,
     subtree: NamespacePath,
@@ -59,6 +62,7 @@ struct RequestListQuery {
     /// The words of `q`, in lower case.
     words: Vec<String>,
     with_keys: bool,
+    with_delivery: bool,
     submitter: Option<Principal>,
     waiting_for: Option<Waiting>,
     before: Option<ListPosition>,
@@ -84,6 +88,28 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         .next
         .map(|(submitted, id)| cursor::encode(ctx, &format!("{submitted}.{id}")));
     listing::respond(ctx.headers(), read_point, Page::new(page.items, limit, next_cursor)).await
+}
+
+/// Returns the first page of `waiting-for=me`.
+pub(in crate::http::routes) fn read_inbox(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    limit: usize,
+) -> Result<confman_store::Page<PublishRequestItem, ListPosition>, ReadError> {
+    let query = RequestListQuery {
+        actor: caller.clone(),
+        subtree: NamespacePath::root(),
+        state: None,
+        is_open: true,
+        is_active: false,
+        words: Vec::new(),
+        with_keys: false,
+        with_delivery: false,
+        submitter: None,
+        waiting_for: Some(Waiting::Reviewer),
+        before: None,
+    };
+    query.read_page(view, limit)
 }
 
 impl RequestListQuery {
@@ -122,6 +148,7 @@ impl RequestListQuery {
             is_active,
             words,
             with_keys: ctx.bool_parameter("keys")?,
+            with_delivery: shows_delivery(ctx.headers()),
             submitter,
             waiting_for,
             before: cursor::decode(ctx)?.map(|text| parse_cursor(&text)).transpose()?,
@@ -281,6 +308,11 @@ impl RequestListQuery {
             undo_until: undoable_until(view, request, now())?,
             changed_keys: listed_changes.map(|change| change.key.clone()).collect(),
             temporary: activation::temporary_view(view, request)?,
+            delivery: if self.with_delivery {
+                delivery::of_request(view, &self.actor, request)?
+            } else {
+                None
+            },
             ..PublishRequestItem::from_request(request)
         })
     }

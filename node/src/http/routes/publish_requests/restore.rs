@@ -7,9 +7,9 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::AuditEvent;
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
-use confman_core::ids::{NamespacePath, RequestId, Timestamp};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::outcome::Rejection;
-use confman_core::publish_request::{KeyChange, RequestState};
+use confman_core::publish_request::{KeyChange, PublishRequest, RequestState};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
@@ -31,43 +31,50 @@ pub(super) async fn changes_to_revert(
     let request = request.filter(|request| request.namespace == *namespace);
     let request =
         request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
-    let mut changes: Vec<KeyChange> = request.inverse_changes().collect();
-    if request.state != RequestState::Published || changes.is_empty() {
+    if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
         let detail = format!("publish request {id} has not published any value");
         return Err(Problem::new(ProblemType::Conflict, detail).field("reverts"));
     }
-    let can_expect_deletions = app.reader.state().cluster_version() >= EFFECTIVE_VIEWS_VERSION;
-    let checked = app.read_blocking(move |view| {
-        let published = request
-            .effective_changes()
-            .map(|change| (change.key, change.published_version));
-        let published: BTreeMap<_, _> = published.collect();
-        let mut history = History::new(view);
-        for change in &mut changes {
-            let (namespace, key) = (&request.namespace, change.key.clone());
-            let published = published.get(&key).copied().flatten().unwrap_or(0);
-            let is_deleted = change.expected_version == Some(0);
-            // The state machine detects later writes through `expectedVersion`, but treats every deleted key as
-            // version 0. It would miss a key that was recreated and deleted again, so check that here.
-            if is_deleted && let Some(later) = superseding_version(view, namespace, &key, published)? {
-                return Ok(Err((key, later)));
-            }
-            let target = history.permanent_at(namespace, &key, change.to_version.unwrap_or(0))?;
-            let expected = if is_deleted && !can_expect_deletions {
-                0
-            } else {
-                published
-            };
-            *change = KeyChange::for_restore(key, target.number, expected);
-        }
-        Ok(Ok(changes))
-    });
+    let checked = app.read_blocking(move |view| plan_revert(view, &request));
     checked.await?.map_err(|(key, last_version)| {
         let detail = format!(
             "{key} has changed since publish request {id}, to version {last_version}; submit the values that you want"
         );
         Problem::new(ProblemType::Conflict, detail).field("reverts")
     })
+}
+
+/// The changes that revert a request, or else a key that has changed since, with its version.
+type RevertPlan = Result<Vec<KeyChange>, (ConfigKey, u64)>;
+
+pub(super) fn plan_revert(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<RevertPlan, ReadError> {
+    let can_expect_deletions = view
+        .cluster()?
+        .is_some_and(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
+    let mut changes: Vec<KeyChange> = request.inverse_changes().collect();
+    let published = request
+        .effective_changes()
+        .map(|change| (change.key, change.published_version));
+    let published: BTreeMap<_, _> = published.collect();
+    let mut history = History::new(view);
+    for change in &mut changes {
+        let (namespace, key) = (&request.namespace, change.key.clone());
+        let published = published.get(&key).copied().flatten().unwrap_or(0);
+        let is_deleted = change.expected_version == Some(0);
+        // The state machine detects later writes through `expectedVersion`, but treats every deleted key as
+        // version 0. It would miss a key that was recreated and deleted again, so check that here.
+        if is_deleted && let Some(later) = superseding_version(view, namespace, &key, published)? {
+            return Ok(Err((key, later)));
+        }
+        let target = history.permanent_at(namespace, &key, change.to_version.unwrap_or(0))?;
+        let expected = if is_deleted && !can_expect_deletions {
+            0
+        } else {
+            published
+        };
+        *change = KeyChange::for_restore(key, target.number, expected);
+    }
+    Ok(Ok(changes))
 }
 
 /// The changes that return a namespace to an earlier time.

@@ -115,6 +115,7 @@ pub(super) fn load(
             is_watch,
             is_orphaned: is_orphaned(owner, rollout.scope),
             observed: None,
+            actions: Vec::new(),
         },
     }))
 }

@@ -322,6 +322,7 @@ impl Nodes {
                 is_watch: plan.stages.is_empty(),
                 is_orphaned: false,
                 observed: None,
+                actions: Vec::new(),
             },
         }
     }

@@ -1,0 +1,223 @@
+//! Says where a change is, from the ledgers of its namespace, its ancestors and its descendants.
+
+pub(super) mod steps;
+
+use std::sync::Arc;
+
+use confman_api::delivery::{DeliveryState, DeliveryView};
+use confman_core::access::Action;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::rollout::{HeldChange, HeldState, Rollout};
+use confman_core::safeguards::RolloutScope;
+use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
+use confman_store::{ReadError, SnapshotView};
+
+use crate::auth::access::{Namespaces, is_allowed, iter_ancestry};
+use crate::auth::caller::AuthenticatedCaller;
+use crate::http::App;
+
+/// With several rollouts, the first of these states counts. A descendant queues what its ancestor is rolling out.
+const PRECEDENCE: [DeliveryState; 5] = [
+    DeliveryState::Failed,
+    DeliveryState::RollingOut,
+    DeliveryState::Queued,
+    DeliveryState::Baking,
+    DeliveryState::Replaced,
+];
+/// For this many keys of a change, the history is asked whether an undo or expiry has brought its value back.
+const MAX_TRACED_KEYS: usize = 10;
+
+/// Lists the ancestors of `path`, its own namespace and its descendants, each before its own descendants.
+pub(super) fn relatives<'n>(namespaces: &'n Namespaces, path: &'n NamespacePath) -> Vec<&'n ConfigNamespace> {
+    let mut found: Vec<_> = iter_ancestry(namespaces, path).collect();
+    found.reverse();
+    for (other, namespace) in namespaces.range(path.clone()..) {
+        if !other.as_str().starts_with(path.as_str()) {
+            break;
+        }
+        if other.is_below(path) {
+            found.push(Arc::as_ref(namespace));
+        }
+    }
+    found
+}
+
+pub(super) fn of_request(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    request: &PublishRequest,
+) -> Result<Option<DeliveryView>, ReadError> {
+    let Some(index) = request
+        .published_index()
+        .filter(|_| request.state == RequestState::Published)
+    else {
+        return Ok(Some(plain(DeliveryState::Unpublished)));
+    };
+    if request.undone.is_some() {
+        return Ok(Some(plain(DeliveryState::Ended)));
+    }
+    if request.spec().is_some() && request.published_at().is_none() {
+        return Ok(Some(DeliveryView {
+            message: "changed no value".to_owned(),
+            ..DeliveryView::default()
+        }));
+    }
+    let versions: Vec<_> = request
+        .effective_changes()
+        .filter_map(|change| Some((change.key, change.published_version?)))
+        .collect();
+    of_change(view, caller, &request.namespace, index, &versions)
+}
+
+/// Describes the change that wrote `versions` in `source` at log `index`. Returns `None` if only the operator can tell.
+pub(super) fn of_change(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    source: &NamespacePath,
+    index: u64,
+    versions: &[(&ConfigKey, u64)],
+) -> Result<Option<DeliveryView>, ReadError> {
+    let namespaces = view.namespaces();
+    let may_read = |owner: &ConfigNamespace| is_allowed(namespaces, caller, Action::ReadPublished, &owner.path);
+    // The rows can be newer than the ledgers in memory, and a change that those lack would count as delivered.
+    let is_ahead = view.applied_position().is_none_or(|applied| applied.index < index);
+    let mut found = Vec::new();
+    for owner in relatives(namespaces, source) {
+        let Some(in_memory) = owner.rollout_or_watch() else {
+            continue;
+        };
+        let stored = if is_ahead {
+            view.stored_rollout(&owner.path)?
+        } else {
+            None
+        };
+        let rollout = stored.as_deref().unwrap_or(in_memory);
+        let Some(change) = rollout.entries().find(|change| change.overlaps(source, index, index)) else {
+            continue;
+        };
+        if change.is_remainder && state_of(rollout, change) == DeliveryState::Replaced {
+            // The rollout has accepted all of the change that can still be served.
+            continue;
+        }
+        if may_read(owner) {
+            found.push(of_entry(owner, rollout, change));
+        } else if relatives(namespaces, &owner.path).into_iter().any(may_read) {
+            // The rollout decides what the caller's own applications get, but its details are not theirs to see.
+            found.push(plain(state_of(rollout, change)));
+        }
+    }
+    let rank = |delivery: &DeliveryView| PRECEDENCE.iter().position(|state| *state == delivery.state);
+    if let Some(worst) = found.into_iter().min_by_key(rank) {
+        return Ok(Some(worst));
+    }
+    if is_replaced(view, source, versions)? {
+        return Ok(Some(plain(DeliveryState::Replaced)));
+    }
+    let is_known = namespaces.get(source).is_none_or(|own| !has_legacy_rollout(own));
+    Ok(is_known.then(|| plain(DeliveryState::Delivered)))
+}
+
+/// Whether the operator still runs the rollout of a projection by itself, outside the ledger.
+fn has_legacy_rollout(namespace: &ConfigNamespace) -> bool {
+    let settings = namespace.settings.safeguards();
+    !settings.rollouts.is_empty() && settings.scope() != namespace.rollout_or_watch().map(|rollout| rollout.scope)
+}
+
+fn is_replaced(
+    view: &SnapshotView<'_>,
+    source: &NamespacePath,
+    versions: &[(&ConfigKey, u64)],
+) -> Result<bool, ReadError> {
+    let mut history = History::new(view);
+    for (position, &(key, number)) in versions.iter().enumerate() {
+        let last = view.entry(source, key)?.map_or(0, |entry| entry.last_version);
+        // A later change and its ending take two versions.
+        let may_be_back = position < MAX_TRACED_KEYS && last > number + 1;
+        if last == number || (may_be_back && history.top(source, key)?.original == number) {
+            return Ok(false);
+        }
+    }
+    Ok(!versions.is_empty())
+}
+
+fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {
+    let is_covered = rollout.changes.iter().all(|listed| listed.index != change.index);
+    let is_in_stage = rollout.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_some());
+    match change.state {
+        _ if is_covered && change.hidden_by.is_empty() => DeliveryState::Replaced,
+        HeldState::Failed(_) => DeliveryState::Failed,
+        _ if is_covered => DeliveryState::Queued,
+        HeldState::Queued if rollout.scope != RolloutScope::Watch => DeliveryState::Queued,
+        HeldState::Running if is_in_stage => DeliveryState::RollingOut,
+        HeldState::Queued | HeldState::Running | HeldState::Paused => DeliveryState::Baking,
+    }
+}
+
+/// Describes an entry of the ledger of `owner`, for someone who may read that namespace.
+pub(super) fn of_entry(owner: &ConfigNamespace, rollout: &Rollout, change: &HeldChange) -> DeliveryView {
+    let mut delivery = plain(state_of(rollout, change));
+    if delivery.state == DeliveryState::Replaced {
+        return delivery;
+    }
+    delivery.rollout = Some(owner.path.clone());
+    if let HeldState::Failed(cause) = &change.state {
+        delivery.message.clone_from(cause);
+        return delivery;
+    }
+    if let Some(attempt) = rollout.attempt.as_ref().filter(|_| change.is_running()) {
+        delivery.stage.clone_from(&attempt.stage);
+        delivery.ends_at = attempt.ends_at.or_else(|| attempt.planned_end(&owner.rollout_plan()?));
+    }
+    if let Some(stage) = &delivery.stage {
+        delivery.message = format!("rolling out in stage {stage}");
+    }
+    if let Some(blocked) = &rollout.blocked {
+        delivery.message = format!("{}; blocked: {blocked}", delivery.message);
+    }
+    delivery
+}
+
+/// Describes a state without naming any rollout.
+pub(super) fn plain(state: DeliveryState) -> DeliveryView {
+    let message = match state {
+        DeliveryState::Unpublished | DeliveryState::Unknown => "not published",
+        DeliveryState::Queued => "queued for its rollout",
+        DeliveryState::RollingOut => "rolling out",
+        DeliveryState::Baking => "baking",
+        DeliveryState::Failed => "its rollout has failed or was aborted",
+        DeliveryState::Delivered => "delivered",
+        DeliveryState::Replaced => "replaced by a later change",
+        DeliveryState::Ended => "undone or expired",
+    };
+    DeliveryView {
+        state,
+        message: message.to_owned(),
+        ..DeliveryView::default()
+    }
+}
+
+/// Adds how many pods have a change that is in a stage. It asks the other nodes, so listings go without it.
+pub(super) async fn count_pods(app: &App, delivery: &mut DeliveryView) {
+    let Some(path) = delivery.rollout.as_ref().filter(|_| delivery.stage.is_some()) else {
+        return;
+    };
+    let Some(observed) = Box::pin(app.reporter.fetch_observation(path)).await else {
+        return;
+    };
+    let owner = app.reader.state().namespace(path);
+    let revision = owner.and_then(|owner| owner.rollout_or_watch().map(|rollout| rollout.revision));
+    if revision == Some(observed.latest.revision) {
+        let workloads = &observed.latest.workloads;
+        delivery.updated = workloads
+            .iter()
+            .map(|workload| workload.updated)
+            .reduce(u32::saturating_add);
+        delivery.desired = workloads
+            .iter()
+            .map(|workload| workload.desired)
+            .reduce(u32::saturating_add);
+    }
+}

@@ -1,0 +1,264 @@
+//! Lists what is going on in the namespaces that the caller may read, each item with its next action.
+
+use std::cmp::Reverse;
+
+use axum::body::Body;
+use confman_api::delivery::{ActionKind, ActionNeeds, NowItem, NowKind, NowView};
+use confman_api::problem::Problem;
+use confman_core::access::Action;
+use confman_core::hold::Hold;
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::ConfigNamespace;
+use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::reviewers::assess_approval;
+use confman_core::rollout::{HeldChange, Rollout};
+use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Withheld};
+use confman_store::{ReadError, SnapshotView};
+use http::Response;
+
+use super::delivery;
+use super::publish_requests::actions::{ActionFinder, offer, with_approvals};
+use super::publish_requests::list::read_inbox;
+use crate::auth::access::{Namespaces, is_allowed, lineage};
+use crate::http::App;
+use crate::http::extract::context::RequestContext;
+use crate::http::response::reply;
+use crate::time::now;
+
+/// The most items from each source: ledgers, temporary changes, the inbox and freezes.
+const MAX_ITEMS: usize = 100;
+const MAX_KEYS: usize = 10;
+
+pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let caller = ctx.authenticated()?;
+    let reads_any = |namespaces: &Namespaces| {
+        namespaces
+            .keys()
+            .any(|path| is_allowed(namespaces, caller, Action::ReadPublished, path))
+    };
+    let read_point = app.wait_for_consistency(ctx, reads_any).await?;
+    let finder = ActionFinder::new(app, ctx)?;
+    let found = app.read_blocking(move |view| collect(view, &finder)).await?;
+    reply::json_with_freshness(read_point, &found)
+}
+
+fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, ReadError> {
+    let mut collector = Collector {
+        view,
+        finder,
+        found: NowView::default(),
+    };
+    collector.add_rollouts()?;
+    collector.add_temporary_changes()?;
+    collector.add_reviews()?;
+    collector.add_freezes();
+    collector
+        .found
+        .items
+        .sort_by_key(|item| (item.kind, Reverse(item.since)));
+    Ok(collector.found)
+}
+
+struct Collector<'a, 'r> {
+    view: &'a SnapshotView<'r>,
+    finder: &'a ActionFinder,
+    found: NowView,
+}
+
+impl Collector<'_, '_> {
+    fn may_read(&self, path: &NamespacePath) -> bool {
+        is_allowed(self.view.namespaces(), &self.finder.caller, Action::ReadPublished, path)
+    }
+
+    fn limit<T>(&mut self, mut items: Vec<T>) -> Vec<T> {
+        self.found.truncated |= items.len() > MAX_ITEMS;
+        items.truncate(MAX_ITEMS);
+        items
+    }
+
+    fn add_rollouts(&mut self) -> Result<(), ReadError> {
+        let view = self.view;
+        let mut entries = Vec::new();
+        for owner in view.namespaces().values() {
+            let Some(rollout) = owner.rollout_or_watch() else {
+                continue;
+            };
+            for change in &rollout.changes {
+                if self.may_read(&owner.path) || self.may_read(&change.namespace) {
+                    entries.push((owner, rollout, change));
+                }
+            }
+        }
+        entries.sort_by_key(|(_, _, change)| (!change.has_failed(), !change.is_running(), Reverse(change.index)));
+        for (owner, rollout, change) in self.limit(entries) {
+            let item = self.describe_entry(owner, rollout, change)?;
+            self.found.items.push(item);
+        }
+        Ok(())
+    }
+
+    fn describe_entry(
+        &self,
+        owner: &ConfigNamespace,
+        rollout: &Rollout,
+        change: &HeldChange,
+    ) -> Result<NowItem, ReadError> {
+        let kind = if change.has_failed() {
+            NowKind::Failure
+        } else {
+            NowKind::Rollout
+        };
+        let id = change.request_id.as_ref().filter(|_| self.may_read(&change.namespace));
+        let mut item = match id.map(|id| self.view.request(id)).transpose()?.flatten() {
+            Some(request) => request_item(kind, &request),
+            None => new_item(kind, &change.namespace),
+        };
+        item.keys = change.keys().take(MAX_KEYS).cloned().collect();
+        let mut state = delivery::of_entry(owner, rollout, change);
+        if self.may_read(&owner.path) {
+            item.namespace.clone_from(&owner.path);
+        } else {
+            state = delivery::plain(state.state);
+        }
+        item.message = state.message;
+        item.until = state.ends_at;
+        if change.is_running() && (rollout.promotion.is_some() || is_in_manual_stage(owner, rollout)) {
+            let promotion = self.finder.way_forward(self.view, owner, change)?;
+            item.action = promotion.filter(|promotion| promotion.needs == ActionNeeds::Nobody);
+        }
+        if item.action.is_some() {
+            item.kind = NowKind::Promotion;
+            item.message.push_str("; waits for you to promote it");
+            return Ok(item);
+        }
+        item.action = self.finder.way_back(self.view, owner, change)?;
+        if item.action.is_none() && change.has_failed() {
+            item.action = self.finder.way_forward(self.view, owner, change)?;
+        }
+        Ok(item)
+    }
+
+    fn add_temporary_changes(&mut self) -> Result<(), ReadError> {
+        let view = self.view;
+        let mut items = Vec::new();
+        for id in view.list_expiring_request_ids()? {
+            if let Some(request) = view.request(&id)?
+                && request.awaits_expiry()
+                && self.may_read(&request.namespace)
+                && request.can_be_served(&mut History::new(view), &Withheld::around(view, &request.namespace)?)?
+            {
+                items.push((id, temporary_item(&request)));
+            }
+        }
+        items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
+        for (id, mut item) in self.limit(items) {
+            if let Some(request) = view.request(&id)? {
+                item.action = self.finder.undo(view, &request)?;
+            }
+            self.found.items.push(item);
+        }
+        Ok(())
+    }
+
+    fn add_reviews(&mut self) -> Result<(), ReadError> {
+        let caller = &self.finder.caller;
+        let inbox = read_inbox(self.view, caller, MAX_ITEMS)?;
+        self.found.truncated |= inbox.next.is_some();
+        for listed in inbox.items.iter().filter(|listed| !listed.outdated) {
+            let Some((request, cluster)) = self.view.request(&listed.id)?.zip(self.view.cluster()?) else {
+                continue;
+            };
+            let action = if request.is_admin_recovery() {
+                offer(ActionKind::Reject, &request)
+            } else if request.state == RequestState::Approved && listed.waiting.is_none() {
+                offer(ActionKind::Publish, &request)
+            } else {
+                let lineage = lineage(self.view.namespaces(), &request.namespace);
+                let freezes = request.freezes_to_pass(&lineage, None, &cluster, now());
+                let own = assess_approval(&request, &lineage, &cluster.identity, &caller.login, &freezes);
+                with_approvals(offer(ActionKind::Approve, &request), own.missing_after)
+            };
+            self.found.items.push(NowItem {
+                message: request.reason().unwrap_or("waits for you").to_owned(),
+                since: listed.submitted_at,
+                action: Some(action),
+                ..request_item(NowKind::Review, &request)
+            });
+        }
+        Ok(())
+    }
+
+    fn add_freezes(&mut self) {
+        let mut items = Vec::new();
+        for namespace in self.view.namespaces().values() {
+            if let Some(freeze) = &namespace.settings.governance.freeze
+                && freeze.covers(now())
+                && self.may_read(&namespace.path)
+            {
+                items.push(NowItem {
+                    message: Hold::Frozen(&namespace.path, freeze).to_string(),
+                    since: freeze.from,
+                    until: freeze.until,
+                    ..new_item(NowKind::Freeze, &namespace.path)
+                });
+            }
+        }
+        let items = self.limit(items);
+        self.found.items.extend(items);
+    }
+}
+
+fn is_in_manual_stage(owner: &ConfigNamespace, rollout: &Rollout) -> bool {
+    let Some((plan, attempt)) = owner.rollout_plan().zip(rollout.attempt.as_ref()) else {
+        return false;
+    };
+    let stage = plan
+        .position(attempt.stage.as_deref())
+        .and_then(|position| plan.reader_stage(position));
+    stage.is_some_and(|stage| stage.is_manual && !attempt.is_urgent)
+}
+
+fn temporary_item(request: &PublishRequest) -> NowItem {
+    let (kind, message) = match (request.failure(), request.terms.standby) {
+        (Some(failure), _) => (
+            NowKind::Failure,
+            format!("has expired, and cannot be taken back: {failure}"),
+        ),
+        (None, Some(name)) => (NowKind::Switch, format!("{name} is active")),
+        (None, None) => (NowKind::Temporary, request.reason().unwrap_or("will expire").to_owned()),
+    };
+    NowItem {
+        message,
+        until: request.expires_at(),
+        ..request_item(kind, request)
+    }
+}
+
+fn request_item(kind: NowKind, request: &PublishRequest) -> NowItem {
+    NowItem {
+        request: Some(request.id.clone()),
+        who: Some(request.requested_by.clone()),
+        keys: request
+            .effective_changes()
+            .take(MAX_KEYS)
+            .map(|change| change.key.clone())
+            .collect(),
+        since: request.published_at(),
+        ..new_item(kind, &request.namespace)
+    }
+}
+
+fn new_item(kind: NowKind, namespace: &NamespacePath) -> NowItem {
+    NowItem {
+        kind,
+        namespace: namespace.clone(),
+        request: None,
+        who: None,
+        keys: Vec::new(),
+        message: String::new(),
+        since: None,
+        until: None,
+        action: None,
+    }
+}

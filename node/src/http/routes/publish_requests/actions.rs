@@ -1,0 +1,354 @@
+//! Finds what the caller can do with a request or a rollout. It has no rules of its own: each command is tried against
+//! the state machine, and nothing is stored.
+
+use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
+use confman_api::problem::Problem;
+use confman_api::publish_request::{RefusalView, ReviewView};
+use confman_core::access::Action;
+use confman_core::cluster_version::Feature;
+use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::{
+    ActivateStandby, AuthenticatedReview, Command, DecideRollout, OpenRequest, RolloutDecision,
+};
+use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, RequestState};
+use confman_core::reviewers::count_approvals;
+use confman_core::rollout::HeldChange;
+use confman_core::state::StateView as _;
+use confman_store::{ReadError, SnapshotView};
+
+use super::decide::decision_command;
+use super::restore::plan_revert;
+use crate::auth::access::{is_allowed, lineage};
+use crate::auth::caller::AuthenticatedCaller;
+use crate::http::App;
+use crate::http::extract::context::{Caller, RequestContext};
+use crate::http::routes::delivery::relatives;
+use crate::validate::Validator;
+
+/// The most ledger entries for which one response offers actions.
+const MAX_ENTRIES: usize = 10;
+
+type Offer = Result<Option<ActionView>, ReadError>;
+
+pub(in crate::http::routes) struct ActionFinder {
+    pub(in crate::http::routes) caller: AuthenticatedCaller,
+    validator: Validator,
+    is_kubernetes_login: bool,
+}
+
+impl ActionFinder {
+    pub(in crate::http::routes) fn new(app: &App, ctx: &RequestContext) -> Result<Self, Problem> {
+        Ok(Self {
+            caller: ctx.authenticated()?.clone(),
+            validator: app.validator().clone(),
+            is_kubernetes_login: matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some()),
+        })
+    }
+
+    /// Lists the decisions on an open request that `review` has no refusal for.
+    pub(super) fn for_review(&self, request: &PublishRequest, review: &ReviewView) -> Vec<ActionView> {
+        let Some(refusals) = review.refusals.as_ref().filter(|_| !request.state.is_final()) else {
+            return Vec::new();
+        };
+        let is_open = |refusal: Option<&RefusalView>| {
+            refusal.is_none_or(|refusal| refusal.code == "channelClosed" && self.decides_in_kubernetes(request))
+        };
+        let mut actions = Vec::new();
+        if let Some(own) = review
+            .own_approval
+            .filter(|own| own.would_count && is_open(refusals.approve.as_ref()))
+        {
+            actions.push(with_approvals(offer(ActionKind::Approve, request), own.missing_after));
+        }
+        let is_ready = request.state == RequestState::Approved && review.outdated.is_none() && review.waiting.is_none();
+        if is_ready && !request.is_standby() && is_open(refusals.publish.as_ref()) {
+            actions.push(offer(ActionKind::Publish, request));
+        }
+        for (kind, refusal) in [
+            (ActionKind::Reject, &refusals.reject),
+            (ActionKind::Withdraw, &refusals.withdraw),
+        ] {
+            if is_open(refusal.as_ref()) {
+                actions.push(offer(kind, request));
+            }
+        }
+        actions
+    }
+
+    /// Lists the actions on a standby change or a published request. The ways back come first, the quickest leading.
+    pub(super) fn for_request(
+        &self,
+        view: &SnapshotView<'_>,
+        request: &PublishRequest,
+    ) -> Result<Vec<ActionView>, ReadError> {
+        let mut actions = Vec::new();
+        if request.is_standby() {
+            actions.extend(self.switch(view, request, ActionKind::Deactivate)?);
+            actions.extend(self.switch(view, request, ActionKind::Activate)?);
+        }
+        if request.state != RequestState::Published || request.undone.is_some() {
+            return Ok(actions);
+        }
+        actions.extend(self.undo(view, request)?);
+        let owners = relatives(view.namespaces(), &request.namespace).into_iter();
+        let entries = owners.filter_map(|owner| Some((owner, owner.rollout_or_watch()?.find(&request.id)?)));
+        let mut ways_forward = Vec::new();
+        for (owner, change) in entries.take(MAX_ENTRIES) {
+            actions.extend(self.decide(view, owner, change, ActionKind::Abort)?);
+            ways_forward.extend(self.way_forward(view, owner, change)?);
+        }
+        actions.extend(self.revert(view, request)?);
+        actions.extend(ways_forward);
+        Ok(actions)
+    }
+
+    /// Lists the actions on the changes of a rollout: first the running ones, then the failed ones.
+    pub(in crate::http::routes) fn for_rollout(
+        &self,
+        view: &SnapshotView<'_>,
+        path: &NamespacePath,
+    ) -> Result<Vec<ActionView>, ReadError> {
+        let mut actions = Vec::new();
+        let Some(owner) = view.namespaces().get(path) else {
+            return Ok(actions);
+        };
+        let mut changes: Vec<_> = owner.rollout.iter().flat_map(|rollout| &rollout.changes).collect();
+        changes.sort_by_key(|change| (!change.is_running(), !change.has_failed()));
+        for change in changes.into_iter().take(MAX_ENTRIES) {
+            match self.decide(view, owner, change, ActionKind::Abort)? {
+                Some(abort) => actions.push(abort),
+                None => actions.extend(self.way_back(view, owner, change)?),
+            }
+            actions.extend(self.way_forward(view, owner, change)?);
+        }
+        Ok(actions)
+    }
+
+    /// Returns the quickest way to take back a change in the ledger of `owner`.
+    pub(in crate::http::routes) fn way_back(
+        &self,
+        view: &SnapshotView<'_>,
+        owner: &ConfigNamespace,
+        change: &HeldChange,
+    ) -> Offer {
+        let request = change
+            .request_id
+            .as_ref()
+            .map(|id| view.request(id))
+            .transpose()?
+            .flatten();
+        if let Some(request) = &request
+            && let Some(undo) = self.undo(view, request)?
+        {
+            return Ok(Some(undo));
+        }
+        match (self.decide(view, owner, change, ActionKind::Abort)?, request) {
+            (None, Some(request)) => self.revert(view, &request),
+            (abort, _) => Ok(abort),
+        }
+    }
+
+    pub(in crate::http::routes) fn way_forward(
+        &self,
+        view: &SnapshotView<'_>,
+        owner: &ConfigNamespace,
+        change: &HeldChange,
+    ) -> Offer {
+        let kind = if change.has_failed() {
+            ActionKind::Retry
+        } else {
+            ActionKind::Promote
+        };
+        self.decide(view, owner, change, kind)
+    }
+
+    /// Offers to undo a request or, if it is an activation, to end it.
+    pub(in crate::http::routes) fn undo(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Offer {
+        if request.activates().is_some()
+            && let Some(end) = self.switch(view, request, ActionKind::Deactivate)?
+        {
+            return Ok(Some(end));
+        }
+        let has_channel = !self.is_kubernetes_login || self.decides_in_kubernetes(request);
+        if !(has_channel && request.terms.allows_undo() && self.may(view, Action::Submit, &request.namespace)) {
+            return Ok(None);
+        }
+        let review = AuthenticatedReview {
+            actor: self.caller.login.clone(),
+            digest: request.digest,
+            comment: None,
+        };
+        let command = decision_command(Decision::Undo, request.id.clone(), review);
+        let works = match self.validator.rehearse(view, command)? {
+            Some(Ok(_)) => true,
+            Some(Err(Rejection::ChannelClosed { .. })) if self.is_kubernetes_login => {
+                confman_core::apply::undoable_until(view, request, crate::time::now())?.is_some()
+            }
+            Some(Err(_)) | None => false,
+        };
+        Ok(works.then(|| offer(ActionKind::Undo, request)))
+    }
+
+    fn switch(&self, view: &SnapshotView<'_>, request: &PublishRequest, kind: ActionKind) -> Offer {
+        if !self.may(view, Action::Publish, &request.namespace) {
+            return Ok(None);
+        }
+        let command = Command::ActivateStandby(ActivateStandby {
+            actor: self.caller.login.clone(),
+            request_id: request.id.clone(),
+            duration: None,
+            is_end: kind == ActionKind::Deactivate,
+            comment: None,
+            verdict: None,
+        });
+        let works = matches!(self.validator.rehearse(view, command)?, Some(Ok(_)));
+        Ok(works.then(|| offer(kind, request)))
+    }
+
+    fn revert(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Offer {
+        let path = &request.namespace;
+        if !self.may(view, Action::Submit, path) {
+            return Ok(None);
+        }
+        let changes = plan_revert(view, request)?.unwrap_or_default();
+        let Some(spec) = RequestSpec::from_changes(path.to_string(), changes) else {
+            return Ok(None);
+        };
+        let command = Command::OpenRequest(OpenRequest {
+            actor: self.caller.login.clone(),
+            namespace: path.clone(),
+            spec: RequestSpec {
+                reason: Some(format!("Reverts {}", request.id)),
+                ..spec
+            },
+            resubmits: None,
+            verdict: None,
+        });
+        let Some(Ok(Outcome::Request(revert))) = self.validator.rehearse(view, command)? else {
+            return Ok(None);
+        };
+        let missing = match view.cluster()? {
+            _ if revert.state == RequestState::Superseded => return Ok(None),
+            Some(cluster) if revert.state == RequestState::PendingReview => {
+                count_approvals(&revert, &lineage(view.namespaces(), path), &cluster.identity).missing()
+            }
+            Some(_) | None => 0,
+        };
+        Ok(Some(with_approvals(offer(ActionKind::Revert, request), missing)))
+    }
+
+    fn decide(&self, view: &SnapshotView<'_>, owner: &ConfigNamespace, change: &HeldChange, kind: ActionKind) -> Offer {
+        let path = &owner.path;
+        let Some(rollout) = owner
+            .rollout_or_watch()
+            .filter(|_| self.may(view, Action::Publish, path))
+        else {
+            return Ok(None);
+        };
+        // Before cluster version 5, a decision cannot name its change, and would hit the running ones.
+        let can_name = view.has(Feature::UnsettledChanges)?;
+        let would_miss =
+            (rollout.attempt.is_some() && !change.is_running()) || (change.has_failed() && kind == ActionKind::Abort);
+        if !can_name && would_miss {
+            return Ok(None);
+        }
+        let request = RequestId::parse(&change.id()).ok().filter(|_| can_name);
+        let decision = if kind == ActionKind::Abort {
+            RolloutDecision::Abort
+        } else {
+            RolloutDecision::Promote {
+                is_full: false,
+                is_retry: kind == ActionKind::Retry,
+            }
+        };
+        let command = Command::DecideRollout(DecideRollout {
+            actor: self.caller.login.clone(),
+            namespace: path.clone(),
+            decision,
+            revision: None,
+            comment: None,
+            request_id: request.clone(),
+            batch: None,
+        });
+        let Some(Ok(Outcome::RolloutMoved { revision, decided })) = self.validator.rehearse(view, command)? else {
+            return Ok(None);
+        };
+        let has_moved = !decided.is_empty() || revision != rollout.revision;
+        let flag = request
+            .as_ref()
+            .map(|id| format!(" --request {id}"))
+            .unwrap_or_default();
+        Ok(Some(ActionView {
+            action: kind,
+            namespace: path.clone(),
+            request,
+            needs: if has_moved {
+                ActionNeeds::Nobody
+            } else {
+                ActionNeeds::SecondPublisher
+            },
+            approvals: None,
+            command: format!("kubectl confman {} {path}{flag}", subcommand(kind)),
+        }))
+    }
+
+    /// The state machine sees the caller's login as one over HTTP, although their decision would come through an object.
+    fn decides_in_kubernetes(&self, request: &PublishRequest) -> bool {
+        self.is_kubernetes_login && request.review_stamp_binding().is_some()
+    }
+
+    /// Checks the credential's scope, and spares viewers the cost of validation.
+    fn may(&self, view: &SnapshotView<'_>, action: Action, path: &NamespacePath) -> bool {
+        is_allowed(view.namespaces(), &self.caller, action, path)
+    }
+}
+
+pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest) -> ActionView {
+    let id = &request.id;
+    let command = if kind == ActionKind::Deactivate && request.is_standby() {
+        format!("kubectl confman activate {id} --end")
+    } else if let Some(object) = request.object.as_ref().filter(|_| kind != ActionKind::Activate) {
+        format!(
+            "kubectl confman {} {} -n {}",
+            subcommand(kind),
+            object.name,
+            object.kubernetes_namespace
+        )
+    } else {
+        format!("kubectl confman {} {id}", subcommand(kind))
+    };
+    ActionView {
+        action: kind,
+        namespace: request.namespace.clone(),
+        request: Some(id.clone()),
+        needs: ActionNeeds::Nobody,
+        approvals: None,
+        command,
+    }
+}
+
+pub(in crate::http::routes) fn with_approvals(mut action: ActionView, missing: usize) -> ActionView {
+    if missing > 0 {
+        action.needs = ActionNeeds::Approvals;
+        action.approvals = Some(missing);
+    }
+    action
+}
+
+const fn subcommand(kind: ActionKind) -> &'static str {
+    match kind {
+        ActionKind::Approve => "approve",
+        ActionKind::Publish => "publish",
+        ActionKind::Reject => "reject",
+        ActionKind::Withdraw => "withdraw",
+        ActionKind::Activate => "activate",
+        ActionKind::Deactivate | ActionKind::Undo => "undo",
+        ActionKind::Abort => "rollout abort",
+        ActionKind::Revert => "revert",
+        ActionKind::Promote => "rollout promote",
+        ActionKind::Retry => "rollout retry",
+        ActionKind::Unknown => "review",
+    }
+}
