@@ -1,5 +1,5 @@
 // A request's terms: when it is published and how it is taken back. Reviewers approve them with its changes.
-import type { PublishRequest, Submission } from "./api/types";
+import type { PublishRequest, Schemas, Submission } from "./api/types";
 import { localTime } from "./text";
 
 export type Terms = Pick<
@@ -73,4 +73,24 @@ export function isPositive(period: string | null | undefined): period is string 
 
 export function isAhead(time: string | null | undefined): boolean {
   return time != null && Date.parse(time) > Date.now();
+}
+
+/** The node's limit, where no namespace sets a lower one. */
+export const MAX_UNDO_WINDOW = "7d";
+const UNIT_SECONDS: Record<string, number> = { d: 86_400, h: 3600, m: 60, s: 1 };
+const INITIAL_UNDO_WINDOW = "1h";
+
+function secondsOf(period: string): number {
+  let seconds = 0;
+  for (const [, amount, unit = ""] of period.matchAll(/(\d+)([dhms])/g)) {
+    seconds += Number(amount) * (UNIT_SECONDS[unit] ?? 0);
+  }
+  return seconds;
+}
+
+/** The `defaultUndoWindow` of a new namespace. Undefined where those above it have chosen one, or forbid undo. */
+export function initialUndoWindow(inherited: Schemas["Workflow"] | undefined): string | undefined {
+  const longest = inherited?.maxUndoWindow ?? INITIAL_UNDO_WINDOW;
+  if (inherited?.defaultUndoWindow || !isPositive(longest)) return undefined;
+  return secondsOf(longest) < secondsOf(INITIAL_UNDO_WINDOW) ? longest : INITIAL_UNDO_WINDOW;
 }

@@ -3,13 +3,13 @@ import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 
 import { namespaceTarget } from "../paths";
 import { api, dataOf, fresh } from "./client";
-import { queryClient, type Values, valuesQuery } from "./queries";
+import { permanentValuesQuery, queryClient, type Values } from "./queries";
 import type { Namespace } from "./types";
 
 /** Leaves connections for the watches and the rest of the page. */
 const CONCURRENT_READS = 3;
 
-/** The effective values of many namespaces, by path. A refresh reads only those that have changed. */
+/** The permanent values of many namespaces, by path. A refresh reads only those that have changed. */
 export function useDescendantValues(paths: string[]): UseQueryResult<Map<string, Values>> {
   return useQuery({
     queryKey: ["values", "/", "many", paths],
@@ -18,8 +18,7 @@ export function useDescendantValues(paths: string[]): UseQueryResult<Map<string,
       const [queue, found] = [[...paths], new Map<string, Values>()];
       const work = async (): Promise<void> => {
         for (let path = queue.shift(); path !== undefined && !signal.aborted; path = queue.shift()) {
-          const staleTime = ({ state }: { state: { data?: Values } }): number => (state.data?.complete ? 60_000 : 0);
-          found.set(path, await queryClient.query({ ...valuesQuery(path), staleTime }));
+          found.set(path, await queryClient.query({ ...permanentValuesQuery(path), staleTime: 60_000 }));
         }
       };
       await Promise.all(Array.from({ length: CONCURRENT_READS }, work));

@@ -1,6 +1,7 @@
 // The revisions of a request, and the node's three-way merge.
 import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
 
+import { keyTarget } from "../paths";
 import { api, dataOf, fresh } from "./client";
 import type { KeyChange, PublishRequest, Schemas } from "./types";
 
@@ -8,6 +9,25 @@ export type Merge = Schemas["MergeView"];
 
 export function hasRevisions({ resubmits, revisedBy }: PublishRequest): boolean {
   return Boolean(resubmits ?? revisedBy);
+}
+
+/** Leaves out each request whose next revision is listed too, so that an amended change is one row. */
+export function latestRevisions<T extends { id: string; state: string; revisedBy?: string | null }>(
+  requests: T[],
+): T[] {
+  const listed = new Set(requests.map(({ id }) => id));
+  return requests.filter(({ state, revisedBy }) => state === "Published" || !revisedBy || !listed.has(revisedBy));
+}
+
+/** The newest versions of a key, without their values. */
+export function useRecentVersions(namespace: string, key: string): UseQueryResult<Schemas["VersionPage"]> {
+  return useQuery({
+    queryKey: ["values", namespace, "recent-versions", key],
+    queryFn: async () => {
+      const params = { path: { path: keyTarget(namespace, key) }, query: fresh() };
+      return (await dataOf(api.GET("/api/v1/history/{path}", { params }))) as Schemas["VersionPage"];
+    },
+  });
 }
 
 /** Without `since`, the node compares with the last revision that this login reviewed or commented on. */

@@ -2,10 +2,7 @@ import { Checkbox, TextInput } from "@mantine/core";
 import type { ReactNode } from "react";
 
 import type { Namespace } from "../api/types";
-import { isPositive, type TermsInput } from "../terms";
-
-/** The node's limit, where no namespace sets a lower one. */
-const MAX_UNDO_WINDOW = "7d";
+import { isPositive, MAX_UNDO_WINDOW, type TermsInput, termsOf } from "../terms";
 
 interface Props {
   namespace: Namespace | undefined;
@@ -13,7 +10,30 @@ interface Props {
   onChange: (value: TermsInput) => void;
 }
 
-export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
+/** Folded, so that the submit button stays in sight. The heading names the options that are set. */
+export function TermsFields(props: Props): ReactNode {
+  const { undoWindow, autoUndo, publishAt, urgent, expiresAfter, standby, availableFor } = termsOf(props.value);
+  const chosen = [
+    undoWindow && `undo for ${undoWindow}`,
+    autoUndo && "automatic undo",
+    publishAt && "scheduled",
+    urgent && "urgent",
+    expiresAfter && `expires after ${expiresAfter}`,
+    standby && `standby ${standby}`,
+    availableFor && `available for ${availableFor}`,
+  ].filter(Boolean);
+  return (
+    // The browser cannot point at an invalid field while it is folded away.
+    <details className="options" onInvalid={(event) => event.currentTarget.setAttribute("open", "")}>
+      <summary>Publishing options{chosen.length > 0 && <span className="muted">: {chosen.join(", ")}</span>}</summary>
+      <div className="stack">
+        <Fields {...props} />
+      </div>
+    </details>
+  );
+}
+
+function Fields({ namespace, value, onChange }: Props): ReactNode {
   const workflow = namespace?.effective?.workflow;
   const [usual, longest] = [workflow?.defaultUndoWindow, workflow?.maxUndoWindow ?? MAX_UNDO_WINDOW];
   const hasWindow = isPositive(value.undoWindow.trim() || usual);
@@ -71,7 +91,7 @@ export function TermsFields({ namespace, value, onChange }: Props): ReactNode {
       />
       <TextInput
         label="Standby name"
-        description="Approval then publishes nothing: any publisher can activate it later, alone."
+        description="Approval then publishes nothing: any reviewer can activate it later, alone."
         placeholder="Such as payments-off"
         autoComplete="off"
         value={value.standby ?? ""}

@@ -7,7 +7,7 @@ import { urls } from "../urls";
 import { Notice } from "./states";
 
 /** The most keys that the node lists for a change. */
-const LISTED_KEYS = 10;
+export const LISTED_KEYS = 10;
 
 /** Says that applications have other values than those on the screen. `onlyKey` narrows it to one key's changes. */
 export function WithheldNotice({ namespace, onlyKey }: { namespace: string; onlyKey?: string }): ReactNode {

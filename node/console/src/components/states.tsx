@@ -6,7 +6,7 @@ import type { ReactNode } from "react";
 import { ApiError } from "../api/client";
 import { useHasRecovered } from "../api/connection";
 import type { Pages } from "../api/queries";
-import type { Violation } from "../api/types";
+import type { Problem, Violation } from "../api/types";
 import { Name, Visible } from "./Visible";
 
 export function Loading(): ReactNode {
@@ -78,6 +78,12 @@ export class InputError extends Error {
   }
 }
 
+/** People fill in forms, and never see the body of a request. */
+function headingOf(problem: Problem | undefined): string {
+  if (!problem?.type.endsWith("invalid-body")) return problem?.title ?? "Something went wrong";
+  return problem.field?.split(".").includes("schema") ? "This schema is not valid" : "This input is not valid";
+}
+
 /** Nothing if there is no error. */
 export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unknown }): ReactNode {
   const hasRecovered = useHasRecovered(error);
@@ -88,10 +94,7 @@ export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unk
   }
   const problem = error instanceof ApiError ? error.problem : undefined;
   return (
-    <Notice
-      tone="danger"
-      title={error instanceof InputError ? error.title : (problem?.title ?? "Something went wrong")}
-    >
+    <Notice tone="danger" title={error instanceof InputError ? error.title : headingOf(problem)}>
       {problem?.violations?.length ? (
         <Violations violations={problem.violations} />
       ) : (

@@ -17,7 +17,7 @@ const NAMES = new Map(
     displayName: "Display name",
     description: "Description",
     labels: "Label",
-    "labels.confman.io/safeguards": "Safeguards",
+    "labels.confman.io/safeguards": "Rollout settings",
     webhooks: "Webhook",
     owner: "Owner",
     inherit: "Inherit values, roles and schemas",

@@ -38,6 +38,8 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
     await button(page, "Create namespace").click();
     await expect(page.getByRole("alert")).toContainText(error);
   }
+  await button(page, "Add role").click();
+  await page.keyboard.type("dev/vic");
   await inspect(page, "new-namespace");
   await page.getByLabel("Path").fill("/fleet/prod");
   await page.keyboard.press("Enter");
@@ -48,6 +50,8 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
   await page.getByLabel("Source").selectOption("inline");
   await page.getByLabel("JSON Schema").fill("{");
   await expect(region(page, "Dry run")).toContainText("not JSON");
+  await page.getByLabel("JSON Schema").fill('{"type": 5}');
+  await expect(region(page, "Dry run")).toContainText(/This schema is not valid(?!It is not JSON)/);
   await page
     .getByLabel("JSON Schema")
     .fill('{"properties": {"pool": {"maximum": 100}, "retries": {"type": "integer"}}}');
@@ -61,7 +65,7 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
   await page.getByLabel("Longest undo window").fill("2h");
   await button(page, "Add rule").click();
   await page.keyboard.type("db.*\npool\n");
-  await page.getByLabel("Approvers, one per line").fill("dev/bob");
+  await page.getByLabel("Reviewers, one per line").fill("dev/bob");
   await inspect(page, "settings-workflow");
   await save(page);
 
@@ -110,7 +114,12 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
     governance: {
       owner: "fleet@example.com",
       schema: { inline: expect.stringContaining('"maximum": 100') },
-      workflow: { maxUndoWindow: "2h", approvers: [{ keys: ["db.*", "pool"], subjects: ["user:dev/bob"] }] },
+      roles: { viewer: ["user:dev/vic"] },
+      workflow: {
+        defaultUndoWindow: "1h",
+        maxUndoWindow: "2h",
+        approvers: [{ keys: ["db.*", "pool"], subjects: ["user:dev/bob"] }],
+      },
     },
   });
 
@@ -127,6 +136,7 @@ test("approval settings stay inherited until they are set", async ({ node, open 
   const workflow = async (): Promise<unknown> => (await settingsOf(node, "/strict/eu")).governance.workflow;
   const page = await open("ada", "/settings/strict/eu?tab=workflow");
   await page.getByLabel("its own workflow").check();
+  await expect(page.getByLabel("Approvals for each request")).toHaveAttribute("placeholder", "Inherited: 2");
   await page.getByLabel("Keys per request").fill("5");
   await save(page);
   await follow(page, "General");
@@ -140,6 +150,22 @@ test("approval settings stay inherited until they are set", async ({ node, open 
   expect(await workflow()).toEqual({ maxKeysPerRequest: 5, requireApproval: true, minApprovers: 3 });
   await visit(page, "/browse/strict/eu?tab=policy");
   await expect(page.getByText("/strict/eu needs 3 approvers")).toBeVisible();
+});
+
+test("a role in another namespace shows without a reload", async ({ node, open }) => {
+  const roles = { viewer: ["user:dev/nina"] };
+  await node.createNamespace("/first", { roles });
+  const page = await open("nina", "/browse/first");
+  await page.clock.install();
+  await page.reload();
+  const tree = page.getByRole("navigation", { name: "Namespaces" });
+  await expect(tree).toContainText("first");
+  // The refresh that follows the start of the watch must be over.
+  await node.publish("/first", { limit: 1 });
+  await expect(page.getByRole("row", { name: "limit" })).toBeVisible();
+  await node.createNamespace("/second", { roles });
+  await page.clock.fastForward(10_000);
+  await expect(tree).toContainText("second");
 });
 
 test("several changes of settings wait at once, and a save says which it withdrew", async ({ node, open }) => {

@@ -49,6 +49,9 @@ test("two people question, amend, merge and approve without losing a comment or 
 
   await node.publish("/shop", { "app.yaml": file({ 17: 5 }) }, "A colleague's fix");
   await expectState(dan, "Outdated");
+  await expect(dan.getByRole("status").filter({ hasText: "is outdated" })).toContainText(
+    "app.yaml is now at version 2",
+  );
   await button(dan, "Amend").click();
   await expect(region(dan, "app.yaml")).toContainText("Merged with the change by dev/ada");
   await submit(dan);
@@ -57,6 +60,7 @@ test("two people question, amend, merge and approve without losing a comment or 
   await cleo.getByRole("link", { name: "Open the latest revision" }).click();
   const since = region(cleo, "Since an earlier revision");
   await expect(since).toContainText("your last look");
+  await expect(since).toContainText(/app\.yaml, by .*dev\/ada in .*A colleague's fix/);
   await expect(since.getByRole("deletion")).toHaveText(["limit2: 900"]);
   await expect(since.getByRole("insertion")).toHaveText(["limit2: 90"]);
   await expect(diffOf(cleo, "app.yaml").getByRole("insertion")).toHaveText(["limit2: 90"]);
@@ -67,6 +71,8 @@ test("two people question, amend, merge and approve without losing a comment or 
   await button(cleo, "Approve").click();
   await expectState(dan, "Published");
   expect(await node.values("/shop")).toEqual({ "app.yaml": file({ 2: 90, 17: 5 }) });
+  await visit(dan, "/?view=mine");
+  await expect(dan.getByRole("link", { name: "Raise the limit" })).toHaveCount(1);
 });
 
 test("conflicts in a resubmitted request are shown, and block it until they are settled", async ({ node, open }) => {

@@ -27,7 +27,9 @@ test("a difference is shown even if it has no members, or is only one of order",
   expect(schema({}, { enum: [] })).toBe("Schema › enum: not set → []");
   expect(schema({ enum: [1, 2] }, { enum: [2, 1] })).toBe("");
   const label = (value: object): object => ({ labels: { "confman.io/safeguards": JSON.stringify(value) } });
-  expect(settingsSummary({ before: label({ watch: {} }), after: label({}) })).toBe("Safeguards › watch: Yes → No");
+  expect(settingsSummary({ before: label({ watch: {} }), after: label({}) })).toBe(
+    "Rollout settings › watch: Yes → No",
+  );
   const stages = (...names: string[]): object => label({ stages: names });
   expect(settingsSummary({ before: stages("a", "b"), after: stages("a", "b", "c") })).toContain("stages: added c");
   expect(settingsSummary({ before: stages("a", "b"), after: stages("b", "a", "c") })).toContain("→");

@@ -10,10 +10,12 @@ import { CodeBlock } from "../../components/CodeBlock";
 import { PageHeader } from "../../components/page";
 import { ErrorAlert, InputError, Pending } from "../../components/states";
 import { ancestorsOf, joinPath } from "../../paths";
+import { initialUndoWindow } from "../../terms";
 import { urls, useQueryParameters } from "../../urls";
 import { createNamespace } from "./api";
 import { formOf } from "./fields";
 import { configNamespaceYaml } from "./manifest";
+import { type Grant, Grants, rolesOf } from "./Roles";
 
 export function NewNamespacePage(): ReactNode {
   const query = useNamespaces();
@@ -37,6 +39,8 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
     path: joinPath(start, ""),
     description: "",
     owner: "",
+    grants: [] as Grant[],
+    allowsUndo: true,
     requireApproval: true,
     isManifest: Boolean(managedBy) || config.mode === "kubectl",
     kubernetesNamespace: managedBy?.kubernetesNamespace ?? "",
@@ -47,6 +51,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
   const parent = ancestorsOf(path).map(find).find(Boolean);
   const isAdmin = useIsAdmin(parent);
   const inherited = parent?.effective?.workflow;
+  const undoWindow = initialUndoWindow(inherited);
 
   const create = useMutation({
     mutationFn: async (): Promise<string | undefined> => {
@@ -60,22 +65,28 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       }
       const [description, owner] = [input.description || undefined, input.owner || undefined];
       const isStricter = input.requireApproval && !inherited?.requireApproval;
-      const workflow = isStricter ? { requireApproval: true } : undefined;
+      const defaultUndoWindow = input.allowsUndo ? undoWindow : undefined;
+      const workflow =
+        isStricter || defaultUndoWindow ? { requireApproval: isStricter || undefined, defaultUndoWindow } : undefined;
+      const roles = input.grants.length > 0 ? rolesOf(input.grants) : undefined;
       if (input.isManifest) {
         const object = { ...input, name: path.slice(1).replace(/[^a-z0-9]+/g, "-") };
         const clusterRef = { name: input.cluster, namespace: input.clusterNamespace || undefined };
-        return configNamespaceYaml(object, { clusterRef, path, description, owner, workflow });
+        return configNamespaceYaml(object, { clusterRef, path, description, owner, roles, workflow });
       }
       if (!isAdmin)
         throw new InputError("Permission denied", `To create ${path}, you must be an admin of the namespace above it.`);
-      const written = await createNamespace({ path, settings: { description, governance: { owner, workflow } } });
+      const written = await createNamespace({
+        path,
+        settings: { description, governance: { owner, roles, workflow } },
+      });
       navigate("requestId" in written ? urls.request(written.requestId) : urls.settings(path, "roles"), {
         state: written,
       });
       return undefined;
     },
   });
-  const { text, check } = formOf(input, (next) => {
+  const { text, check, set } = formOf(input, (next) => {
     create.reset();
     setInput(next);
   });
@@ -96,6 +107,16 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       />
       <TextInput label="Description" {...text("description")} />
       <TextInput label="Owner" description="How to reach the team." {...text("owner")} />
+      <h2>Roles</h2>
+      <Grants input={input} set={set} />
+      <h2>Changes</h2>
+      {undoWindow && (
+        <Checkbox
+          label={`Allow undo for ${undoWindow} after publishing`}
+          description="The requester or any reviewer can then take a change back alone."
+          {...check("allowsUndo")}
+        />
+      )}
       {!inherited?.requireApproval && <Checkbox label="Require approval for changes" {...check("requireApproval")} />}
       <Checkbox
         label="Manage it in Kubernetes"

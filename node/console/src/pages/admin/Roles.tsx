@@ -21,14 +21,19 @@ const ROLES = {
 /** The operator adds itself as a viewer for projections; manifests do not list it. */
 const OPERATOR = "user:system:confman-courier";
 
-interface Input {
-  grants: { subject: string; role: string }[];
+export interface Grant {
+  subject: string;
+  role: string;
 }
 
-function toBody({ grants }: Input): object {
+interface Input {
+  grants: Grant[];
+}
+
+export function rolesOf(grants: Grant[]): Record<string, string[]> {
   const roles: Record<string, string[]> = {};
   for (const { subject, role } of grants) roles[role] = [...new Set([...(roles[role] ?? []), subjectOf(subject)])];
-  return { roles };
+  return roles;
 }
 
 export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
@@ -54,14 +59,19 @@ export function Roles({ namespace }: { namespace: Namespace }): ReactNode {
           </p>
         </Notice>
       )}
-      <SettingsForm namespace={namespace} subresource="roles" stored={{ grants }} toBody={toBody}>
+      <SettingsForm
+        namespace={namespace}
+        subresource="roles"
+        stored={{ grants }}
+        toBody={(input) => ({ roles: rolesOf(input.grants) })}
+      >
         {(form) => <Grants {...form} />}
       </SettingsForm>
     </>
   );
 }
 
-function Grants({ input, set }: Form<Input>): ReactNode {
+export function Grants({ input, set }: Pick<Form<Input>, "input" | "set">): ReactNode {
   const hintFor = useSubjectHints();
   // From the list of API keys. It is not in the address, so that nobody's link can slip a grant into the form.
   useEffect(() => {

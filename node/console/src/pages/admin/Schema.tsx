@@ -8,7 +8,7 @@ import type { Namespace, Schemas, Violation } from "../../api/types";
 import { jsonError, TYPING_PAUSE_MS } from "../../api/writes";
 import { useIsAdmin } from "../../auth/login";
 import { CodeEditor } from "../../components/LazyEditor";
-import { Notice, Pending, Violations } from "../../components/states";
+import { InputError, Notice, Pending, Violations } from "../../components/states";
 import { count } from "../../text";
 import { urls } from "../../urls";
 import { dryRunSchema } from "./api";
@@ -38,7 +38,7 @@ function inputOf(binding?: Schemas["SchemaBinding"] | null): Input {
 function bindingOf({ source, json, path, revision, reference }: Input): Schemas["SchemaBinding"] {
   if (source === "stored") return { stored: { ...reference, path, revision: Number(revision) } };
   const error = jsonError(json);
-  if (error) throw new Error(`The schema is not JSON: ${error}`);
+  if (error) throw new InputError("This schema is not valid", `It is not JSON: ${error}`);
   return { inline: json.trim() };
 }
 

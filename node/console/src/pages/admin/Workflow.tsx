@@ -2,16 +2,25 @@ import { Checkbox, NativeSelect, Textarea, TextInput } from "@mantine/core";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
+import { useNamespace } from "../../api/queries";
 import type { Namespace } from "../../api/types";
 import { urls } from "../../urls";
 import { type Form, ListEditor, options } from "./fields";
-import { openChannels, type WorkflowInput, workflowInputOf, workflowOf } from "./inputs";
+import {
+  inheritedValue,
+  MAX_KEYS_PER_REQUEST,
+  openChannels,
+  type WorkflowField,
+  type WorkflowInput,
+  workflowInputOf,
+  workflowOf,
+} from "./inputs";
 import { SettingsForm } from "./SettingsForm";
 
 const CHOICES = [
-  ["requireApproval", "Approval", { true: "Required", false: "Publishers can write directly" }],
-  ["publish", "Publishing", { automatic: "With the last approval", manual: "By a publisher" }],
-  ["rollback", "Rollback", { reviewed: "Reviewed", instant: "Instant for publishers" }],
+  ["requireApproval", "Approval", { true: "Required", false: "Reviewers can write directly" }],
+  ["publish", "Publishing", { automatic: "With the last approval", manual: "By a reviewer" }],
+  ["rollback", "Rollback", { reviewed: "Reviewed", instant: "Instant for reviewers" }],
   ["warnings", "Warnings", { warn: "Shown to reviewers", deny: "Refuse the request" }],
   [
     "protectInherited",
@@ -29,7 +38,6 @@ const APPROVALS = { type: "number", min: 1, max: 16 };
 const DURATION = {
   pattern: "([0-9]+[dhms])+",
   title: "A duration, such as 30m or 1h",
-  placeholder: "Inherited, or such as 1h",
 };
 
 export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
@@ -54,20 +62,26 @@ export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
             of the namespaces above.
           </p>
           <Checkbox label="Give this namespace its own workflow" {...form.check("isOwn")} />
-          {form.input.isOwn && <Fields {...form} />}
+          {form.input.isOwn && <Fields namespace={namespace} {...form} />}
         </>
       )}
     </SettingsForm>
   );
 }
 
-function Fields({ input, set, text }: Form<WorkflowInput>): ReactNode {
+function Fields({ input, set, text, namespace }: Form<WorkflowInput> & { namespace: Namespace }): ReactNode {
+  const parent = useNamespace(namespace.effective?.inheritsFrom[0] ?? "");
+  const inherited = (field: WorkflowField, labels: Record<string, string> = {}): string => {
+    const value = inheritedValue(field, namespace, parent);
+    const source = namespace.path === "/" ? "Default" : "Inherited";
+    return value ? `${source}: ${labels[value] ?? value}` : source;
+  };
   return (
     <>
       <div className="fields">
         <TextInput
           label="Approvals for each request"
-          placeholder="Inherited"
+          placeholder={inherited("minApprovers")}
           {...APPROVALS}
           {...text("minApprovers")}
         />
@@ -77,7 +91,10 @@ function Fields({ input, set, text }: Form<WorkflowInput>): ReactNode {
             label={label}
             data={options(
               {
-                "": name === "requireApproval" && input.minApprovers ? "Required, as a number is set" : "Inherited",
+                "":
+                  name === "requireApproval" && input.minApprovers
+                    ? "Required, as a number is set"
+                    : inherited(name, choices),
                 ...choices,
               },
               input[name],
@@ -85,14 +102,24 @@ function Fields({ input, set, text }: Form<WorkflowInput>): ReactNode {
             {...text(name)}
           />
         ))}
-        <TextInput label="Default undo window" {...DURATION} {...text("defaultUndoWindow")} />
-        <TextInput label="Longest undo window" {...DURATION} {...text("maxUndoWindow")} />
+        <TextInput
+          label="Default undo window"
+          placeholder={inherited("defaultUndoWindow")}
+          {...DURATION}
+          {...text("defaultUndoWindow")}
+        />
+        <TextInput
+          label="Longest undo window"
+          placeholder={inherited("maxUndoWindow")}
+          {...DURATION}
+          {...text("maxUndoWindow")}
+        />
         <TextInput
           label="Keys per request"
           type="number"
           min={1}
-          max={2000}
-          placeholder="Inherited"
+          max={MAX_KEYS_PER_REQUEST}
+          placeholder={inherited("maxKeysPerRequest")}
           {...text("maxKeysPerRequest")}
         />
       </div>
@@ -114,7 +141,7 @@ function Fields({ input, set, text }: Form<WorkflowInput>): ReactNode {
               {...rule.text("keys")}
             />
             <Textarea
-              label="Approvers, one per line"
+              label="Reviewers, one per line"
               placeholder="group:dba"
               rows={rule.input.subjects.split("\n").length + 1}
               required

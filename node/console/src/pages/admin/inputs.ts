@@ -1,7 +1,10 @@
 // Converts between the fields of the settings forms and the settings. A save replaces whole objects, so each conversion
 // starts from the stored object: it may have members that only a newer node knows.
 import type { Namespace, Schemas } from "../../api/types";
+import { initialUndoWindow, MAX_UNDO_WINDOW } from "../../terms";
 import { localTime } from "../../text";
+
+export const MAX_KEYS_PER_REQUEST = 2000;
 
 function linesOf(text: string): string[] {
   return text.split("\n").flatMap((line) => line.trim() || []);
@@ -52,6 +55,32 @@ export function workflowInputOf({ settings }: Namespace): WorkflowInput {
       count: String(count),
     })),
   };
+}
+
+export type WorkflowField = Exclude<keyof WorkflowInput, "isOwn" | "approvers">;
+
+/** What applies if `field` is left empty, as the form would hold it. Undefined if this login cannot tell. */
+export function inheritedValue(field: WorkflowField, namespace: Namespace, parent?: Namespace): string | undefined {
+  const isOwn = workflowInputOf(namespace)[field] !== "";
+  // The default channels depend on who manages a namespace, so those of the parent may not be inherited.
+  if (isOwn && field === "channels") return undefined;
+  const effective = (isOwn ? parent : namespace)?.effective;
+  if (!effective) return undefined;
+  const { workflow } = effective;
+  const values = {
+    requireApproval: workflow.requireApproval,
+    minApprovers: workflow.minApprovers ?? 1,
+    publish: workflow.publish ?? "automatic",
+    rollback: workflow.rollback ?? "reviewed",
+    warnings: workflow.warnings ?? "warn",
+    protectInherited: effective.protectInherited,
+    channels: openChannels(workflow.channels).join(" "),
+    maxKeysPerRequest: workflow.maxKeysPerRequest ?? MAX_KEYS_PER_REQUEST,
+    defaultUndoWindow: workflow.defaultUndoWindow ?? (workflow.autoUndo ? initialUndoWindow(workflow) : null) ?? "none",
+    autoUndo: workflow.autoUndo ?? false,
+    maxUndoWindow: workflow.maxUndoWindow ?? MAX_UNDO_WINDOW,
+  };
+  return values[field]?.toString();
 }
 
 /** Keeps what the form has no field for, such as `pullRequests`. */

@@ -49,12 +49,12 @@ export function Policy({ namespace, ancestors }: { namespace: Namespace; ancesto
               ["Approvals", workflow && `${count(workflow.minApprovers ?? 1, "approval")} for each request`],
               [
                 "Direct writes",
-                workflow && (workflow.requireApproval ? "Not allowed" : `Allowed for publishers${exception}`),
+                workflow && (workflow.requireApproval ? "Not allowed" : `Allowed for reviewers${exception}`),
               ],
-              ["Publishing", workflow && (workflow.publish === "manual" ? "By a publisher" : "With the last approval")],
+              ["Publishing", workflow && (workflow.publish === "manual" ? "By a reviewer" : "With the last approval")],
               [
                 "Rollback",
-                workflow && (workflow.rollback === "instant" ? `Instant for publishers${exception}` : "Reviewed"),
+                workflow && (workflow.rollback === "instant" ? `Instant for reviewers${exception}` : "Reviewed"),
               ],
               ["Default undo window", workflow?.defaultUndoWindow],
               ["Longest undo window", workflow?.maxUndoWindow],

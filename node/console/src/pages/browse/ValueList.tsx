@@ -17,6 +17,7 @@ import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { summaryOf } from "../../values";
 import { KeyDrawer } from "./KeyDrawer";
+import { useWithheld, WithheldLabel } from "./withheld";
 
 const ROW_HEIGHT = 41;
 const HINT_HEIGHT = 18;
@@ -96,6 +97,7 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
   const [body, setBody] = useState<HTMLElement | null>(null);
   const open = useOpenRequests(namespace);
   const { hints } = useHints(namespace);
+  const findWithheld = useWithheld(namespace);
   const scrollMargin = body?.offsetTop ?? 0;
   const rows = useWindowVirtualizer({
     count: values.length,
@@ -128,6 +130,7 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
           const value = values[index];
           if (!value) return null;
           const hidden = overridden(value);
+          const withheld = findWithheld(value);
           return (
             <div
               key={value.key}
@@ -143,12 +146,13 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
                 {value.deprecated && <Label tone="warning">Deprecated</Label>}
                 <SchemaHint hint={hints.get(value.key)} />
               </span>
-              <span role="cell" className={value.expiresAt ? "mono expiring" : "mono"}>
+              <span role="cell" className={value.expiresAt || withheld ? "mono expiring" : "mono"}>
                 {value.sensitive && <LockIcon size={12} aria-label="Secret" />}
                 <span>
                   <Visible text={summaryOf(value).slice(0, MAX_SUMMARY)} />
                 </span>
                 <Expiry at={value.expiresAt} />
+                {withheld && <WithheldLabel namespace={namespace} change={withheld} />}
               </span>
               <span role="cell" className="muted small">
                 {value.origin !== namespace ? (

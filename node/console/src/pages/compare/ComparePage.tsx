@@ -3,7 +3,7 @@ import { ArrowSwitchIcon, CheckIcon, GitCompareIcon } from "@primer/octicons-rea
 import { type ReactNode, useMemo } from "react";
 
 import { useDescendantValues, useHiddenDescendants } from "../../api/compare";
-import { useNamespaces, useValues, type Values } from "../../api/queries";
+import { useNamespaces, usePermanentValues, type Values } from "../../api/queries";
 import { NamespaceLink, NamespaceSelect, PageHeader } from "../../components/page";
 import { Empty, ErrorAlert, Loading, Notice, Pending } from "../../components/states";
 import { count } from "../../text";
@@ -14,7 +14,9 @@ import { comparePairs, pairDescendants } from "./pairs";
 export function ComparePage(): ReactNode {
   const parameters = useQueryParameters();
   const [from, to] = [parameters.get("from") ?? undefined, parameters.get("to") ?? undefined];
-  const [source, target, namespaces] = [useValues(from), useValues(to), useNamespaces()];
+  const source = usePermanentValues(from);
+  const target = usePermanentValues(to);
+  const namespaces = useNamespaces();
   const paths = useMemo(() => namespaces.data?.map(({ path }) => path), [namespaces.data]);
   const select = (label: string, name: string, value = ""): ReactNode => (
     <NamespaceSelect
@@ -27,7 +29,8 @@ export function ComparePage(): ReactNode {
   return (
     <div className="stack narrow">
       <PageHeader title="Compare namespaces">
-        See which effective values differ, here and in the namespaces below, and promote them.
+        See which effective values differ, here and in the namespaces below, and promote them. Temporary changes are
+        left out.
       </PageHeader>
       <div className="panel padded subtle row bottom">
         {select("Target", "to", to)}
@@ -40,7 +43,7 @@ export function ComparePage(): ReactNode {
         <Empty icon={GitCompareIcon} title="Choose two namespaces">
           For example, staging as the source and production as the target.
         </Empty>
-      ) : source.data?.complete && target.data?.complete && paths ? (
+      ) : source.data && target.data && paths ? (
         <Comparison key={`${from} ${to}`} from={from} to={to} source={source.data} target={target.data} paths={paths} />
       ) : (
         <Pending query={source.error ? source : target.error ? target : namespaces} />

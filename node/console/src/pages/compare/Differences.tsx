@@ -26,6 +26,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
   const promotable = differences.filter((each) => each.source && !each.source.sensitive);
   const keys = new Set(promotable.map(({ key }) => key));
   const chosen = promotable.filter(({ key }) => selected.has(key));
+  // Only nodes that cannot list permanent values return these.
   const temporary = differences.flatMap((each) =>
     [each.target, each.source].flatMap((value) => (value?.expiresAt ? value : [])),
   );

@@ -11,6 +11,8 @@ import { urls } from "../../urls";
 import { summaryOf } from "../../values";
 
 const MAX_LISTED = 5;
+/** A longer value is linked, not quoted. */
+const MAX_QUOTED = 60;
 
 /** Why a request can no longer be published, and what was published instead. */
 export function Outdated({ request: { namespace, review, operation } }: { request: PublishRequest }): ReactNode {
@@ -52,7 +54,7 @@ export function Conflict(props: { namespace: string; conflict: Schemas["Conflict
       <Name text={key} /> is {at ? "now" : "still"}{" "}
       {!live ? (
         "deleted"
-      ) : live.value === undefined ? (
+      ) : live.value === undefined || summaryOf(live).length > MAX_QUOTED ? (
         <Link href={urls.browse(props.namespace, { key })}>at version {live.version}</Link>
       ) : (
         <Name text={summaryOf(live)} />

@@ -126,7 +126,7 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
         </p>
       )}
       {main === "approve" && request.standby && (
-        <p className="muted small">Approval publishes nothing. It lets any one publisher activate this later.</p>
+        <p className="muted small">Approval publishes nothing. It lets any one reviewer activate this later.</p>
       )}
       {main === "approve" &&
         !request.standby &&

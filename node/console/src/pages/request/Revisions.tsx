@@ -11,6 +11,7 @@ import { Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
 import { PatchView } from "../../diff/PatchView";
 import { urls } from "../../urls";
+import { PublishedMeanwhile } from "./PublishedMeanwhile";
 
 const FIRST_KEYS = 10;
 
@@ -56,6 +57,7 @@ export function ChangesSince({ request }: { request: PublishRequest }): ReactNod
           />
         )}
       </div>
+      <PublishedMeanwhile request={request} first={ids[0] ?? id} />
       {termsChanged && <p>The publishing options have changed.</p>}
       {keys.length === 0 && <p className="muted">It makes the same changes to the values.</p>}
       {keys.slice(0, shown).map(({ key, diff }) => (

@@ -12,15 +12,15 @@ export function TermsPanel({ request }: { request: PublishRequest }): ReactNode 
   const isStandby = Boolean(standby) && !temporary?.activates;
   if (!isPositive(undoWindow) && !publishAt && !urgent && !expiresAfter && !standby) return null;
   return (
-    <section className="panel" aria-label="Terms">
+    <section className="panel" aria-label="Publishing options">
       <h2 className="panel-header">
         {isOpen(state) ? "Publishing options that you also approve" : "Publishing options"}
       </h2>
       <ul className="list">
         {isStandby && (
           <Term icon={ZapIcon} tone="warning" title={`Standby change ${standby ?? ""}`}>
-            Approval publishes nothing. Any one publisher can then activate these values without another review, as
-            often as they like, and end them early. An activation goes ahead of other rollouts
+            Approval publishes nothing. Any one reviewer can then activate these values without another review, as often
+            as they like, and end them early. An activation goes ahead of other rollouts
             {urgent ? "." : ", but does not pass a freeze."}
           </Term>
         )}
@@ -40,7 +40,7 @@ export function TermsPanel({ request }: { request: PublishRequest }): ReactNode 
         {urgent && (
           <Term icon={AlertIcon} tone="danger" title="Urgent">
             {isStandby
-              ? "One publisher can activate it during"
+              ? "One reviewer can activate it during"
               : "It goes ahead of other rollouts, soaks only briefly, and is published during"}{" "}
             a freeze that its requester and approvers could lift. Its rollout still stops at a failure.
           </Term>
@@ -52,7 +52,7 @@ export function TermsPanel({ request }: { request: PublishRequest }): ReactNode 
             title={isStandby ? `Each activation lasts up to ${expiresAfter}` : `Expires after ${expiresAfter}`}
           >
             The previous values then return without a review, even during a freeze. Until then,{" "}
-            {isStandby ? "any publisher" : "the requester or any publisher"} can end it alone.
+            {isStandby ? "any reviewer" : "the requester or any reviewer"} can end it alone.
           </Term>
         )}
         {publishAt && (
@@ -69,7 +69,7 @@ export function TermsPanel({ request }: { request: PublishRequest }): ReactNode 
         )}
         {isPositive(undoWindow) && (
           <Term icon={UndoIcon} title={`Undo window of ${undoWindow}`}>
-            For that long after publishing, the requester or any publisher can restore the previous values without a
+            For that long after publishing, the requester or any reviewer can restore the previous values without a
             review.
           </Term>
         )}

@@ -24,7 +24,7 @@ export function StandbyList({ namespace, search }: { namespace: string | undefin
   if (shown.length === 0) {
     return (
       <Empty icon={ZapIcon} title={needle ? "No standby change matches" : "No standby changes"}>
-        Submit a request with a standby name. Once it is approved, one publisher can activate it here.
+        Submit a request with a standby name. Once it is approved, one reviewer can activate it here.
       </Empty>
     );
   }
