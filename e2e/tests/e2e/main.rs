@@ -5,6 +5,7 @@ mod documents;
 mod examples;
 mod gitops;
 mod helm_values;
+mod incident;
 mod kube;
 mod lifecycle;
 mod quickstart;

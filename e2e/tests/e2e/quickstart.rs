@@ -43,7 +43,7 @@ fn quick_start_commands_produce_documented_output() -> anyhow::Result<()> {
 }
 
 /// Returns the commands that the node's banner says to paste.
-fn wait_for_shell_setup(node: &mut Process) -> anyhow::Result<String> {
+pub(crate) fn wait_for_shell_setup(node: &mut Process) -> anyhow::Result<String> {
     let started = Instant::now();
     loop {
         let printed = std::fs::read_to_string(node.log())?;
@@ -57,7 +57,7 @@ fn wait_for_shell_setup(node: &mut Process) -> anyhow::Result<String> {
 }
 
 /// Runs `commands` on a pseudo-terminal, answers `y` to their one prompt, and returns the output.
-fn run_confirming_prompt(dir: &Path, commands: &str) -> anyhow::Result<String> {
+pub(crate) fn run_confirming_prompt(dir: &Path, commands: &str) -> anyhow::Result<String> {
     std::fs::write(dir.join("step"), commands)?;
     let mut command = Command::new("script");
     command.args(["--quiet", "--return", "--command", "bash -eu step", "/dev/null"]);

@@ -1,4 +1,4 @@
-//! Shell completion candidates, looked up in Kubernetes and the kubeconfig. Used by `cli::completion` through
+//! Shell completion candidates, looked up in Kubernetes, the kubeconfig or the nodes. Used by `cli::completion` through
 //! clap's `ArgValueCandidates`.
 
 use std::collections::BTreeSet;
@@ -7,17 +7,22 @@ use std::time::Duration;
 
 use clap::{Arg, Command, FromArgMatches as _};
 use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
+use confman_api::client::{KeyFilter, RequestFilter};
+use confman_api::ids::NamespacePath;
+use confman_api::listing::Paging;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use kube::ResourceExt as _;
 use kube::config::Kubeconfig;
 
 use crate::client::connection::{Connection, Options};
+use crate::client::credential;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::governance::Governed;
 use crate::output::suggestion::shell_quote;
-use crate::request::{format_target, is_final, is_undoable, requester};
+use crate::request::{format_target, inbox, is_final, is_undoable, requester};
 use crate::text::sanitize;
 
-/// Timeout of a lookup in Kubernetes. Short, because the user is waiting at the prompt.
+/// Timeout of a lookup. Short, because the user is waiting at the prompt.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Global options on the command line being completed, such as `--context bob`.
@@ -40,11 +45,26 @@ pub(crate) fn add_completion(option: Arg) -> Arg {
 }
 
 pub(crate) fn open_requests() -> Vec<CompletionCandidate> {
-    requests_matching(|request| !is_final(request))
+    or_from_nodes(requests_matching(|request| !is_final(request)), async |nodes| {
+        let open = inbox::list_open(nodes, RequestFilter::default())
+            .await
+            .unwrap_or_default();
+        open.iter().map(|request| request.id.to_string()).collect()
+    })
 }
 
 pub(crate) fn undoable_requests() -> Vec<CompletionCandidate> {
-    requests_matching(is_undoable)
+    or_from_nodes(requests_matching(is_undoable), async |nodes| {
+        // The latest changes are enough, and the list of all published requests can be long.
+        let (root, paging) = (NamespacePath::root(), Paging::default());
+        let page = nodes.client.list_activity(&root, None, None, &paging).await;
+        let changes = page.map(|page| page.items).unwrap_or_default();
+        let requests = changes.into_iter().filter_map(|change| change.request);
+        requests
+            .filter(|request| !request.undone)
+            .map(|request| request.id.to_string())
+            .collect()
+    })
 }
 
 fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCandidate> {
@@ -91,23 +111,72 @@ pub(crate) fn namespaces() -> Vec<CompletionCandidate> {
     let to_candidate = |object: &ConfigNamespace| {
         CompletionCandidate::new(object.name_any()).help(Some(sanitize(&object.spec.path).into()))
     };
-    query_api_server(async |connection| {
+    let found = query_api_server(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         objects.iter().map(to_candidate).collect()
+    });
+    or_from_nodes(found, async |nodes| {
+        namespace_paths(nodes).await.iter().map(ToString::to_string).collect()
     })
 }
 
 /// Returns candidates for the keys that appear in publish requests, plus a `NAMESPACE/` prefix for each
 /// `ConfigNamespace`.
 pub(crate) fn keys() -> Vec<CompletionCandidate> {
-    query_api_server(async |connection| {
+    let found = query_api_server(async |connection| {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         let keys = requests.iter().map(|request| &request.spec);
         let keys = keys.flat_map(|spec| spec.keys().map(|key| format!("{}/{key}", spec.namespace_ref.name)));
         let namespaces = objects.iter().map(|object| format!("{}/", object.name_any()));
         shell_safe_candidates(namespaces.chain(keys))
-    })
+    });
+    or_from_nodes(found, key_paths)
+}
+
+async fn namespace_paths(nodes: &NodeConnection) -> Vec<NamespacePath> {
+    let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
+    listed
+        .unwrap_or_default()
+        .into_iter()
+        .map(|namespace| namespace.path)
+        .collect()
+}
+
+async fn key_paths(nodes: &NodeConnection) -> Vec<String> {
+    let namespaces = namespace_paths(nodes).await;
+    let below = KeyFilter {
+        prefix: None,
+        recursive: true,
+    };
+    let mut paths = Vec::new();
+    for path in &namespaces {
+        paths.push(format!("{}/", path.as_str().trim_end_matches('/')));
+        let is_topmost = !namespaces.iter().any(|other| path.is_below(other));
+        if is_topmost {
+            let keys = collect_pages(async |paging| nodes.client.list_keys(path, &below, &paging).await).await;
+            paths.extend(keys.iter().flatten().map(|key| key.namespace.join(&key.key)));
+        }
+    }
+    paths
+}
+
+/// Asks the nodes at `--url` if Kubernetes had no candidates, and the command could run without it.
+fn or_from_nodes(
+    found: Vec<CompletionCandidate>,
+    find: impl AsyncFnOnce(&NodeConnection) -> Vec<String>,
+) -> Vec<CompletionCandidate> {
+    let options = typed_options();
+    let may_be_direct =
+        options.no_kubernetes || (credential::from_options(&options).is_some() && !options.has_kubernetes_option());
+    if !found.is_empty() || !may_be_direct {
+        return found;
+    }
+    let words = look_up(async {
+        let nodes = NodeConnection::connect_direct(&options).ok()?;
+        Some(find(&nodes).await)
+    });
+    shell_safe_candidates(words.into_iter())
 }
 
 /// Converts `words` to candidates, dropping those that need shell quoting. Completion scripts expand candidates
@@ -153,12 +222,15 @@ fn load_kubeconfig() -> Kubeconfig {
     found.unwrap_or_default()
 }
 
-/// Runs `find` against the API server. Any error or timeout yields no candidates, so that typing is not disturbed.
 fn query_api_server<T>(find: impl AsyncFnOnce(&Connection) -> Vec<T>) -> Vec<T> {
-    let found = async {
+    look_up(async {
         let connection = Connection::open(&typed_options()).ok()?;
         Some(find(&connection).await)
-    };
+    })
+}
+
+/// Any error or timeout yields no candidates, so that typing is not disturbed.
+fn look_up<T>(found: impl Future<Output = Option<Vec<T>>>) -> Vec<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let found = runtime.map(|runtime| runtime.block_on(async { tokio::time::timeout(LOOKUP_TIMEOUT, found).await }));
     found.ok().and_then(Result::ok).flatten().unwrap_or_default()

@@ -2,6 +2,7 @@
 //! `backend`.
 
 mod activate;
+mod activity;
 mod amend;
 mod audit;
 mod comment;
@@ -28,11 +29,13 @@ mod resubmit;
 mod review;
 mod rollback;
 mod rollout;
+mod search;
 mod status;
 mod submit;
 mod tree;
 mod ui;
 mod watch;
+mod way_back;
 mod whoami;
 
 use clap::Subcommand;
@@ -46,8 +49,12 @@ use crate::request::outcome::Decision;
 /// The subcommands of `kubectl confman`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Show cluster health, namespaces and open requests.
+    /// Show what needs attention now, cluster health, namespaces and open requests.
     Status,
+    /// List recent changes with their authors, values and delivery.
+    Activity(activity::Activity),
+    /// Find the keys whose name or value contains a text.
+    Search(search::Search),
     /// Show a value, or a namespace's effective view.
     Get(get::Get),
     /// Show namespaces and keys as a tree.
@@ -88,7 +95,7 @@ pub(crate) enum Command {
     Publish(DecisionArgs),
     /// Withdraw your own request.
     Withdraw(withdraw::Withdraw),
-    /// Undo a published request without a new review, within its undo window.
+    /// Undo a published request without a new review, or show the quickest other way back.
     Undo(undo::Undo),
     /// Activate a standby change on your own, end its activation, or list the standby changes.
     Activate(activate::Activate),
@@ -133,13 +140,13 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         return Err(FailureKind::Usage.with_message("only `diff -f` prints Markdown"));
     }
     match command {
-        Command::Diff(args) => Box::pin(diff::run(&connection("`review REQUEST` or `history KEY`")?, &args)).await,
-        Command::Edit(args) => Box::pin(edit::run(&connection("`export`, then `import`")?, &args)).await,
-        Command::Rollback(args) => rollback::run(&connection("`history KEY`, then `submit`")?, &args).await,
-        Command::Revert(args) => Box::pin(restore::revert(&connection("`undo` or `submit`")?, &args)).await,
-        Command::Restore(args) => Box::pin(restore::restore(&connection("`history KEY`, then `submit`")?, &args)).await,
-        Command::Explain(args) => Box::pin(explain::run(&connection("`review REQUEST`")?, &args)).await,
-        Command::Watch(args) => watch::run(&connection("`audit --follow`")?, &args).await,
+        Command::Diff(args) => Box::pin(diff::run(&options, &args)).await,
+        Command::Edit(args) => Box::pin(edit::run(&options, &args)).await,
+        Command::Rollback(args) => rollback::run(&options, &args).await,
+        Command::Revert(args) => Box::pin(restore::revert(&options, &args)).await,
+        Command::Restore(args) => Box::pin(restore::restore(&options, &args)).await,
+        Command::Explain(args) => Box::pin(explain::run(&options, &args)).await,
+        Command::Watch(args) => watch::run(&options, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection("the nodes' own console at /ui/")?, &args)).await,
         Command::Onboard(args) => Box::pin(onboard::run(&connection("`import`")?, &args)).await,
         Command::Doctor(args) => Box::pin(doctor::run(&connection("`status` and `whoami`")?, &args)).await,
@@ -148,6 +155,8 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Promote(args) => Box::pin(promote::run(&options, &args)).await,
         // These commands can also work without Kubernetes.
         Command::Status => Box::pin(status::run(&options)).await,
+        Command::Activity(args) => Box::pin(activity::run(&options, &args)).await,
+        Command::Search(args) => Box::pin(search::run(&options, &args)).await,
         Command::Tree(args) => Box::pin(tree::run(&options, &args)).await,
         Command::History(args) => Box::pin(history::run(&options, &args)).await,
         Command::Audit(args) => Box::pin(audit::run(&options, &args)).await,
@@ -173,7 +182,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Reject(args) => decide::run(&options, args.to_input(Decision::Reject)).await,
         Command::Publish(args) => decide::run(&options, args.to_input(Decision::Publish)).await,
         Command::Withdraw(args) => decide::run(&options, args.to_input()).await,
-        Command::Undo(args) => decide::run(&options, args.decision.to_input(Decision::Undo)).await,
+        Command::Undo(args) => Box::pin(way_back::undo(&options, args.decision.to_input(Decision::Undo))).await,
     }
 }
 

@@ -1,6 +1,7 @@
 //! Writes command output: human-readable text, JSON or YAML to standard output, and notices to standard error.
 //! The submodules format tables, warnings and suggested commands.
 
+pub(crate) mod actions;
 pub(crate) mod suggestion;
 pub(crate) mod table;
 pub(crate) mod warnings;

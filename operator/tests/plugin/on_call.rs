@@ -41,7 +41,17 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
     assert_shows(
         &active,
         0,
-        &["is active in /teams/payments until", "payments-off --end"],
+        &[
+            "is active in /teams/payments until",
+            "payments-off --end",
+            "changes enabled",
+            "+false",
+        ],
+    );
+    assert_shows(
+        &run("status --context cleo"),
+        0,
+        &["Now:", "Switch", "needs nobody else"],
     );
     let until = active.0.lines().find(|line| line.contains("is active in"));
     let shorter = run("activate payments-off --for 10m --context cleo");
@@ -81,6 +91,10 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
 
     let (changes, _) = run("audit payments --values --limit 1 --context bob");
     assert!(changes.contains("/retries") && changes.contains("REQUEST"), "{changes}");
+    assert!(
+        changes.contains("user:ada") && changes.contains("(none) → 3"),
+        "{changes}"
+    );
     let id = changes.split_whitespace().last().expect("a request ID");
     assert_shows(&run(&format!("explain {id}")), 0, &["retries-", "published"]);
 

@@ -26,9 +26,9 @@ fn facts(directory: &Path) -> anyhow::Result<BTreeSet<String>> {
             let first = text.split(' ').next().unwrap_or_default();
             if indent == 0 {
                 section = text;
-            } else if section == "Commands:" && indent == 2 && first != "help" {
+            } else if section.starts_with("Commands") && indent == 2 && first != "help" {
                 commands.push(format!("{command} {first}"));
-            } else if section != "Commands:" {
+            } else if !section.starts_with("Commands") {
                 // Deeper lines continue the description of the flag above them.
                 if indent <= 6 {
                     subject = format!("{command} {}", first.trim_end_matches(','));

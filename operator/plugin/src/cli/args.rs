@@ -3,6 +3,7 @@
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 
 use crate::candidates;
+use crate::cli::help;
 use crate::client::connection::Options;
 use crate::command::Command;
 use crate::output::suggestion;
@@ -31,10 +32,28 @@ impl Args {
     /// Parses the process arguments and records the global options for suggested commands. Exits on a usage error or
     /// `--help`.
     pub(crate) fn parse_or_exit() -> Self {
-        let matches = Self::command().get_matches();
+        let matches = parser().get_matches();
         suggestion::record_options(&Self::command(), &matches);
         Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }
+}
+
+fn parser() -> clap::Command {
+    help::group_by_job(accept_both_reason_flags(Args::command()))
+}
+
+/// Makes `-m` and `-r` mean the same in each command that gives only one of them a meaning.
+fn accept_both_reason_flags(command: clap::Command) -> clap::Command {
+    let taken: Vec<_> = command.get_arguments().filter_map(clap::Arg::get_short).collect();
+    let add_alias = |argument: clap::Arg| {
+        let is_reason = matches!(argument.get_long(), Some("reason" | "comment"));
+        match argument.get_short() {
+            Some('m') if is_reason && !taken.contains(&'r') => argument.visible_short_alias('r'),
+            Some('r') if is_reason && !taken.contains(&'m') => argument.visible_short_alias('m'),
+            Some(_) | None => argument,
+        }
+    };
+    command.mut_args(add_alias).mut_subcommands(accept_both_reason_flags)
 }
 
 #[cfg(test)]
@@ -55,6 +74,34 @@ mod tests {
             let mut own = command.get_arguments().map(clap::Arg::get_id);
             let shadowed = own.find(|own| global_ids.contains(own));
             assert_eq!(shadowed, None, "{}", command.get_name());
+        }
+    }
+
+    #[test]
+    fn help_lists_every_command_once_with_an_example() {
+        let text = parser().render_help().to_string();
+        for command in parser().get_subcommands() {
+            let name = command.get_name();
+            assert_eq!(text.matches(&format!("\n  {name} ")).count(), 1, "{name}: {text}");
+            for described in command.get_subcommands().chain([command]) {
+                let examples = described.get_after_help().expect("examples").to_string();
+                assert!(examples.contains(&format!("kubectl confman {name}")), "{described}");
+            }
+        }
+    }
+
+    #[test]
+    fn every_example_parses_alike_with_either_reason_flag() {
+        let parse = |line: &str| {
+            let matches = parser().try_get_matches_from(format!("kubectl-confman {line}").split(' '));
+            let args = Args::from_arg_matches(&matches.expect(line)).expect(line);
+            format!("{:?}", args.command)
+        };
+        for example in help::all_examples() {
+            let parsed = parse(example);
+            if example.contains(" -m ") {
+                assert_eq!(parse(&example.replace(" -m ", " -r ")), parsed);
+            }
         }
     }
 

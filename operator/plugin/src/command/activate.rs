@@ -4,12 +4,15 @@
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::internal::Rejection;
+use confman_api::publish_request::PublishRequestView;
 use confman_api::temporary::ActivationBody;
 use serde_json::json;
 
 use crate::client::connection::Options;
 use crate::failure::{Failure, FailureKind};
+use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::request::difference::RequestDiff;
 use crate::standby::{self, Standby};
 use crate::text::{comma_separated, sanitize};
 use crate::{backend, candidates};
@@ -56,6 +59,12 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         end: args.end,
         comment: args.comment.clone(),
     };
+    // A failed read must not stand in the way of an activation.
+    if !args.end
+        && let Ok(Some(request)) = nodes.client.get_publish_request(id).await
+    {
+        print_effect(options, &request);
+    }
     let verb = if args.end { "end" } else { "activate" };
     let activation = nodes.client.activate(id, &body).await;
     let activation = activation.map_err(|error| nodes.to_failure_with(&format!("{verb} {name}"), &error, |rejection| {
@@ -88,6 +97,26 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         )
     };
     options.output.print(&activation, || sanitize(&message))
+}
+
+/// Shows the values of a standby change, and warns of the descendants that keep theirs.
+fn print_effect(options: &Options, request: &PublishRequestView) {
+    if !options.output.is_machine_readable() {
+        let changes = request.key_changes();
+        let keys = comma_separated(changes.iter().map(|change| &change.key));
+        print_notice(&sanitize(&format!(
+            "Activating changes {keys} in {}:",
+            request.namespace
+        )));
+        print_notice(RequestDiff::from_response(request).render().trim_end());
+    }
+    for descendant in &request.unreached {
+        print_notice(&sanitize(&format!(
+            "warning: it does not reach {}, which overrides or does not inherit {}",
+            descendant.namespace,
+            comma_separated(&descendant.keys)
+        )));
+    }
 }
 
 /// Finds the one standby change with this name or ID. One in `within` itself wins over those below it.

@@ -4,21 +4,23 @@ mod follow;
 mod source;
 mod state;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::audit::{AuditBookmark, AuditEnd, AuditEventWithDetail, AuditKind, AuditLine, VerifiedChain};
 use confman_api::client::{AuditOrder, AuditQuery, ClientError};
-use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_api::limits;
 use confman_api::listing::Paging;
 use confman_api::watch::ChangeKind;
 use confman_translate::pull_requests;
 use serde_json::json;
 
+use super::activity::describe_change;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
-use crate::client::nodes::NodeConnection;
+use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::{Cell, DIM, SUCCESS, Table};
 use crate::text::excerpt;
@@ -33,7 +35,7 @@ pub(crate) struct Audit {
     /// Maximum number of events, newest first.
     #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=1000))]
     limit: u16,
-    /// List only changes of values, each with its request.
+    /// List only changes of values, each with its author, old and new value, and request.
     #[arg(long, conflicts_with_all = ["verify", "follow"])]
     values: bool,
     /// List only events of this kind, as the column WHAT shows it, such as rollout.failed.
@@ -79,9 +81,62 @@ pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> 
         return Err(FailureKind::NotFound.with_message(message));
     }
     let wide = options.output.is_wide();
+    let changes = if args.values && !options.output.is_machine_readable() {
+        Some(Box::pin(fetch_changes(&nodes, &events, wide)).await?)
+    } else {
+        None
+    };
     options.output.print(&json!({"items": events}), || {
-        format_table(&events, wide || args.values, wide)
+        format_table(&events, changes.as_ref(), wide)
     })
+}
+
+/// What the activity feed knows about a change of one key. The actor of its event is only whoever approved last.
+struct ValueChange {
+    author: String,
+    values: String,
+}
+
+/// The changes by log index and path of the key.
+type ValueChanges = BTreeMap<(u64, String), ValueChange>;
+
+/// Reads the activity at the moments of `events`, which can be months apart.
+async fn fetch_changes(
+    nodes: &NodeConnection,
+    events: &[AuditEventWithDetail],
+    wide: bool,
+) -> Result<ValueChanges, Failure> {
+    let moments: BTreeSet<_> = events
+        .iter()
+        .map(|item| (&item.event.resource.namespace, item.event.time))
+        .collect();
+    let mut changes = ValueChanges::new();
+    for (namespace, time) in moments {
+        let end = Timestamp::from_millis(time.as_millis().saturating_add(1));
+        let found = collect_pages(async |paging| {
+            nodes
+                .client
+                .list_activity(namespace, Some(time), Some(end), &paging)
+                .await
+        })
+        .await;
+        let items = match found {
+            Ok(items) => items,
+            // The namespace was deleted, or the nodes have no activity feed yet.
+            Err(error) if error.is_not_found() => continue,
+            Err(error) => return Err(nodes.to_failure(&format!("read the activity of {namespace}"), &error)),
+        };
+        for item in items {
+            for key in &item.keys {
+                let change = ValueChange {
+                    author: item.author.to_string(),
+                    values: describe_change(key, wide),
+                };
+                changes.insert((item.index, item.namespace.join(&key.key)), change);
+            }
+        }
+    }
+    Ok(changes)
 }
 
 /// Fetches the newest events of one key, or of a namespace and its descendants.
@@ -183,8 +238,10 @@ fn check_chain_end(options: &Options, chain: &VerifiedChain, end: &AuditEnd) -> 
     })
 }
 
-fn format_table(events: &[AuditEventWithDetail], has_requests: bool, wide: bool) -> String {
+fn format_table(events: &[AuditEventWithDetail], changes: Option<&ValueChanges>, wide: bool) -> String {
+    let has_requests = wide || changes.is_some();
     let mut headings = vec!["TIME", "WHAT", "WHO", "WHERE", "VERSION", "COMMENT"];
+    headings.extend(changes.map(|_| "CHANGE"));
     headings.extend(has_requests.then_some("REQUEST"));
     headings.extend(wide.then_some("EVENT"));
     let mut table = Table::new(&headings);
@@ -192,6 +249,9 @@ fn format_table(events: &[AuditEventWithDetail], has_requests: bool, wide: bool)
         let event = &item.event;
         let resource = &event.resource;
         let location = resource.key.as_ref().map(|key| resource.namespace.join(key));
+        let place = (event.position.index, location.clone().unwrap_or_default());
+        let found = changes.and_then(|changes| changes.get(&place));
+        let who = found.map_or_else(|| event.actor.principal.to_string(), |change| change.author.clone());
         let version = event.change.as_ref().and_then(|change| change.new_version);
         let comment = match event.workflow.as_ref().and_then(|it| it.pull_request.as_ref()) {
             Some(pull) => pull_requests::describe(&pull.url, pull.approvals.iter().map(|it| &it.principal)),
@@ -200,12 +260,13 @@ fn format_table(events: &[AuditEventWithDetail], has_requests: bool, wide: bool)
         let mut row: Vec<Cell> = vec![
             Cell::styled(event.time.to_string(), DIM),
             item.kind_name().into(),
-            event.actor.principal.to_string().into(),
+            who.into(),
             location.unwrap_or_else(|| resource.namespace.to_string()).into(),
             Cell::optional(version),
             comment.into(),
         ];
         let request = event.workflow.as_ref().map(|workflow| &workflow.request_id);
+        row.extend(changes.map(|_| Cell::optional(found.map(|change| &change.values))));
         row.extend(has_requests.then(|| Cell::optional(request)));
         row.extend(wide.then(|| event.id.as_str().into()));
         table.add_row(row);

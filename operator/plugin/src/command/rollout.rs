@@ -157,7 +157,12 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
     if let Some(body) = command.to_body(&view)? {
         view = Box::pin(decide(options, &nodes, &view, body, target)).await?;
     }
+    // A viewer has no actions either, so nodes before 0.5.0 are told by a route that they lack.
+    let has_legacy_nodes = view.actions.is_empty()
+        && !view.changes.is_empty()
+        && nodes.client.now().await.is_err_and(|error| error.is_not_found());
     let report = Report {
+        has_legacy_nodes,
         view: &view,
         target,
         has_kubernetes: nodes.object_uid.is_some(),

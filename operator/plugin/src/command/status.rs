@@ -1,11 +1,13 @@
-//! `status`: shows cluster health, config namespaces, open requests, queued and temporary changes, and standby changes.
+//! `status`: shows what is going on now, cluster health, config namespaces, open requests and unsettled changes.
 
 mod direct;
+mod now;
 
 use std::collections::BTreeSet;
 
 use confman_api::client::ClientError;
 use confman_api::cluster::{ClusterMemberView, ClusterStatusView};
+use confman_api::delivery::NowItem;
 use confman_api::ids::NamespacePath;
 use confman_api::publish_request::PublishRequestItem;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
@@ -47,6 +49,7 @@ struct StatusReport {
 #[derive(Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 struct ChangeReport {
+    now: Vec<NowItem>,
     /// What each published change waits for.
     waiting: Vec<String>,
     /// When each temporary change ends.
@@ -124,6 +127,7 @@ async fn collect_changes(
         let Ok(listed) = Box::pin(standby::list_with_details(&nodes, None)).await else {
             continue;
         };
+        report.now.extend(Box::pin(now::fetch(&nodes)).await);
         report.standby.extend(listed);
         report
             .erasures
@@ -180,6 +184,7 @@ async fn query_node_status(nodes: &NodeConnection) -> Result<ClusterStatusView, 
 
 fn render_report(status: &StatusReport, now: Timestamp) -> String {
     let mut parts = Vec::new();
+    parts.extend(now::render(&status.changes.now, true));
     for cluster in &status.clusters {
         parts.push(cluster_table(&cluster.object));
         parts.push(node_table(cluster));

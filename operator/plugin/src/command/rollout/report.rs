@@ -6,6 +6,7 @@ use confman_api::rollout::{
 };
 use jiff::Timestamp;
 
+use crate::output::actions;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::waiting::is_returning;
@@ -13,6 +14,7 @@ use crate::text::{comma_separated, excerpt, format_age, sanitize};
 
 /// How many pods and readers are listed without `-o wide`.
 const MAX_ROWS: usize = 20;
+const STILL_PUBLISHED: &str = "Failed changes are still published: take them back, publish a fix, or retry.";
 
 pub(super) struct Report<'a> {
     pub(super) view: &'a RolloutView,
@@ -21,6 +23,8 @@ pub(super) struct Report<'a> {
     /// Whether suggested commands go through Kubernetes, where a request is known by its object's name.
     pub(super) has_kubernetes: bool,
     pub(super) is_wide: bool,
+    /// Whether the nodes are too old to say what the caller can do.
+    pub(super) has_legacy_nodes: bool,
     pub(super) now: Timestamp,
 }
 
@@ -330,13 +334,34 @@ impl Report<'_> {
     }
 
     fn next_steps(&self) -> String {
+        if self.has_legacy_nodes {
+            return self.legacy_next_steps();
+        }
+        let mut text = String::new();
+        let failed = self.changes_in(RolloutChangeState::Failed);
+        if failed.iter().any(|change| !change.is_activation) {
+            text = line(STILL_PUBLISHED);
+        }
+        for mut action in self.view.actions.iter().cloned() {
+            // The name of a `ConfigNamespace` also selects its cluster, which a path may not.
+            if action.command.contains(" rollout ") && action.namespace == self.view.namespace {
+                action.command = action
+                    .command
+                    .replacen(action.namespace.as_str(), &shell_quote(self.target), 1);
+            }
+            text.push_str(&actions::describe(&action, self.has_kubernetes));
+        }
+        text
+    }
+
+    fn legacy_next_steps(&self) -> String {
         let target = shell_quote(self.target);
         let promote = |flags: &str| format!("rollout promote {target}{flags}");
         let full = ("To skip all stages, two publishers each run", promote(" --full"));
         let queued = self.changes_in(RolloutChangeState::Queued);
         let mut failed = self.changes_in(RolloutChangeState::Failed);
         failed.retain(|change| !change.is_activation);
-        let mut steps = self.activation_steps();
+        let mut steps = self.legacy_activation_steps();
         if let Some(attempt) = &self.view.attempt {
             if !self.has_kubernetes && !attempt.has_soaked && attempt.ends_at.is_some() {
                 steps.push(("To move on when the time is up", promote("")));
@@ -354,7 +379,7 @@ impl Report<'_> {
             let has_ended = attempt.has_soaked && attempt.ends_at.is_some_and(|end| to_jiff(end) <= self.now);
             // The nodes refuse an abort after the bake.
             if attempt.stage.is_some() || !has_ended {
-                steps.extend(self.abort_steps());
+                steps.extend(self.legacy_abort_steps());
             }
         } else if !self.view.is_watch && queued.iter().any(|change| change.message.is_none()) {
             let purpose = if self.has_kubernetes {
@@ -367,11 +392,11 @@ impl Report<'_> {
         }
         // Newest first, because a later change of the same key keeps an earlier one from being undone.
         for change in failed.iter().rev() {
-            steps.extend(self.ways_to_take_back(change));
+            steps.extend(self.legacy_ways_to_take_back(change));
         }
         let mut text = String::new();
         if !failed.is_empty() {
-            text = line("Failed changes are still published: take them back, publish a fix, or retry.");
+            text = line(STILL_PUBLISHED);
             let (again, purpose) = if self.view.is_watch {
                 ("To watch them again", "To accept them, two publishers each run")
             } else {
@@ -391,7 +416,7 @@ impl Report<'_> {
     }
 
     /// An activation is promoted by name, so that no other change moves with it.
-    fn activation_steps(&self) -> Vec<(&'static str, String)> {
+    fn legacy_activation_steps(&self) -> Vec<(&'static str, String)> {
         let target = shell_quote(self.target);
         let mut steps = Vec::new();
         for change in self.view.changes.iter().filter(|change| change.is_activation) {
@@ -407,13 +432,15 @@ impl Report<'_> {
         steps
     }
 
-    fn abort_steps(&self) -> Vec<(&'static str, String)> {
+    fn legacy_abort_steps(&self) -> Vec<(&'static str, String)> {
         let abort = format!("rollout abort {}", shell_quote(self.target));
         let mut served = self.changes_in(RolloutChangeState::RollingOut);
         served.extend(self.changes_in(RolloutChangeState::Baking));
         if self.view.is_watch {
             let ordinary = served.into_iter().rev().filter(|change| !change.is_activation);
-            return ordinary.flat_map(|change| self.ways_to_take_back(change)).collect();
+            return ordinary
+                .flat_map(|change| self.legacy_ways_to_take_back(change))
+                .collect();
         }
         let (for_all, for_one) = if self.view.unstaged.is_empty() {
             (
@@ -436,7 +463,7 @@ impl Report<'_> {
     }
 
     /// Returns the purposes and arguments of the commands that remove a failed change.
-    fn ways_to_take_back(&self, change: &RolloutChangeView) -> Vec<(&'static str, String)> {
+    fn legacy_ways_to_take_back(&self, change: &RolloutChangeView) -> Vec<(&'static str, String)> {
         let undo = "To undo it, within its undo window";
         match (self.has_kubernetes, &change.request_name, &change.request_id) {
             (true, Some(name), _) => vec![
@@ -516,6 +543,7 @@ mod tests {
             target: "shop",
             has_kubernetes,
             is_wide: false,
+            has_legacy_nodes: view.actions.is_empty(),
             now: "2026-01-02T12:00:00Z".parse().expect("a time"),
         };
         anstream::adapter::strip_str(&report.render()).to_string()
@@ -524,6 +552,19 @@ mod tests {
     fn commands(text: &str) -> Vec<&str> {
         let lines = text.lines();
         lines.filter_map(|it| it.strip_prefix("  kubectl confman ")).collect()
+    }
+
+    #[test]
+    fn next_steps_are_only_the_actions_of_the_nodes() {
+        let mut view = canary();
+        view["actions"] = json!([{"action": "promote", "namespace": "/shop", "needs": "secondPublisher",
+            "command": "kubectl confman rollout promote /shop"}]);
+        let text = render(&view, true);
+        assert!(text.contains("To move on (needs a second publisher):"), "{text}");
+        assert!(
+            text.contains("kubectl confman rollout promote shop") && !text.contains("abort"),
+            "{text}"
+        );
     }
 
     #[test]

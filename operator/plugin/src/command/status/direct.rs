@@ -1,11 +1,11 @@
-//! `status` without Kubernetes: the nodes' health, the open requests and the standby changes.
+//! `status` without Kubernetes: what is going on now, the nodes' health, the open requests and the standby changes.
 
 use confman_api::client::RequestFilter;
 use confman_api::cluster::ClusterStatusView;
 use confman_api::publish_request::PublishRequestItem;
 use serde_json::json;
 
-use super::{NODE_HEADINGS, health_cells, query_node_status};
+use super::{NODE_HEADINGS, health_cells, now, query_node_status};
 use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
@@ -29,9 +29,11 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
         }
     };
     let (status, note) = (health.as_ref().ok(), health.as_ref().err());
-    let data = json!({"nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
+    let current = Box::pin(now::fetch(&nodes)).await;
+    let data = json!({"now": current, "nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
     options.output.print(&data, || {
         let mut parts = Vec::new();
+        parts.extend(now::render(&current, false));
         parts.extend(status.map(node_table));
         parts.extend(note.map(|note| format!("{DIM}{note}{DIM:#}\n")));
         parts.push(if requests.is_empty() {
@@ -43,7 +45,7 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
             parts.push(standby::format_table(&on_standby));
         }
         parts.push(format!(
-            "{DIM}`{KUBECTL_CONFMAN} rollout status NAMESPACE` shows the changes that a rollout holds back.{DIM:#}\n"
+            "{DIM}`{KUBECTL_CONFMAN} rollout status NAMESPACE` shows the changes that a rollout withholds.{DIM:#}\n"
         ));
         parts.join("\n")
     })

@@ -1,0 +1,134 @@
+//! Lays out `--help`: the commands grouped by job, each with an example.
+
+use std::fmt::Write as _;
+
+use clap::Command;
+
+use crate::output::table::{BOLD, DIM};
+
+const TEMPLATE: &str = "{about-with-newline}\n{usage-heading} {usage}\n\n{before-help}{all-args}{after-help}";
+
+/// Each job with the examples of its commands. An example begins with the name of its command.
+const JOBS: [(&str, &[&str]); 7] = [
+    (
+        "find out what is going on",
+        &[
+            "status",
+            "activity payments --since 1h",
+            "search db.example.com",
+            "explain rate-limit-2000",
+            "readers payments",
+            "watch payments",
+        ],
+    ),
+    (
+        "stop a change or take it back",
+        &[
+            "undo rate-limit-2000 -m outage",
+            "rollout status payments",
+            "rollout promote payments",
+            "rollout abort payments -m outage",
+            "rollout retry payments",
+            "activate payments-off --for 30m",
+            "revert rate-limit-2000",
+            "rollback payments/rate-limit --to-version 3",
+            "restore payments --to 2026-03-01T12:00:00Z",
+            "freeze payments --until 2h -m sale",
+            "unfreeze payments",
+        ],
+    ),
+    (
+        "read values",
+        &[
+            "get payments/rate-limit",
+            "tree payments",
+            "history payments/rate-limit",
+            "diff rate-limit-2000",
+            "compare staging prod",
+            "export payments --format yaml",
+        ],
+    ),
+    (
+        "request a change",
+        &[
+            "submit payments/rate-limit 2000 -m sale",
+            "edit payments",
+            "import payments --from-file app.env",
+            "promote staging prod rate-limit",
+            "amend rate-limit-2000",
+            "resubmit rate-limit-2000",
+            "withdraw rate-limit-2000",
+            "render payments/rate-limit 2000",
+        ],
+    ),
+    (
+        "review",
+        &[
+            "review rate-limit-2000",
+            "comment rate-limit-2000 -m 'Why?'",
+            "approve rate-limit-2000",
+            "reject rate-limit-2000 -m untested",
+            "publish rate-limit-2000",
+            "dismiss rate-limit-2000 user:bob",
+        ],
+    ),
+    (
+        "audit and protect secrets",
+        &[
+            "audit payments --verify",
+            "erase payments/db-url --version 2",
+            "encryption-keys",
+            "encryption-keys reencrypt payments",
+            "encryption-keys retire old",
+        ],
+    ),
+    (
+        "get started",
+        &["onboard /teams/shop deployment/shop", "whoami", "doctor", "ui"],
+    ),
+];
+
+/// Replaces the flat list of commands, since clap cannot group them.
+pub(super) fn group_by_job(root: Command) -> Command {
+    let groups = JOBS.map(|(job, examples)| render_group(&root, job, examples));
+    root.help_template(TEMPLATE)
+        .override_usage("kubectl confman [OPTIONS] <COMMAND>")
+        .before_help(groups.join("\n\n"))
+        .mut_subcommands(|command| add_examples(command, "").hide(true))
+}
+
+fn render_group(root: &Command, job: &str, examples: &[&str]) -> String {
+    let mut text = format!("{BOLD}Commands to {job}:{BOLD:#}");
+    let mut previous = "";
+    for example in examples {
+        let name = example.split(' ').next().unwrap_or_default();
+        if name != previous {
+            let about = root.find_subcommand(name).and_then(Command::get_about);
+            let about = about.map(ToString::to_string).unwrap_or_default();
+            // Writing to a string does not fail.
+            let _ = write!(
+                text,
+                "\n  {name:<17}{about}\n{:21}{DIM}kubectl confman {example}{DIM:#}",
+                ""
+            );
+        }
+        previous = name;
+    }
+    text
+}
+
+/// Ends the help of `command` and of its subcommands with their examples. `parents` are the words before its name.
+fn add_examples(command: Command, parents: &str) -> Command {
+    let words = format!("{parents}{} ", command.get_name());
+    let mut text = format!("{BOLD}Examples:{BOLD:#}");
+    for example in all_examples().filter(|example| format!("{example} ").starts_with(&words)) {
+        text.extend(["\n  kubectl confman ", example]);
+    }
+    command
+        .after_help(text)
+        .mut_subcommands(|child| add_examples(child, &words))
+}
+
+pub(super) fn all_examples() -> impl Iterator<Item = &'static str> {
+    JOBS.into_iter().flat_map(|(_, examples)| examples.iter().copied())
+}

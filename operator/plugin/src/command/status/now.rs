@@ -1,0 +1,56 @@
+//! The first part of `status`: what is going on now, worst first, each with the caller's next action.
+
+use confman_api::delivery::{NowItem, NowKind};
+
+use crate::client::nodes::NodeConnection;
+use crate::output::table::{BOLD, ERROR, WARNING};
+use crate::output::{actions, print_notice};
+use crate::request::waiting::to_line;
+use crate::text::{comma_separated, sanitize};
+
+/// A failure is only a warning, so that the cluster's health is still shown.
+pub(super) async fn fetch(nodes: &NodeConnection) -> Vec<NowItem> {
+    match nodes.client.now().await {
+        Ok(view) => {
+            if view.truncated {
+                print_notice("warning: more may be going on than is listed under Now");
+            }
+            view.items
+        }
+        // Nodes before 0.5.0 have no such list.
+        Err(error) if error.is_not_found() => Vec::new(),
+        Err(error) => {
+            print_notice(&sanitize(&format!(
+                "warning: cannot read what is going on now: {error}"
+            )));
+            Vec::new()
+        }
+    }
+}
+
+pub(super) fn render(items: &[NowItem], has_kubernetes: bool) -> Option<String> {
+    let listed: String = items.iter().map(|item| render_item(item, has_kubernetes)).collect();
+    (!items.is_empty()).then(|| format!("{BOLD}Now:{BOLD:#}\n{listed}"))
+}
+
+fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
+    let mut facts = vec![item.namespace.to_string(), comma_separated(&item.keys)];
+    facts.extend(item.who.as_ref().map(|who| format!("by {who}")));
+    facts.extend(item.until.map(|end| format!("until {end}")));
+    facts.extend(item.request.as_ref().map(ToString::to_string));
+    facts.retain(|fact| !fact.is_empty());
+    let style = if item.kind == NowKind::Failure { ERROR } else { WARNING };
+    let kind = format!("{:?}", item.kind);
+    let mut lines = vec![
+        format!("  {style}{kind:<11}{style:#}{}", to_line(&facts.join("   "))),
+        format!("{:13}{}", "", to_line(&item.message)),
+    ];
+    if let Some(action) = &item.action {
+        lines.push(format!(
+            "    Next ({}): {}",
+            actions::needs(action),
+            actions::command(action, has_kubernetes)
+        ));
+    }
+    lines.join("\n") + "\n"
+}

@@ -1,0 +1,117 @@
+//! The first step of `undo`: shows the ways back that the nodes offer, before anything is asked. It never aborts or
+//! reverts, so `undo` means the same in a script as at a prompt.
+
+use std::time::Duration;
+
+use confman_api::delivery::{ActionKind, ActionView};
+use confman_api::ids::RequestId;
+use confman_api::publish_request::PublishRequestView;
+use kube::ResourceExt as _;
+use tokio::time::timeout;
+
+use super::decide::{self, DecisionInput};
+use crate::backend::{self, Target};
+use crate::client::connection::{Connection, Options};
+use crate::client::nodes::NodeConnection;
+use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::{actions, print_notice};
+
+/// An undo through Kubernetes works without access to the nodes, so it does not wait long for their advice.
+const ADVICE_TIMEOUT: Duration = Duration::from_secs(5);
+
+pub(super) async fn undo(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
+    let Some(name) = input.name else {
+        return Box::pin(decide::run(options, input)).await.map_err(suggest_activity);
+    };
+    // The choice is kept, so that an API server that is down is waited for only once.
+    let mut options = options.clone();
+    options.no_kubernetes = backend::is_direct_mode(&options, Target::Request(name)).await;
+    if let Ok(Some(request)) = timeout(ADVICE_TIMEOUT, Box::pin(find_with_actions(&options, name))).await {
+        advise(&options, name, &request, input.prompt)?;
+    }
+    Box::pin(decide::run(&options, input)).await
+}
+
+fn suggest_activity(failure: Failure) -> Failure {
+    if failure.kind != FailureKind::NotFound {
+        return failure;
+    }
+    failure.kind.with_message(format!(
+        "{}.\n`{KUBECTL_CONFMAN} activity` lists the latest changes, and `undo REQUEST` shows the quickest way back",
+        failure.message
+    ))
+}
+
+/// Returns the request if the nodes say what the person who would undo it can do. Errors are left to the undo itself.
+async fn find_with_actions(options: &Options, name: &str) -> Option<PublishRequestView> {
+    let (nodes, id) = connect(options, name).await.ok()?;
+    let id = RequestId::parse(&id).ok()?;
+    let request = nodes.client.get_publish_request(&id).await.ok()??;
+    let is_same_caller = nodes.reviews_as_caller() || request.object.is_none();
+    // Nodes before 0.5.0 send neither the delivery nor the actions.
+    (is_same_caller && request.delivery.is_some()).then_some(request)
+}
+
+/// Returns the nodes that have the request, and its ID there.
+async fn connect(options: &Options, name: &str) -> Result<(NodeConnection, String), Failure> {
+    if options.no_kubernetes {
+        return Ok((NodeConnection::connect_direct(options)?, name.to_owned()));
+    }
+    let connection = Connection::open(options)?;
+    let Ok(object) = connection.get_request(name).await else {
+        return Ok((
+            Box::pin(NodeConnection::connect(&connection, None)).await?,
+            name.to_owned(),
+        ));
+    };
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    let nodes = Box::pin(NodeConnection::connect(&connection, Some(&namespace.spec.cluster_ref))).await?;
+    Ok((nodes, object.uid().unwrap_or_default()))
+}
+
+/// Prints the ways back. It fails instead if the user would be asked to confirm an undo that cannot work.
+fn advise(options: &Options, name: &str, request: &PublishRequestView, will_prompt: bool) -> Result<(), Failure> {
+    let ways: Vec<_> = request.actions.iter().filter(|way| way.action.is_way_back()).collect();
+    let listed: String = ways
+        .iter()
+        .map(|way| actions::describe(way, !options.no_kubernetes))
+        .collect();
+    let advice = match ways.first() {
+        Some(quickest) if is_undo(quickest) => {
+            format!("An undo is the quickest way back, and {}.", actions::needs(quickest))
+        }
+        Some(_) => format!("The ways back, quickest first:\n{}", listed.trim_end()),
+        None => {
+            format!("`{KUBECTL_CONFMAN} history KEY` shows the versions that an editor can request with `rollback`")
+        }
+    };
+    if will_prompt
+        && !ways.iter().copied().any(is_undo)
+        && let Some(why) = explain_refusal(request)
+    {
+        return Err(FailureKind::Rejected.with_message(format!("cannot undo {name}: {why}.\n{advice}")));
+    }
+    if !ways.is_empty() {
+        print_notice(&advice);
+    }
+    Ok(())
+}
+
+const fn is_undo(way: &ActionView) -> bool {
+    matches!(way.action, ActionKind::Undo | ActionKind::Deactivate)
+}
+
+fn explain_refusal(request: &PublishRequestView) -> Option<&str> {
+    if request.undone.is_some() {
+        return Some("it was undone already");
+    }
+    if !request.state.is_final() {
+        return Some("it is not published; `withdraw` or `reject` closes it");
+    }
+    if request.undo_until.is_none() && request.temporary.is_none() {
+        return Some("it has no open undo window");
+    }
+    let refusal = request.review.as_ref()?.refusals.as_ref()?.undo.as_ref()?;
+    Some(&refusal.message)
+}

@@ -1,0 +1,72 @@
+//! Words the actions that the nodes offer to the caller. Which actions are open is decided only by the nodes.
+
+use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
+
+use super::suggestion::KUBECTL_CONFMAN;
+use crate::text::sanitize;
+
+/// Returns two lines: what the action does and who else it needs, then its command.
+pub(crate) fn describe(action: &ActionView, has_kubernetes: bool) -> String {
+    format!(
+        "{} ({}):\n  {}\n",
+        purpose(action.action),
+        needs(action),
+        command(action, has_kubernetes)
+    )
+}
+
+/// Returns the action's command with the caller's global options.
+pub(crate) fn command(action: &ActionView, has_kubernetes: bool) -> String {
+    let arguments = action.command.trim_start_matches("kubectl confman ");
+    let words: Vec<_> = arguments.split_whitespace().collect();
+    let arguments = match (words.as_slice(), &action.request) {
+        // Without Kubernetes, a request is known by its ID and not by its object.
+        ([verb, _, "-n", _], Some(id)) if !has_kubernetes => format!("{verb} {id}"),
+        _ => words.join(" "),
+    };
+    format!("{KUBECTL_CONFMAN} {}", sanitize(&arguments))
+}
+
+pub(crate) fn needs(action: &ActionView) -> String {
+    match (action.needs, action.approvals) {
+        (ActionNeeds::Nobody, _) => "needs nobody else".to_owned(),
+        (ActionNeeds::SecondPublisher, _) => "needs a second publisher".to_owned(),
+        (ActionNeeds::Approvals, Some(1)) => "needs 1 approval".to_owned(),
+        (ActionNeeds::Approvals, Some(count)) => format!("needs {count} approvals"),
+        (ActionNeeds::Approvals, None) => "needs approval".to_owned(),
+        (ActionNeeds::Unknown, _) => "may need others".to_owned(),
+    }
+}
+
+const fn purpose(kind: ActionKind) -> &'static str {
+    match kind {
+        ActionKind::Approve => "To approve it",
+        ActionKind::Publish => "To publish it",
+        ActionKind::Reject => "To reject it",
+        ActionKind::Withdraw => "To withdraw it",
+        ActionKind::Activate => "To activate it",
+        ActionKind::Deactivate => "To end the activation",
+        ActionKind::Undo => "To restore the earlier values now",
+        ActionKind::Abort => "To take it from the applications, though it stays published",
+        ActionKind::Revert => "To request the earlier values",
+        ActionKind::Promote => "To move on",
+        ActionKind::Retry => "To roll it out again",
+        ActionKind::Unknown => "Also possible",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn command_names_the_id_without_kubernetes() {
+        let action = json!({"action": "undo", "namespace": "/shop", "request": "id-1", "needs": "nobody",
+            "command": "kubectl confman undo limit-2000 -n shop"});
+        let action: ActionView = serde_json::from_value(action).expect("an action");
+        assert_eq!(command(&action, true), action.command);
+        assert_eq!(command(&action, false), "kubectl confman undo id-1");
+    }
+}
