@@ -405,6 +405,10 @@ pub struct PublishRequestItem {
     /// ID of the request.
     #[schema(value_type = String)]
     pub id: RequestId,
+    /// ID of the next revision: the request that amends or resubmits this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub revised_by: Option<RequestId>,
     /// Config namespace of the change.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
@@ -504,6 +508,7 @@ impl PublishRequestItem {
     pub fn from_request(request: &PublishRequest) -> Self {
         Self {
             id: request.id.clone(),
+            revised_by: request.revised_by.clone(),
             namespace: request.namespace.clone(),
             key: request.key().cloned(),
             operation: request.operation(),

@@ -123,7 +123,10 @@ async fn operator_records_outcome_of_watch() {
     let events = follower.read_until("rollout replaced: ").await;
     let published = events.iter().find(|event| event["action"] == "config.published");
     let outcome = events.last().expect("an event");
-    assert_eq!(outcome["actor"]["principal"], "user:system:confman-courier");
+    assert_eq!(
+        outcome["actor"]["principal"],
+        confman_api::principal::Principal::nodes().to_string()
+    );
     assert_eq!(
         outcome["workflow"]["requestId"],
         published.expect("it is published")["workflow"]["requestId"]

@@ -110,6 +110,7 @@ fn sample_request() -> (RequestId, Digest) {
     clippy::wildcard_enum_match_arm,
     reason = "the test fails for a route that has no arm"
 )]
+#[expect(clippy::too_many_lines, reason = "it has one arm for each route")]
 async fn call_route(client: &Client, id: RouteId) -> bool {
     let (root, (namespace, key)) = (NamespacePath::root(), sample_key());
     let (request, digest) = sample_request();

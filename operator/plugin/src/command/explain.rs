@@ -91,7 +91,7 @@ fn next_step(request: &PublishRequestView) -> String {
         None => {
             let way_back = request.actions.iter().find(|open| open.action.is_way_back());
             way_back
-                .map(|open| actions::describe(open).trim_end().to_owned())
+                .map(|open| actions::describe(open, false).trim_end().to_owned())
                 .unwrap_or_default()
         }
     }

@@ -57,6 +57,11 @@ pub(super) fn plan<'a>(
             .flatten()
             .next()
             .map(|map| content_digest(&to_projection(map)));
+        // A `ConfigMap` that joins the rollout may lack a change that was published just before. That follows the stages too.
+        if let Some(current) = current.as_ref().filter(|_| stored.is_none()) {
+            stage.digest.clone_from(current);
+            stage.deferred = true;
+        }
         let mut is_written = false;
         let was_deferred = std::mem::take(&mut stage.deferred);
         let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && observed.position() < Some(position);
@@ -133,7 +138,10 @@ fn first_user<'o>(observed: &'o Observed<'_>, facts: &Facts, name: &String) -> O
 fn has_settled(stage: &StageStatus, group: Option<&Group>, now: Timestamp) -> bool {
     let soak = to_duration(group.and_then(|group| group.soak).unwrap_or(DEFAULT_SOAK));
     let has_soaked = parse_time(stage.started_at.as_ref()).is_none_or(|at| now.duration_since(at) >= soak);
-    let mut workloads = stage.workloads.iter().filter(|workload| workload.desired > 0);
+    let mut workloads = stage
+        .workloads
+        .iter()
+        .filter(|workload| workload.desired > 0 || workload.state == DeliveryState::Waiting);
     workloads.all(|workload| has_soaked && workload.state == DeliveryState::Delivered && workload.crash_loop.is_none())
 }
 

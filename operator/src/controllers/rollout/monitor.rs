@@ -357,7 +357,15 @@ impl<'a> Pass<'a> {
             .plan
             .reader_stage(position)
             .is_some_and(|stage| stage.is_manual);
-        if !is_over {
+        let is_replaced = |change| {
+            observed
+                .publication(change)
+                .is_some_and(|found| found.replaced_keys >= found.projected_keys + found.withheld_keys)
+        };
+        if observed.is_watch() && observed.running().all(is_replaced) {
+            // No application has these changes any more, and the watch goes on with the one that replaced them.
+            self.finish();
+        } else if !is_over {
             self.own.message = self
                 .own
                 .message

@@ -46,12 +46,11 @@ pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &
     let is_writing = input.args.apply || input.args.approve;
     let ask_again = "runs this again with --soak 2m, or with --restart if it reads only at start-up";
     let version = Feature::OneRollout.version();
-    let why = if state.cluster.is_none() || (input.args.reader && is_writing && !input.is_admin_of(&input.args.path)) {
-        format!(
-            "to add one, an admin of {} who can read the ConfmanCluster {ask_again}",
-            input.args.path
-        )
-    } else if state.cluster_version() < Some(i32::from(version)) {
+    // Without the cluster, neither its version nor the user's role is known, so a canary is added only on request.
+    let is_unknown = state.cluster.is_none() && !input.args.has_rollout_flag();
+    let why = if is_unknown || (input.args.reader && is_writing && !input.is_admin_of(&input.args.path)) {
+        format!("to add one, an admin of {} {ask_again}", input.args.path)
+    } else if state.cluster.is_some() && state.cluster_version() < Some(i32::from(version)) {
         if is_settled {
             return Canary::Unavailable;
         }

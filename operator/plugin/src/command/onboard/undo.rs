@@ -50,14 +50,15 @@ pub(super) fn choose(
         return Undo::Unchanged;
     };
     let own_window = workflow.and_then(|it| Period::parse(it.default_undo_window.as_deref()?).ok());
-    let obstacle = if state.cluster_version() < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
-        format!("needs cluster version {COMPOSABLE_SETTINGS_VERSION}")
-    } else if own_window.is_some_and(|own| own < MIN_UNDO_WINDOW) {
-        format!("needs a defaultUndoWindow of {MIN_UNDO_WINDOW} to outlast a rollout")
-    } else {
-        notes.extend(short_window_warning(input, own_window.unwrap_or(window)));
-        return Undo::Workflow(window);
-    };
+    let obstacle =
+        if canary != Canary::Planned && state.cluster_version() < Some(i32::from(COMPOSABLE_SETTINGS_VERSION)) {
+            format!("needs cluster version {COMPOSABLE_SETTINGS_VERSION}")
+        } else if own_window.is_some_and(|own| own < MIN_UNDO_WINDOW) {
+            format!("needs a defaultUndoWindow of {MIN_UNDO_WINDOW} to outlast a rollout")
+        } else {
+            notes.extend(short_window_warning(input, own_window.unwrap_or(window)));
+            return Undo::Workflow(window);
+        };
     if input.args.reader {
         notes.push(format!(
             "a failed change is withheld, but not undone: spec.workflow.autoUndo {obstacle}"

@@ -68,11 +68,14 @@ fn specs() -> Vec<(&'static str, Value)> {
     ]
 }
 
-/// Removes what the second client port has since added. A pod gets that when it is replaced for another reason.
+/// Removes what the second client port and the mesh's port have since added. A pod gets the former when it is replaced
+/// for another reason, and only the `NetworkPolicy` has the latter.
 fn remove_second_port(value: &mut Value) {
     if let Value::Array(items) = value {
         let names = ["https", "https-tls", "CONFMAN_HTTPS_TLS_DIR"];
-        items.retain(|item| item["port"] != 8443 && !names.contains(&item["name"].as_str().unwrap_or_default()));
+        items.retain(|item| {
+            item["port"] != 8443 && item["port"] != 15008 && !names.contains(&item["name"].as_str().unwrap_or_default())
+        });
         items.iter_mut().for_each(remove_second_port);
     } else if let Value::Object(fields) = value {
         fields.values_mut().for_each(remove_second_port);
