@@ -11,12 +11,12 @@ import { ErrorBoundary } from "./components/ErrorBoundary";
 import { onDemand } from "./components/onDemand";
 import { Empty, ErrorAlert, Loading } from "./components/states";
 import { Shell } from "./layout/Shell";
-import { InboxPage } from "./pages/InboxPage";
+import { NowPage } from "./pages/now/NowPage";
 import { RequestPage } from "./pages/request/RequestPage";
 import { cspNonce, theme } from "./theme";
 import { BASE } from "./urls";
 
-// A reviewer needs only the inbox and the request page.
+// A reviewer needs only the first page and the request page.
 const BrowsePage = onDemand("browse", async () => (await import("./pages/browse/BrowsePage")).BrowsePage);
 const HistoryPage = onDemand("history", async () => (await import("./pages/HistoryPage")).HistoryPage);
 const ComparePage = onDemand("compare", async () => (await import("./pages/compare/ComparePage")).ComparePage);
@@ -82,7 +82,7 @@ function namespaceOf(parameters: Record<string, string | undefined>): string {
 function Routes(): ReactNode {
   return (
     <Switch>
-      <Route path="/" component={InboxPage} />
+      <Route path="/" component={NowPage} />
       <Route path="/requests/:id">{({ id }) => <RequestPage id={id} />}</Route>
       <Route path="/browse/*?">{(parameters) => <BrowsePage namespace={namespaceOf(parameters)} />}</Route>
       <Route path="/edit/*?">{(parameters) => <EditPage namespace={namespaceOf(parameters)} />}</Route>

@@ -5,6 +5,8 @@ import "./styles/diff.css";
 import "./styles/merge.css";
 import "./styles/admin.css";
 import "./styles/keys.css";
+import "./styles/activity.css";
+import "./styles/rollout.css";
 
 import { setNonce } from "get-nonce";
 import { StrictMode } from "react";

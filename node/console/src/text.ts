@@ -48,3 +48,14 @@ const LINK =
 export function splitLinks(text: string): string[] {
   return text.split(LINK);
 }
+
+/** In its two largest units, as in "4m 10s left". */
+export function timeLeft(milliseconds: number): string {
+  const seconds = Math.ceil(milliseconds / 1000);
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  if (hours >= 24) return `${Math.floor(hours / 24)}d ${hours % 24}h left`;
+  if (hours > 0) return `${hours}h ${minutes % 60}m left`;
+  if (minutes > 0) return `${minutes}m ${seconds % 60}s left`;
+  return seconds > 0 ? `${seconds}s left` : "time is up";
+}

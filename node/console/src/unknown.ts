@@ -6,6 +6,7 @@ type Known<Name extends string> = Record<Name, true>;
 
 /** Terms are top-level members of a request, so any other member counts as a term. */
 const REQUEST_MEMBERS: Known<keyof PublishRequest> = {
+  actions: true,
   approvers: true,
   autoUndo: true,
   availableFor: true,
@@ -45,6 +46,7 @@ const REQUEST_MEMBERS: Known<keyof PublishRequest> = {
   undoUntil: true,
   undoWindow: true,
   undone: true,
+  unreached: true,
   urgent: true,
   value: true,
   warnings: true,
@@ -82,6 +84,7 @@ const ERASURE_KINDS: Known<ErasureTarget["kind"]> = {
   comment: true,
   step: true,
   event: true,
+  place: true,
 };
 
 function missingFrom(known: object, names: string[]): string[] {
@@ -103,7 +106,7 @@ export function unknownContentRefusal(request: PublishRequest): string | undefin
   ]);
   if (names.size === 0) return undefined;
   return (
-    `This request has terms or changes that this console cannot show: ${[...names].join(", ")}. ` +
+    `This request has publishing options or changes that this console cannot show: ${[...names].join(", ")}. ` +
     "Reload the page to get the nodes' current console. With kubectl confman ui, upgrade the plugin first."
   );
 }

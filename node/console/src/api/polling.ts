@@ -1,23 +1,34 @@
 // How soon to read again what changes without an event of the watch API: deliveries, checks of pull requests, and
 // whatever depends on the clock.
-import type { Namespace, PublishRequest, Rollout } from "./types";
+import type { Delivery, Namespace, PublishRequest, Rollout, Schemas } from "./types";
 
 const SOON_MS = 2000;
 const LATER_MS = 15_000;
-/** The operator reports a delivery some time after the publish or undo that starts it. */
-const FIRST_REPORT_MS = 30_000;
+const LIST_MS = 5000;
+
+function isUnderWay(delivery: Delivery | null | undefined): boolean {
+  return ["Queued", "RollingOut", "Baking"].includes(delivery?.state ?? "");
+}
+
+/** For a list of requests or changes. */
+export function deliveriesInterval(items: { delivery?: Delivery | null }[]): number | false {
+  if (items.some(({ delivery }) => isUnderWay(delivery))) return LIST_MS;
+  return items.some(({ delivery }) => delivery?.state === "Failed") && LATER_MS;
+}
+
+export function nowInterval(now: Schemas["NowView"] | null | undefined): number {
+  return now?.items.some(({ kind }) => kind !== "review") ? LIST_MS : LATER_MS;
+}
 
 export function requestInterval(request: PublishRequest | undefined, now: number): number | false {
   if (!request) return false;
-  const { state, steps, object, undone, undoUntil, review, delivery, pullRequests } = request;
+  const { state, undone, undoUntil, review, delivery, pullRequests } = request;
   if (state === "PendingReview" && pullRequests && pullRequests.state !== "Verified") {
     return pullRequests.state === "Checking" ? SOON_MS : LATER_MS;
   }
   if (state !== "Published") return review?.waiting ? LATER_MS : false;
-  const reason = delivery?.reason ?? "";
-  const isRecent = now - Date.parse(undone?.at ?? steps.at(-1)?.at ?? "") < FIRST_REPORT_MS;
-  if (["Queued", "RollingOut", "Soaking", "Baking"].includes(reason) || (object && isRecent)) return SOON_MS;
-  if (["RolloutFailed", "RolloutBlocked", "CrashLooping"].includes(reason)) return LATER_MS;
+  if (isUnderWay(delivery)) return SOON_MS;
+  if (delivery?.state === "Failed") return LATER_MS;
   const left = undoUntil && !undone ? Date.parse(undoUntil) - now : -Infinity;
   // A little longer than the window, since the node's clock decides.
   return left > -LATER_MS && Math.max(left, SOON_MS);

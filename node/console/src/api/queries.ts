@@ -14,7 +14,7 @@ import { keyTarget, namespaceTarget } from "../paths";
 import { isOnStandby } from "../terms";
 import { type Content, contentOf } from "../values";
 import { api, dataOf, fresh, hasStatus, isRefusal, send } from "./client";
-import { namespacesInterval, requestInterval } from "./polling";
+import { deliveriesInterval, namespacesInterval, requestInterval } from "./polling";
 import type { ConfigSet, EffectiveValue, Namespace, PublishRequest, Schemas } from "./types";
 
 export const MAX_PAGE = "1000";
@@ -34,6 +34,12 @@ export const queryClient = new QueryClient({
 
 // What one login has read is not for the next.
 onSessionChange(() => queryClient.clear());
+
+/** Reads again what a decision may have changed, without waiting for its event. */
+export async function refreshAfterDecision(): Promise<void> {
+  void queryClient.invalidateQueries({ queryKey: ["values"] });
+  await queryClient.invalidateQueries({ queryKey: ["workflow"] });
+}
 
 interface Page<T> {
   items: T[];
@@ -70,12 +76,17 @@ function flatten<T>({ pages }: InfiniteData<Page<T>>): T[] {
 }
 
 /** A list that grows on request. Nodes bound the work for a page, so empty ones are skipped, up to a point. */
-export function usePages<T>(queryKey: unknown[], read: (cursor?: string) => Promise<Page<T>>): Pages<T> {
+export function usePages<T>(
+  queryKey: unknown[],
+  read: (cursor?: string) => Promise<Page<T>>,
+  interval?: (items: T[]) => number | false,
+): Pages<T> {
   return useInfiniteQuery({
     queryKey,
     initialPageParam: undefined as string | undefined,
     getNextPageParam: (page: Page<T>) => page.pagination.nextCursor ?? undefined,
     select: flatten<T>,
+    refetchInterval: ({ state }) => state.data && interval?.(flatten(state.data)),
     queryFn: async ({ pageParam }) => {
       let page = await read(pageParam);
       for (let skipped = 0; skipped < 20 && page.items.length === 0 && page.pagination.nextCursor; skipped++) {
@@ -86,8 +97,15 @@ export function usePages<T>(queryKey: unknown[], read: (cursor?: string) => Prom
   });
 }
 
+/** No watch tells of a role in a namespace that this login could not read before. */
+const ROLES_POLL_MS = 10_000;
+
 export function useWhoami(): UseQueryResult<Schemas["WhoamiView"]> {
-  return useQuery({ queryKey: ["governance", "whoami"], queryFn: () => dataOf(api.GET("/api/v1/whoami")) });
+  return useQuery({
+    queryKey: ["governance", "whoami"],
+    queryFn: () => dataOf(api.GET("/api/v1/whoami")),
+    refetchInterval: ROLES_POLL_MS,
+  });
 }
 
 export function useNamespaces(): UseQueryResult<Namespace[]> {
@@ -133,8 +151,13 @@ export interface RequestFilter {
 }
 
 export function useRequests(filter: RequestFilter): Pages<Schemas["PublishRequestItem"]> {
-  return usePages(["workflow", "requests", filter], (cursor) =>
-    dataOf(api.GET("/api/v1/publish-requests", { params: { query: { ...fresh(), ...filter, limit: "50", cursor } } })),
+  return usePages(
+    ["workflow", "requests", filter],
+    (cursor) =>
+      dataOf(
+        api.GET("/api/v1/publish-requests", { params: { query: { ...fresh(), ...filter, limit: "50", cursor } } }),
+      ),
+    deliveriesInterval,
   );
 }
 
@@ -178,18 +201,22 @@ async function readValues(
   return page;
 }
 
-/** The effective values without temporary changes. An edit starts from these, so that it makes none permanent unseen. */
-export function usePermanentValues(namespace: string): UseQueryResult<Values> {
+/** The effective values without temporary changes. Edits and promotions use these, to make none permanent unseen. */
+export function usePermanentValues(namespace: string | undefined): UseQueryResult<Values> {
+  return useQuery({ ...permanentValuesQuery(namespace), enabled: namespace !== undefined });
+}
+
+export function permanentValuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
   const read = (cursor?: string): Promise<Page<EffectiveValue>> =>
-    withNewFlag((permanent) => readValues(namespace, { cursor, permanent }));
-  return useQuery({
+    withNewFlag((permanent) => readValues(namespace ?? "/", { cursor, permanent }));
+  return {
     ...valuesQuery(namespace),
     queryKey: ["values", namespace, "permanent"],
     queryFn: async () => ({ items: await allPages(read), complete: true }),
-  });
+  };
 }
 
-export function valuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
+function valuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
   const queryKey = ["values", namespace, "effective"];
   const read = (cursor?: string): Promise<Page<EffectiveValue>> => readValues(namespace ?? "/", { cursor });
   const showEarly = (items: EffectiveValue[]): void => {

@@ -43,20 +43,8 @@ export interface GovernanceChange {
 
 export type Refusal = Schemas["RefusalView"];
 
-/** Only `kubectl confman ui` reports it: nodes do not know workloads. */
-export interface Delivery {
-  reason: string;
-  message?: string;
-  workloads?: {
-    stage: string;
-    kind: string;
-    name: string;
-    state: string;
-    updated?: number;
-    desired?: number;
-    message?: string | null;
-  }[];
-}
+export type Delivery = Schemas["DeliveryView"];
+export type Action = Schemas["ActionView"];
 
 /** Has exactly one member. */
 export interface ErasureRow {
@@ -82,7 +70,6 @@ export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance" | 
   /** Absent for an erasure, although its operation is Govern. */
   governance?: GovernanceChange;
   erasure?: { targets?: ErasureTarget[]; erasedKeys?: string[] } | null;
-  delivery?: Delivery | null;
 };
 
 export type Namespace = Omit<Schemas["NamespaceView"], "managedBy"> & {

@@ -68,7 +68,11 @@ export function submit(submission: Submission): Promise<PublishRequest> {
 }
 
 /** The digest is that of the request on the screen, so the decision holds for nothing else. */
-export async function decide({ id, digest }: PublishRequest, action: ReviewAction, comment: string): Promise<void> {
+export async function decide(
+  { id, digest }: Pick<PublishRequest, "id" | "digest">,
+  action: ReviewAction,
+  comment: string,
+): Promise<void> {
   const body = { digest, comment: comment.trim() || undefined };
   await api.POST("/api/v1/publish-requests/{id}/{action}", { params: { path: { id, action } }, body });
 }

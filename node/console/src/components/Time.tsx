@@ -1,5 +1,7 @@
 import { type ReactNode, useSyncExternalStore } from "react";
 
+import { timeLeft } from "../text";
+
 const relative = new Intl.RelativeTimeFormat("en");
 const absolute = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 const zoned = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "long" });
@@ -33,6 +35,20 @@ export function Moment({ at }: { at: string }): ReactNode {
   return (
     <time dateTime={at} title={at}>
       {zoned.format(new Date(at))}
+    </time>
+  );
+}
+
+function everySecond(listener: () => void): () => void {
+  const timer = setInterval(listener, 1000);
+  return () => clearInterval(timer);
+}
+
+export function Countdown({ to }: { to: string }): ReactNode {
+  const text = useSyncExternalStore(everySecond, () => timeLeft(Date.parse(to) - Date.now()));
+  return (
+    <time className="countdown" role="timer" dateTime={to} title={zoned.format(new Date(to))}>
+      {text}
     </time>
   );
 }

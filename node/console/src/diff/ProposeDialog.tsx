@@ -24,31 +24,37 @@ interface Props {
 }
 
 /** Shows what a rollback, revert or promotion would change, and submits it. */
-export function ProposeDialog({ title, submission, onClose, command, footer }: Props): ReactNode {
+export function ProposeDialog({ title, onClose, ...proposal }: Props): ReactNode {
+  return (
+    <Modal opened onClose={onClose} size={880} title={<Visible text={title} />}>
+      <Proposal {...proposal} />
+    </Modal>
+  );
+}
+
+export function Proposal({ submission, command, footer }: Omit<Props, "title" | "onClose">): ReactNode {
   const [reason, setReason] = useState(submission.reason ?? "");
   const [terms, setTerms] = useState(NO_TERMS);
   const [settled] = useDebouncedValue(terms, TYPING_PAUSE_MS);
   const dryRun = useDryRun({ ...submission, ...termsOf(settled) });
   const changes = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
   return (
-    <Modal opened onClose={onClose} size={880} title={<Visible text={title} />}>
-      <div className="stack">
-        <FreezeNotice namespace={submission.namespace} />
-        {changes && <ChangeList changes={changes} heading={count(changes.length, "changed key")} />}
-        {dryRun.isPending && <Loading />}
-        <SubmitForm
-          namespace={submission.namespace}
-          submission={{ ...submission, ...termsOf(terms) }}
-          dryRun={dryRun}
-          isBehind={settled !== terms}
-          terms={terms}
-          onTermsChange={setTerms}
-          reason={reason}
-          onReasonChange={setReason}
-          command={command?.(reason, termsOf(terms))}
-        />
-        {footer?.(reason)}
-      </div>
-    </Modal>
+    <div className="stack">
+      <FreezeNotice namespace={submission.namespace} />
+      {changes && <ChangeList changes={changes} heading={count(changes.length, "changed key")} />}
+      {dryRun.isPending && <Loading />}
+      <SubmitForm
+        namespace={submission.namespace}
+        submission={{ ...submission, ...termsOf(terms) }}
+        dryRun={dryRun}
+        isBehind={settled !== terms}
+        terms={terms}
+        onTermsChange={setTerms}
+        reason={reason}
+        onReasonChange={setReason}
+        command={command?.(reason, termsOf(terms))}
+      />
+      {footer?.(reason)}
+    </div>
   );
 }

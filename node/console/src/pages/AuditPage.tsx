@@ -1,5 +1,3 @@
-import "../styles/activity.css";
-
 import { Button, TextInput } from "@mantine/core";
 import { DownloadIcon, LogIcon, ShieldCheckIcon } from "@primer/octicons-react";
 import { useMutation } from "@tanstack/react-query";

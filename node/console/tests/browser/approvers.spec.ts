@@ -92,7 +92,7 @@ test("a person whom a descendant's rule names reviews without a role in the ance
   // No event tells of this.
   await node.decide(id, "approve");
   await expectState(page, "Published");
-  await expect(button(page, "Revert")).toHaveCount(0);
+  await expect(button(page, "Take back")).toHaveCount(0);
 });
 
 // The node has no forge, so the results of its checks are added to its responses.

@@ -61,7 +61,7 @@ test("two admins erase a version and a comment", async ({ node, open }) => {
   await expect(region(bob, "Copies to erase")).toContainText(`Request ${leaked.id} in /leak`);
   await inspect(bob, "erasure-review");
   await approveErasure(bob);
-  await expect(button(bob, "Revert")).toBeHidden();
+  await expect(button(bob, "Take back")).toBeHidden();
 
   // Pat cannot watch /, where the erasure is, so an open page learns nothing of it.
   await pat.reload();

@@ -96,7 +96,7 @@ test("controls that need a role say so before they are used", async ({ node, ope
   await visit(page, "/history/shop?key=limit");
   await expectRefused("Roll back to version 1", "editor");
   await visit(page, `/requests/${published.id}`);
-  await expectRefused("Revert", "editor");
+  await expectRefused("Take back", "editor");
   await visit(page, `/requests/${pending.id}`);
   await expectRefused("Amend", "editor");
   await visit(page, "/compare?from=/shop/eu&to=/shop");

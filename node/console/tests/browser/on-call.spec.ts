@@ -50,8 +50,8 @@ test("on call: find the change, undo it, search for the key and export the evide
   await expect(rows.nth(1)).toContainText("unchanged lines");
   await inspect(page, "activity");
 
-  await button(rows.first(), "Undo").click();
-  await expect(page.getByRole("dialog")).toContainText("3 → 30 from /ops");
+  await button(rows.first(), "Take back").click();
+  await expect(page.getByRole("dialog")).toContainText("30 from /ops → 3");
   await page.getByLabel("Reason").fill("Checkout times out");
   await inspect(page, "activity-undo");
   await button(page, "Undo now").click();
@@ -89,11 +89,10 @@ test("an editor who may not undo reverts changes, and restores a namespace to a 
   const rows = page.getByRole("article");
   await button(page, "Load more").click();
   await loadAllPages(page, rows, 31);
-  await button(rows.first(), "Undo").click();
-  await button(page, "Request a revert instead").click();
+  await button(rows.first(), "Take back").click();
   await submitAndApprove(page, node);
   await loadAllPages(page, rows, 32);
-  await button(rows.filter({ hasText: "29 → 30" }), "Revert").click();
+  await button(rows.filter({ hasText: "29 → 30" }), "Take back").click();
   await submitAndApprove(page, node);
   expect(await node.values("/night")).toEqual({ rate: 29 });
   await loadAllPages(page, rows, 33);
@@ -123,5 +122,5 @@ test("the audit log filters by the actor's name as shown, and exports CSV", asyn
   await expect(rows).toHaveText([/dev\/bob/, /dev\/bob/]);
   await visit(page, "/activity/audited-by-name");
   await expect(page.getByRole("article")).toContainText("@SUM(1)");
-  await expect(button(page, /Revert|Restore/)).toHaveCount(0);
+  await expect(button(page, /Take back|Restore/)).toHaveCount(0);
 });

@@ -61,13 +61,12 @@ test("history, audit and activity say who changed a key and why", async ({ node,
 
   // Another request for the same keys is no revert.
   await node.submit("/shop", { timeout: 4, retries: 3 });
-  await button(changes.first(), "Revert").click();
+  await button(changes.first(), "Take back").click();
   await button(page, "Submit for review").click();
   await expectState(page, "Pending review");
   const revert = page.url().split("/").at(-1) ?? "";
   await visit(page, "/activity/shop");
   await expect(page.getByRole("link", { name: "Revert pending" })).toHaveAttribute("href", `/ui/requests/${revert}`);
-  await expect(button(page, "Revert")).toHaveCount(0);
 });
 
 test("a change of settings shows what it means, also after it is closed", async ({ node, open }) => {

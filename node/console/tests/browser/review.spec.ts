@@ -38,7 +38,7 @@ test("a request is rejected, resubmitted, approved, published and reverted on a 
   await expectState(page, "Published");
   expect(await node.values("/manual")).toEqual({ size: 3 });
 
-  await button(page, "Revert").click();
+  await button(page, "Take back").click();
   await button(page, "Submit for review").click();
   await expectState(page, "Pending review");
   await expect(diffOf(page, "size")).toContainText("Deleted");
@@ -115,7 +115,7 @@ test("a governance change is found and approved with the keyboard", async ({ nod
     },
   });
   const page = await open("bob", "/cluster");
-  await page.keyboard.type("gi");
+  await page.keyboard.type("gn");
   await expect(page.getByRole("link", { name: "dan becomes editor" }).first()).toBeVisible();
   await page.keyboard.press("j");
   await page.keyboard.press("Enter");

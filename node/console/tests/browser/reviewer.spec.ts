@@ -134,7 +134,7 @@ test("no response to the browser holds a secret", async ({ node, open }) => {
     "/compare?from=/vault&to=/vault/prod": "1 difference",
     "/history/vault?key=marked": "Versions",
     [`/requests/${outdated.id}`]: "token is now at version 1",
-    [`/requests/${first.id}`]: "Revert",
+    [`/requests/${first.id}`]: "Take back",
   })) {
     await visit(page, path);
     await expect(page.getByText(text).first()).toBeVisible();

@@ -10,9 +10,8 @@ function stateOf(page: Page): Locator {
   return page.getByRole("status", { name: "Rollout state" });
 }
 
-async function decide(page: Page, label: string, reason = ""): Promise<void> {
+async function decide(page: Page, label: string): Promise<void> {
   await button(region(page, "Rollout"), label).click();
-  await page.getByRole("dialog").getByLabel("Reason").fill(reason);
   await button(page.getByRole("dialog"), label).click();
   await expect(page.getByRole("dialog")).toBeHidden();
 }
@@ -25,33 +24,38 @@ test("a change is promoted, aborted and retried, and two people skip its soak", 
 
   const ada = await open("ada", "/browse/staged");
   await expect(ada.getByText("A rollout withholds 1 published change")).toBeVisible();
+  await expect(ada.getByRole("row", { name: "limit" })).toContainText("Withheld");
   await ada.getByRole("link", { name: "See the rollout" }).click();
   await expect(region(ada, "Rollout")).toContainText("Queued");
   await decide(ada, "Promote");
   await expect(stateOf(ada)).toHaveText("Stage canary");
   await expect(region(ada, "Rollout")).toContainText("key:canary");
-  await inspect(ada, "rollout");
 
   const vic = await open("vic", "/browse/staged?tab=rollout");
-  await expect(button(vic, "Abort")).toBeDisabled();
+  await expect(stateOf(vic)).toHaveText("Stage canary");
+  await expect(region(vic, "Rollout").getByRole("button")).toHaveCount(0);
 
   const bob = await open("bob", `/requests/${id}`);
-  await decide(bob, "Abort", "It crashes");
+  await button(bob, "Take back").click();
+  await button(bob, "Abort now").click();
   await expect(region(ada, "Rollout")).toContainText("Failed changes are still published");
 
   await decide(ada, "Retry");
-  await decide(ada, "Skip the soak");
+  await decide(ada, "Promote early");
   await expect(region(bob, "Rollout")).toContainText("has asked to skip");
   await expect(stateOf(bob)).toHaveText("Stage canary");
-  await decide(bob, "Skip the soak");
+  await visit(bob, "/");
+  await button(bob.getByRole("article", { name: "Waits for you in /staged" }), "Promote").click();
+  await expect(bob.getByRole("dialog")).toContainText(/has asked to skip.*limit/);
+  await button(bob.getByRole("dialog"), "Promote").click();
   await expect(stateOf(ada)).toHaveText("Baking");
   await visit(ada, "/browse/staged");
   await expect(ada.getByText("A rollout withholds")).toBeHidden();
 });
 
-async function decideChange(page: Page, row: Locator, label: string): Promise<void> {
+async function decideChange(page: Page, row: Locator, label: string, confirmation = label): Promise<void> {
   await row.getByRole("button", { name: label }).click();
-  await button(page.getByRole("dialog"), label).click();
+  await button(page.getByRole("dialog"), confirmation).click();
   await expect(page.getByRole("dialog")).toBeHidden();
 }
 
@@ -73,13 +77,12 @@ test("changes are decided by name, and an activation outlasts an abort until it 
 
   await node.call("bob", "POST", `/publish-requests/${standby.id}/activate`, {});
   await expect(rowOf("shed")).toContainText("Activation");
-  await expect(rowOf("shed").getByRole("button", { name: "Abort" })).toBeHidden();
-  await decideChange(bob, rowOf("pool"), "Abort");
+  await decideChange(bob, rowOf("pool"), "Take back", "Abort now");
   await expect(rowOf("pool")).toContainText("Failed");
   await expect(rowOf("shed")).toContainText("Rolling out");
   await inspect(bob, "rollout-activation");
 
-  await decideChange(bob, rowOf("shed"), "End");
+  await decideChange(bob, rowOf("shed"), "Take back", "End now");
   await expect(rowOf("shed")).toBeHidden();
   await decideChange(bob, rowOf("pool"), "Retry");
   await expect(rowOf("pool")).toContainText("Rolling out");

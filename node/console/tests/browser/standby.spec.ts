@@ -9,13 +9,14 @@ test("a standby change is reviewed, activated and ended by one person, and inval
 
   const ada = await open("ada", "/edit/standby?key=limit");
   await ada.getByLabel("Value of limit").fill("0");
+  await ada.locator("summary", { hasText: "Publishing options" }).click();
   await ada.getByLabel("Urgent").check();
   await ada.getByLabel("Expires after").fill("2h");
   await ada.getByLabel("Standby name").fill("shed-load");
   await ada.getByLabel("Available for").fill("7d");
   await button(ada, "Submit for review").click();
   await expectState(ada, "Pending review");
-  await expect(region(ada, "Terms")).toContainText(/shed-load.*Available for 7d.*Urgent.*lasts up to 2h/);
+  await expect(region(ada, "Publishing options")).toContainText(/shed-load.*Available for 7d.*Urgent.*lasts up to 2h/);
   await node.decide(ada.url().split("/").at(-1) ?? "", "approve");
   await expectState(ada, "On standby");
   await expect(button(ada, "Publish")).toBeHidden();
@@ -63,6 +64,11 @@ test("an edit starts from the permanent value, and its review names the temporar
   await expectState(ada, "Pending review");
   await expect(ada.getByText("Applications have other values")).toBeVisible();
   await expect(ada.getByRole("link", { name: `See ${temporary.id}` })).toBeVisible();
+
+  await node.createNamespace("/beside");
+  await node.publish("/beside", { level: "info" });
+  await visit(ada, "/compare?from=/beneath&to=/beside");
+  await expect(ada.getByText("have the same effective values")).toBeVisible();
 });
 
 test("an admin approves an urgent request through a freeze", async ({ node, open }) => {

@@ -15,6 +15,8 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   };
 
   await page.getByLabel("Value of limit").fill("6");
+  await expect(button(page, "Submit for review")).toBeInViewport();
+  await page.locator("summary", { hasText: "Publishing options" }).click();
   await page.getByLabel("Undo window").fill("3h");
   await expect(page.getByRole("alert")).toContainText("undoWindow");
   await page.getByLabel("Undo window").fill("1h");
@@ -22,7 +24,9 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
   const year = new Date().getFullYear() + 1;
   await page.getByLabel("Publish at").fill(`${year}-01-02T03:04`);
   await submit();
-  await expect(region(page, "Terms")).toContainText(new RegExp(`${year}.*Undo window of 1h.*Automatic undo`));
+  await expect(region(page, "Publishing options")).toContainText(
+    new RegExp(`${year}.*Undo window of 1h.*Automatic undo`),
+  );
   await expect(page.getByText("Approved, and waiting until")).toBeVisible();
   await expect(button(page, "Publish")).toBeDisabled();
   await button(page, "Withdraw").click();
@@ -37,29 +41,17 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
     await button(page, "Edit and resubmit").click();
     await expect(page.getByLabel("Value of limit")).toHaveText(answer === "dismiss" ? "9" : "6");
   }
+  await page.getByText("undo for 1h, automatic undo, scheduled").click();
   await expect(page.getByLabel("Undo window")).toHaveValue("1h");
   await page.getByLabel("Publish at").fill("");
-  const id = await submit();
+  await submit();
   await expectState(page, "Published");
   expect(await node.values("/terms")).toEqual({ limit: 6 });
 
-  // Only the plugin adds `delivery`. No event tells its progress, so the page must ask again.
-  const reasons = ["RollingOut", "Baking", "Delivered"];
-  await page.route(new RegExp(`/publish-requests/${id}(\\?|$)`), async (route) => {
-    const workloads = [{ stage: "canary", kind: "Deployment", name: "web", state: reasons[0], updated: 1, desired: 2 }];
-    const request = (await (await route.fetch()).json()) as object;
-    await route.fulfill({ json: { ...request, delivery: { reason: reasons[0], workloads } } });
-  });
-  await page.reload();
-  await expect(region(page, "Delivery")).toContainText("Rolling out");
-  reasons.shift();
-  await expect(region(page, "Delivery")).toContainText("Baking");
-  reasons.shift();
-  await expect(region(page, "Delivery")).toContainText("Delivered");
-  await page.unrouteAll({ behavior: "wait" });
+  await expect(region(page, "Timeline")).toContainText("Delivered");
 
   await node.call("ada", "PUT", "/namespaces/terms:freeze", { freeze: { reason: "Stocktaking" } });
-  await button(page, "Undo").click();
+  await button(page, "Take back").click();
   await page.getByRole("dialog").getByLabel("Reason").fill("It crashes");
   await button(page, "Undo now").click();
   await expectState(page, "Undone");

@@ -15,7 +15,7 @@ async function submit(page: Page, namespace: string, values: Record<string, stri
 }
 
 async function approveFromInbox(page: Page, reason: string): Promise<void> {
-  await page.getByRole("link", { name: "Inbox" }).click();
+  await page.getByRole("link", { name: "Now", exact: true }).click();
   await page.getByRole("link", { name: reason }).click();
   await button(page, "Approve").click();
   await expectState(page, "Published");

@@ -3,17 +3,16 @@ import { expect, test } from "@playwright/test";
 import { requestInterval } from "../../src/api/polling";
 import type { PublishRequest } from "../../src/api/types";
 
-function intervalFor(reason: string): number | false {
-  const request = { state: "Published", steps: [], delivery: { reason } } as unknown as PublishRequest;
+function intervalFor(state: string): number | false {
+  const request = { state: "Published", steps: [], delivery: { state } } as unknown as PublishRequest;
   return requestInterval(request, Date.now());
 }
 
 test("a request is polled until its delivery can no longer change", () => {
-  for (const reason of ["Queued", "RollingOut", "Soaking", "Baking"]) expect(intervalFor(reason), reason).toBe(2000);
-  for (const reason of ["RolloutFailed", "RolloutBlocked", "CrashLooping"])
-    expect(intervalFor(reason), reason).toBe(15_000);
-  for (const reason of ["Delivered", "Untested", "PartlyProjected", "NotProjected", "Replaced", "Undone"]) {
-    expect(intervalFor(reason), reason).toBe(false);
+  for (const state of ["Queued", "RollingOut", "Baking"]) expect(intervalFor(state), state).toBe(2000);
+  expect(intervalFor("Failed")).toBe(15_000);
+  for (const state of ["Delivered", "Replaced", "Ended"]) {
+    expect(intervalFor(state), state).toBe(false);
   }
 });
 

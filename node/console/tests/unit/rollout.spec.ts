@@ -1,66 +1,41 @@
 import { expect, test } from "@playwright/test";
 
 import { rolloutInterval } from "../../src/api/polling";
-import type { Rollout, Schemas } from "../../src/api/types";
-import { decisionsFor, decisionsForChange } from "../../src/pages/rollout/decisions";
+import type { Rollout } from "../../src/api/types";
+import { BOX, plotOf } from "../../src/pages/rollout/plot";
+import { timeLeft } from "../../src/text";
 
-const IDLE: Rollout = { namespace: "/shop", revision: 1, stages: ["canary", "half"], changes: [], readers: [] };
+const at = (minute: number): string => `2030-01-02T03:0${minute}:00Z`;
 
-function rollout(change: Partial<Schemas["RolloutChangeView"]>, attempt?: Partial<Schemas["AttemptView"]>): Rollout {
-  const running = { id: 1, since: "", hasSoaked: false, isForEveryone: false, readers: [], namespaces: [], pods: [] };
-  return {
-    ...IDLE,
-    changes: [{ index: 1, namespace: "/shop", keys: [], state: "RollingOut", ...change }],
-    attempt: attempt && { ...running, ...attempt },
-  };
-}
-
-function offered(given: Rollout): string {
-  return decisionsFor(given)
-    .map(({ label, takesTwo }) => (takesTwo ? `${label} (2)` : label))
-    .join(", ");
-}
-
-test("each state of a rollout offers its decisions, and skipping takes two people", () => {
-  expect(offered(IDLE)).toBe("");
-  expect(offered(rollout({ state: "Queued" }))).toBe("Promote, Skip all stages (2)");
-  expect(offered(rollout({ state: "Queued", message: "waits for the rollout of /" }))).toBe("");
-  expect(offered(rollout({}, { stage: "canary" }))).toBe("Skip the soak (2), Skip all stages (2), Abort");
-  expect(offered(rollout({}, { stage: "canary", hasSoaked: true }))).toBe("Promote, Skip all stages (2), Abort");
-  expect(offered(rollout({ state: "Baking" }, {}))).toBe("Skip the bake (2), Abort");
-  expect(offered(rollout({}, { stage: "half", hasSoaked: true }))).toBe("Promote, Abort");
-  expect(offered(rollout({ state: "Baking" }, { hasSoaked: true, endsAt: "2020-01-02T12:00:00Z" }))).toBe("Promote");
-  expect(offered(rollout({ state: "Failed" }))).toBe("Retry, Retry without stages (2)");
+test("a plot has room for its threshold and the moment of the change", () => {
+  const plot = plotOf({ threshold: "max 9", samples: [{ at: at(5), value: "1" }] }, at(0));
+  expect(plot).toMatchObject({
+    changeX: BOX.left,
+    thresholdY: BOX.top,
+    points: [{ x: BOX.right, y: BOX.bottom, isBeyond: false }],
+  });
 });
 
-function offeredByName(given: Rollout): string[] {
-  const decisions = given.changes.flatMap((change) => decisionsForChange(given, change));
-  return decisions.map(({ body }) => `${body.action} ${body.request ?? ""}`);
-}
-
-test("an activation is ended or promoted, and never aborted or retried", () => {
-  const activation = { requestId: "pr-7", isActivation: true };
-  const running = rollout(activation, { stage: "half", hasSoaked: true });
-  expect(offered(running)).toBe("Promote");
-  expect(offeredByName(running)).toEqual(["end pr-7"]);
-  const failed = rollout({ ...activation, state: "Failed" });
-  expect(offered(failed)).toBe("");
-  expect(offeredByName(failed)).toEqual(["promote pr-7", "end pr-7"]);
+test("a plot copes with a minimum, a single point and no samples", () => {
+  const samples = [{ at: at(5), value: "1" }];
+  expect(plotOf({ threshold: "min 9", samples }, null)?.points[0]?.isBeyond).toBe(true);
+  expect(plotOf({ threshold: "min 1", samples }, null)?.points).toEqual([{ x: 150, y: 56, isBeyond: false }]);
+  expect(plotOf({ threshold: "min 1" }, at(0))).toBeUndefined();
 });
 
-test("each of several changes is decided by its name", () => {
-  const failed = rollout({ state: "Failed", requestId: "pr-1" });
-  expect(offeredByName(failed)).toEqual([]);
-  const changes = [...failed.changes, ...rollout({ state: "Queued", index: 9 }).changes];
-  expect(offeredByName({ ...IDLE, changes })).toEqual(["retry pr-1", "promote write-9", "abort write-9"]);
-});
-
-test("a promotion names who gets the changes next", () => {
-  expect(decisionsFor(rollout({}, { stage: "canary" }))[0]?.effect).toContain("stage half");
-  expect(decisionsFor(rollout({}, { stage: "half" }))[0]?.effect).toContain("All applications");
+test("a countdown has two units, and is never negative", () => {
+  expect([-5, 1, 250_000, 3_660_000, 90_000_000].map(timeLeft)).toEqual([
+    "time is up",
+    "1s left",
+    "4m 10s left",
+    "1h 1m left",
+    "1d 1h left",
+  ]);
 });
 
 test("a rollout is polled sooner while it has changes, and not at all if there is none", () => {
+  const idle: Rollout = { namespace: "/shop", revision: 1, stages: ["canary"], changes: [], readers: [] };
+  const busy: Rollout = { ...idle, changes: [{ index: 1, namespace: "/shop", keys: [], state: "RollingOut" }] };
   expect(rolloutInterval(null)).toBe(false);
-  expect(rolloutInterval(rollout({}))).toBeLessThan(Number(rolloutInterval(IDLE)));
+  expect(rolloutInterval(busy)).toBeLessThan(Number(rolloutInterval(idle)));
 });

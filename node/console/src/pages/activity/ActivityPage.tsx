@@ -1,5 +1,3 @@
-import "../../styles/activity.css";
-
 import { Button, NativeSelect, TextInput } from "@mantine/core";
 import { useDebouncedCallback } from "@mantine/hooks";
 import { DownloadIcon, HistoryIcon, PulseIcon } from "@primer/octicons-react";
@@ -8,6 +6,7 @@ import { type ReactNode, useEffect, useMemo, useRef, useState } from "react";
 import { useLocation } from "wouter";
 
 import { api, dataOf, fresh, hasStatus } from "../../api/client";
+import { deliveriesInterval } from "../../api/polling";
 import { allPages, MAX_PAGE, usePages } from "../../api/queries";
 import type { Schemas } from "../../api/types";
 import { TYPING_PAUSE_MS } from "../../api/writes";
@@ -73,7 +72,11 @@ export function ActivityPage({ namespace }: { namespace: string }): ReactNode {
   const { me } = useLogin();
   const filter = filterOf(useQueryParameters());
   const [isRestoring, setRestoring] = useState(false);
-  const pages = usePages(["values", namespace, "activity", filter], (next) => readPage(namespace, filter, "30", next));
+  const pages = usePages(
+    ["values", namespace, "activity", filter],
+    (next) => readPage(namespace, filter, "30", next),
+    deliveriesInterval,
+  );
   const changes = useMemo(() => pages.data && joinPages(pages.data), [pages.data]);
   const exporting = useMutation({
     mutationFn: async () => {

@@ -3,8 +3,8 @@ import type { ReactNode } from "react";
 import { Link } from "wouter";
 
 import { api, dataOf } from "../../api/client";
-import { useNamespace, useRequest } from "../../api/queries";
-import { useLogin } from "../../auth/login";
+import { useNamespace } from "../../api/queries";
+import { DeliveryLabel } from "../../components/DeliveryLabel";
 import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
@@ -12,10 +12,9 @@ import { Moment, Time } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
 import { SettingsChanges } from "../../diff/SettingsChanges";
 import { isWithin, namespaceTarget } from "../../paths";
-import { count } from "../../text";
+import { capitalized, count } from "../../text";
 import { plainLoosening } from "../../title";
 import { urls } from "../../urls";
-import { DeliveryState } from "../request/Delivery";
 import { ChangedKeys } from "./ChangedKeys";
 import { type Activity, changesValues, kindOf } from "./changes";
 import { RevertButton } from "./RevertButton";
@@ -29,11 +28,11 @@ interface Props {
 }
 
 export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
-  const { config } = useLogin();
-  const { namespace, time, author, approvers, reason, request, keys, settings } = change;
+  const { namespace, time, author, approvers, reason, request, keys, settings, delivery } = change;
   const [kind, tone] = kindOf(change);
   const isPublished = change.action === "config.published";
   const replaced = keys.filter((key) => key.replaced).length;
+  const isCurrent = delivery && delivery.state !== "Replaced" && delivery.state !== "Ended";
   return (
     <article className="activity" aria-label={`${kind} in ${namespace}`} tabIndex={-1} data-item>
       <div className="row">
@@ -45,13 +44,17 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
         ) : (
           replaced > 0 && <Label>{replaced < keys.length ? "Partly replaced" : "Replaced"}</Label>
         )}
-        {isPublished && request?.name && config.mode === "kubectl" && <Rollout id={request.id} />}
-        {changesValues(change) && replaced < keys.length && <Readers change={change} scope={scope} />}
+        {isCurrent && <DeliveryLabel delivery={delivery} />}
+        {isCurrent && delivery.state === "Delivered" && <Readers change={change} scope={scope} />}
         <span className="muted small push">
           <Moment at={time} />
         </span>
       </div>
-      {reason && <Prose text={changesValues(change) ? reason : plainLoosening(reason)} />}
+      {reason && (
+        <Prose
+          text={changesValues(change) ? reason : kind === "Rollout" ? plainMove(reason) : plainLoosening(reason)}
+        />
+      )}
       {changesValues(change) ? (
         <ChangedKeys namespace={namespace} keys={keys} />
       ) : settings ? (
@@ -74,6 +77,17 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
           </p>
         )
       )}
+      {isCurrent && delivery.state !== "Delivered" && (
+        <p className="small prose">
+          <Visible text={capitalized(delivery.message)} />
+          {delivery.rollout && (
+            <>
+              {" · "}
+              <Link href={urls.browse(delivery.rollout, { tab: "rollout" })}>See the rollout</Link>
+            </>
+          )}
+        </p>
+      )}
       <div className="row spread">
         <p className="muted small wraps">
           By <Principal name={author} /> <Time at={time} />
@@ -94,9 +108,9 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
   );
 }
 
-function Rollout({ id }: { id: string }): ReactNode {
-  const delivery = useRequest(id).data?.delivery;
-  return delivery && <DeliveryState name={delivery.reason} />;
+/** The audit log's wording is hashed, so it is put into plain words only here. */
+function plainMove(text: string): string {
+  return capitalized(text.replace(/^rollout: /, "").replace(/^holding back/, "withheld"));
 }
 
 /** How many readers have fetched since the change, or had no need to. */

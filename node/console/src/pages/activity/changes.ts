@@ -19,7 +19,7 @@ export function changesValues({ action }: Activity): boolean {
   return action.startsWith("config.");
 }
 
-export function kindOf({ action, request, reason, keys }: Activity): [label: string, tone?: string] {
+export function kindOf({ action, request, reason, keys, settings }: Activity): [label: string, tone?: string] {
   if (action === "config.published") return ["Published", "done"];
   if (action === "config.unreviewed") return ["Direct write", "warning"];
   if (action === "config.rolled-back") return [request ? "Undo" : "Rollback", "warning"];
@@ -28,6 +28,8 @@ export function kindOf({ action, request, reason, keys }: Activity): [label: str
     return request ? ["Erasure", "danger"] : [reason ? "Re-encryption" : "Settings"];
   }
   if (action === "entry.described") return ["Key settings"];
+  // The moves of a rollout have no action of their own either.
+  if (!settings && !request && /^rollout[: ]/.test(reason ?? "")) return ["Rollout", "info"];
   return [action === "namespace.updated" ? "Settings" : action];
 }
 

@@ -32,7 +32,7 @@ const CHOICES = [
     "Submit and review through",
     { kubernetes: "Kubernetes", http: "HTTP", "kubernetes http": "Kubernetes and HTTP" },
   ],
-  ["autoUndo", "Automatic undo", { true: "On by default", false: "Only if a request asks for it" }],
+  ["autoUndo", "Automatic undo", { true: "On by default", false: "If a request asks" }],
 ] as const;
 const APPROVALS = { type: "number", min: 1, max: 16 };
 const DURATION = {

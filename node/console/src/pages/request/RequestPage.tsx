@@ -10,6 +10,7 @@ import { useIsUnreadable, useRequest } from "../../api/queries";
 import { hasRevisions, useRevisions } from "../../api/revisions";
 import type { PublishRequest, Warning } from "../../api/types";
 import { Consequences, Impact, Warnings } from "../../components/consequences";
+import { DeliveryLabel, deliveryOf } from "../../components/DeliveryLabel";
 import { FreezeNotice } from "../../components/FreezeNotice";
 import { onDemand } from "../../components/onDemand";
 import { Facts, Label, NamespaceLink, PageHeader } from "../../components/page";
@@ -28,9 +29,8 @@ import { plainLoosening, reasonOf, titleOf } from "../../title";
 import { urls } from "../../urls";
 import { EraseSection } from "../erasure/EraseSection";
 import { RequestRollout } from "../rollout/RolloutPanel";
-import { Activate, ActiveUntil, Failure } from "../standby/Activation";
+import { Activate, ActiveUntil, Failure, Unreached } from "../standby/Activation";
 import { AffectedReaders } from "./AffectedReaders";
-import { Delivery } from "./Delivery";
 import { FollowUp } from "./FollowUp";
 import { GovernanceDiff } from "./GovernanceDiff";
 import { Outdated } from "./Outdated";
@@ -41,7 +41,6 @@ import { ReviewForm } from "./ReviewForm";
 import { ChangesSince, LaterRevision } from "./Revisions";
 import { TermsPanel } from "./TermsPanel";
 import { Timeline } from "./Timeline";
-import { Undo } from "./Undo";
 
 const ErasureReview = onDemand("erasure", async () => (await import("../erasure/ErasureReview")).ErasureReview);
 
@@ -89,7 +88,8 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
       : governance
         ? "change the governance of"
         : `change ${count(changes.length, "key")} in`;
-  const { temporary } = request;
+  const { temporary, undoUntil, undone } = request;
+  const delivery = deliveryOf(request);
   const submittedAt = request.steps[0]?.at;
   const coauthors = request.contributors.filter((name) => name !== request.requestedBy);
   return (
@@ -109,6 +109,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
         }
       >
         <StateBadge state={displayState({ ...request, ...review })} />
+        {delivery && !undone && <DeliveryLabel delivery={delivery} />}
         {revisions.length > 1 && (
           <Label>
             Revision {revisions.indexOf(id) + 1} of {revisions.length}
@@ -139,10 +140,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             </section>
           )}
           <Notices request={request} />
-          {state === "Published" && request.operation !== "Govern" && !isUnreadable && (
-            <RequestRollout request={request} />
-          )}
-          {request.delivery && <Delivery delivery={request.delivery} />}
+          {delivery?.rollout && <RequestRollout request={request} namespace={delivery.rollout} />}
           <PullRequests request={request} />
           {!recoversAdmins && <TermsPanel request={request} />}
           <ChangesSince request={request} />
@@ -169,7 +167,6 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
             </section>
           )}
           <ReviewForm request={request} isCut={cuts > 0} onShowAll={showsAll ? undefined : () => setShowsAll(true)} />
-          <Undo request={request} keys={changes.length} />
           {!recoversAdmins && <Reviewers request={request} />}
           {review?.impact && <Impact namespace={namespace} impact={review.impact} />}
           {isOpen(state) && review?.impact && !review.outdated && !isUnreadable && (
@@ -182,6 +179,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
                 ["Content digest", <code title={request.digest}>{shortDigest(request.digest)}</code>],
                 ["Object", owner && `${owner.kubernetesNamespace}/${owner.name}`],
                 ["Co-authors", coauthors.length > 0 && coauthors.map((name) => <Principal key={name} name={name} />)],
+                ["Undo until", !undone && undoUntil && <Moment at={undoUntil} />],
                 ["Expiry", temporary?.expiresAt && <Moment at={temporary.expiresAt} />],
                 [
                   "Activates",
@@ -248,6 +246,7 @@ function Notices({ request }: { request: PublishRequest }): ReactNode {
       )}
       <Failure text={request.temporary?.failure} />
       <ActiveUntil standby={request} />
+      {isPublishable && <Unreached request={request} />}
       {end && (
         <Notice
           tone="warning"

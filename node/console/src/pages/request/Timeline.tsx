@@ -1,17 +1,20 @@
-import { CommentIcon } from "@primer/octicons-react";
+import { CommentIcon, RocketIcon, ServerIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
 
 import { useComments } from "../../api/comments";
 import { hasRevisions, useRevisions } from "../../api/revisions";
-import type { ErasureTarget, PublishRequest } from "../../api/types";
+import type { ErasureTarget, PublishRequest, Schemas } from "../../api/types";
+import { DeliveryLabel, deliveryOf, toneOf } from "../../components/DeliveryLabel";
+import { NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
 import { isOpen, lookOf } from "../../components/RequestState";
 import { ErrorAlert } from "../../components/states";
-import { Time } from "../../components/Time";
-import { Name } from "../../components/Visible";
+import { Countdown, Time } from "../../components/Time";
+import { Name, Visible } from "../../components/Visible";
 import { isErasableText } from "../../erasure";
+import { capitalized } from "../../text";
 import { urls } from "../../urls";
 import { EraseButton } from "../erasure/EraseButton";
 import { CommentForm } from "./comments";
@@ -41,7 +44,8 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
     if (revisions.length === 1) return "this";
     return requestId === id ? name : <Link href={urls.request(requestId)}>{name}</Link>;
   };
-  const all: Entry[] = [
+  const delivery = deliveryOf(request);
+  const all: (Entry | Schemas["DeliveryStep"])[] = [
     ...revisions.flatMap(({ id: requestId, steps }, number) => {
       // An amendment withdraws one revision and submits the next in one step.
       const next = revisions[number + 1]?.steps[0]?.position.index;
@@ -49,6 +53,7 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
         .map((step, index) => ({ ...step, requestId, target: { kind: "step" as const, requestId, index } }))
         .filter(({ position }) => position.index !== next);
     }),
+    ...(delivery?.steps ?? []),
     ...(undone ? [{ ...undone, requestId: id, kind: "Undone", actor: undone.by }] : []),
     ...(comments.data ?? []).map((comment): Entry => ({
       ...comment,
@@ -61,7 +66,9 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
     <section className="stack" id="timeline" aria-label="Timeline">
       <h2>Timeline</h2>
       <ol className="timeline">
-        {all.map(({ requestId, kind, actor, at, comment, key, dismissedAt, target }, index) => {
+        {all.map((entry, index) => {
+          if (!("kind" in entry)) return <RolloutMove key={index} step={entry} />;
+          const { requestId, kind, actor, at, comment, key, dismissedAt, target } = entry;
           const { icon: Picture, tone } =
             kind === "Commented" ? COMMENT_LOOK : lookOf(kind === "Submitted" ? "PendingReview" : kind);
           return (
@@ -109,9 +116,38 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
             </li>
           );
         })}
+        {delivery && !undone && (
+          <li>
+            <span className="bullet" data-tone={toneOf(delivery.state)}>
+              <ServerIcon />
+            </span>
+            <div className="grow row">
+              <DeliveryLabel delivery={delivery} />
+              {delivery.endsAt && <Countdown to={delivery.endsAt} />}
+            </div>
+          </li>
+        )}
       </ol>
       <ErrorAlert error={comments.error} retry={comments.refetch} />
       {!isOpen(request.state) && <CommentForm id={id} />}
     </section>
+  );
+}
+
+function RolloutMove({ step: { at, by, namespace, message } }: { step: Schemas["DeliveryStep"] }): ReactNode {
+  return (
+    <li>
+      <span className="bullet" data-tone="neutral">
+        <RocketIcon />
+      </span>
+      <div className="grow">
+        <p className="prose">
+          <Visible text={capitalized(message)} />
+        </p>
+        <p className="muted small">
+          <Principal name={by} /> in <NamespaceLink path={namespace} /> <Time at={at} />
+        </p>
+      </div>
+    </li>
   );
 }

@@ -1,8 +1,8 @@
-// What the review form and the Undo button share: sending a decision, and saying why the node would refuse it.
+// Sends a decision on a request, and says why the node would refuse it.
 import { useMutation, type UseMutationResult } from "@tanstack/react-query";
 import type { ReactNode } from "react";
 
-import { queryClient } from "../../api/queries";
+import { refreshAfterDecision } from "../../api/queries";
 import type { PublishRequest, Refusal, ReviewAction } from "../../api/types";
 import { decide } from "../../api/writes";
 import type { Config } from "../../auth/session";
@@ -21,10 +21,7 @@ export function useDecision(
   return useMutation({
     mutationFn: (action: ReviewAction) => decide(request, action, comment),
     onSuccess,
-    onSettled: async () => {
-      void queryClient.invalidateQueries({ queryKey: ["values"] });
-      await queryClient.invalidateQueries({ queryKey: ["workflow"] });
-    },
+    onSettled: refreshAfterDecision,
   });
 }
 

@@ -1,40 +1,37 @@
-import type { ReactNode } from "react";
+import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
 import { useRollout } from "../../api/rollouts";
-import type { PublishRequest, Rollout, Schemas } from "../../api/types";
+import type { Action, PublishRequest, Rollout, Schemas } from "../../api/types";
+import { DeliveryLabel } from "../../components/DeliveryLabel";
 import { Facts, Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
+import { ShowMore } from "../../components/ShowMore";
 import { ErrorAlert, Notice } from "../../components/states";
-import { Moment, Time } from "../../components/Time";
-import { Name, Visible } from "../../components/Visible";
-import { count, shortId } from "../../text";
+import { Time } from "../../components/Time";
+import { Visible } from "../../components/Visible";
+import { capitalized, count } from "../../text";
 import { urls } from "../../urls";
-import { Decide } from "./Decide";
-import { decisionsFor, decisionsForChange } from "./decisions";
+import { ActionButton } from "../actions/ActionButton";
+import { isWayBack } from "../actions/words";
+import { useReadableRequest, ValuesOf } from "../request/RequestValues";
+import { type Change, idOf, nameOf } from "./changes";
+import { CheckPlot } from "./CheckPlot";
+import { SkipNotice } from "./SkipNotice";
+import { Steps } from "./Steps";
+import { Workloads } from "./Workloads";
 
-type Change = Schemas["RolloutChangeView"];
-type Attempt = Schemas["AttemptView"];
-
-const LOOKS: Record<string, [label: string, tone: string, audience: string]> = {
-  Queued: ["Queued", "neutral", "No application gets it yet"],
-  RollingOut: ["Rolling out", "info", "The selected applications get it"],
-  Baking: ["Baking", "info", "All applications get it"],
-  Failed: ["Failed", "danger", "No application gets it"],
-};
-
-export function nameOf({ requestName, requestId, index }: Change): string {
-  return requestName ?? (requestId ? shortId(requestId) : `Write ${index}`);
-}
+/** Each row reads its request. */
+const FIRST_CHANGES = 10;
 
 /** The rollout that a published request is still in. */
-export function RequestRollout({ request: { id, namespace } }: { request: PublishRequest }): ReactNode {
+export function RequestRollout({ request, namespace }: { request: PublishRequest; namespace: string }): ReactNode {
   const { data, error, refetch } = useRollout(namespace);
-  if (!data?.changes.some(({ requestId }) => requestId === id)) return null;
+  if (!data) return null;
   return (
     <>
       <ErrorAlert error={error} retry={refetch} />
-      <RolloutPanel rollout={data}>
+      <RolloutPanel rollout={data} shownRequest={request}>
         <Link className="push" href={urls.browse(namespace, { tab: "rollout" })}>
           Who has it
         </Link>
@@ -43,10 +40,26 @@ export function RequestRollout({ request: { id, namespace } }: { request: Publis
   );
 }
 
-/** `children` end the header. */
-export function RolloutPanel({ rollout, children }: { rollout: Rollout; children?: ReactNode }): ReactNode {
-  const { namespace, stages, changes, attempt, blocked, promotedBy, isPromotedFully } = rollout;
-  const { isWatch, isOrphaned, unstaged = [] } = rollout;
+interface Props {
+  rollout: Rollout;
+  /** The request whose page this is on. That has its values and its way back already. */
+  shownRequest?: PublishRequest;
+  /** They end the header. */
+  children?: ReactNode;
+}
+
+export function RolloutPanel({ rollout, shownRequest, children }: Props): ReactNode {
+  const [shown, setShown] = useState(FIRST_CHANGES);
+  const { namespace, changes, attempt, blocked } = rollout;
+  const { isWatch, isOrphaned, observed, unstaged = [], covered = [], actions = [] } = rollout;
+  const all = [...changes, ...covered];
+  // A long rollout lists the actions of its first changes only, and a request always lists its own.
+  const actionsOn = (change: Change): Action[] => {
+    const offered = idOf(change) === shownRequest?.id ? (shownRequest.actions ?? []) : actions;
+    return offered.filter(
+      (action) => action.request === idOf(change) && (isWayBack(action) || action.namespace === namespace),
+    );
+  };
   const hasFailed = changes.some(({ state }) => state === "Failed");
   return (
     <section className="panel" aria-label="Rollout">
@@ -59,7 +72,7 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
             </Label>
           ) : isReturning(rollout) ? (
             <Label tone="warning">Replacing pods</Label>
-          ) : changes.length > 0 ? (
+          ) : all.length > 0 ? (
             <Label tone={hasFailed ? "danger" : "warning"}>
               {isWatch ? "Live" : unstaged.length > 0 ? "Partly withheld" : "Withheld"}
             </Label>
@@ -69,35 +82,16 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
         </span>
         {children}
       </div>
-      {changes.length > 0 && (
-        <ul className="list">
-          {changes.map((change) => (
-            <ChangeRow key={change.index} rollout={rollout} change={change} />
-          ))}
-        </ul>
-      )}
       <div className="stack padded">
-        <Facts
-          facts={[
-            ["Set in", <NamespaceLink path={namespace} />],
-            ["Stages", <Visible text={[...stages, "bake"].join(", ")} />],
-            ["Selected", attempt && <Visible text={selectionOf(rollout, attempt)} />],
-            ["Began", attempt && <Time at={attempt.since} />],
-            ["Waits for", attempt && <Wait attempt={attempt} />],
-          ]}
-        />
-        {changes.length === 0 && !isReturning(rollout) && (
-          <p className="muted">All applications get the published values.</p>
-        )}
-        {isWatch && <p>A watch withholds nothing: applications keep a failed change until it is undone or fixed.</p>}
-        {!isWatch && unstaged.length > 0 && (
-          <p>
-            Unstaged: <Visible text={unstaged.join(", ")} />. They get each change at once, and keep a failed one.
+        <Steps rollout={rollout} />
+        {attempt && observed?.message && (
+          <p className="muted prose">
+            <Visible text={capitalized(observed.message)} />
           </p>
         )}
         {isOrphaned && (
           <Notice tone="warning" title="Its ConfigNamespace was deleted">
-            <p>Only publishers can move this rollout until the ConfigNamespace is created again.</p>
+            <p>Only reviewers can move this rollout until the ConfigNamespace is created again.</p>
           </Notice>
         )}
         {blocked && (
@@ -107,49 +101,107 @@ export function RolloutPanel({ rollout, children }: { rollout: Rollout; children
             </p>
           </Notice>
         )}
-        {promotedBy && (isPromotedFully === true || !attempt?.hasSoaked) && (
-          <Notice tone="info">
-            <p>
-              <Principal name={promotedBy} /> has asked to skip. Nothing moves until a second publisher does the same.
-            </p>
-          </Notice>
+        <SkipNotice rollout={rollout} />
+        {hasFailed && <p>Failed changes are still published. Take them back, publish a fix, or retry.</p>}
+        <Actions actions={actions.filter(({ request }) => !request)} />
+      </div>
+      {all.length > 0 && (
+        <ul className="list divided" aria-label="Changes in the rollout">
+          {all.slice(0, shown).map((change, index) => (
+            <ChangeRow
+              key={`${change.index} ${index >= changes.length}`}
+              change={change}
+              actions={actionsOn(change)}
+              isCovered={index >= changes.length}
+              isShown={idOf(change) === shownRequest?.id}
+            />
+          ))}
+        </ul>
+      )}
+      <ShowMore shown={shown} total={all.length} noun="change" step={20} onChange={setShown} />
+      <div className="stack padded divided">
+        <Workloads workloads={observed?.workloads ?? []} isRunning={Boolean(attempt)} />
+        {observed && observed.checks.length > 0 && (
+          <div className="plots">
+            {observed.checks.map((check) => (
+              <CheckPlot key={check.name} check={check} changedAt={observed.changedAt} />
+            ))}
+          </div>
         )}
-        {hasFailed && (
-          <p>Failed changes are still published. Undo or revert their requests, publish a fix, or retry.</p>
+        <Facts
+          facts={[
+            ["Set in", <NamespaceLink path={namespace} />],
+            ["Selected", attempt && <Visible text={selectionOf(rollout, attempt)} />],
+            ["Step began", attempt && <Time at={attempt.since} />],
+            ["Pods seen", observed && <Time at={observed.at} />],
+          ]}
+        />
+        {all.length === 0 && !isReturning(rollout) && (
+          <p className="muted">All applications get the published values.</p>
         )}
-        <Decide rollout={rollout} decisions={decisionsFor(rollout)} />
+        {isWatch && <p>A watch withholds nothing: applications keep a failed change until it is undone or fixed.</p>}
+        {!isWatch && unstaged.length > 0 && (
+          <p>
+            Unstaged: <Visible text={unstaged.join(", ")} />. They get each change at once, and keep a failed one.
+          </p>
+        )}
       </div>
     </section>
   );
 }
 
-function ChangeRow({ rollout, change }: { rollout: Rollout; change: Change }): ReactNode {
+/** All ways back are one button. */
+function Actions({ actions, request }: { actions: Action[]; request?: string }): ReactNode {
+  const wayBack = actions.find(isWayBack);
+  return (
+    <div className="row">
+      {actions
+        .filter((action) => !isWayBack(action))
+        .map((action) => (
+          <ActionButton key={action.action} action={action} request={request} />
+        ))}
+      {wayBack && <ActionButton action={wayBack} request={request} />}
+    </div>
+  );
+}
+
+interface RowProps {
+  change: Change;
+  actions: Action[];
+  isCovered: boolean;
+  isShown: boolean;
+}
+
+function ChangeRow({ change, actions, isCovered, isShown }: RowProps): ReactNode {
   const { namespace, requestId, firstIndex, keys, state, message, isActivation } = change;
-  const [label, tone] = LOOKS[state] ?? [state, "neutral"];
+  const request = useReadableRequest(requestId);
+  const open = [...(request?.actions ?? []).filter(isWayBack), ...actions];
   const name = <Visible text={nameOf(change)} />;
   return (
     <li>
       <div className="grow stack tight">
         <div className="row">
-          <span>
-            {requestId ? <Link href={urls.request(requestId)}>{name}</Link> : name}
-            {firstIndex != null && " and earlier changes"} in <NamespaceLink path={namespace} />
-          </span>
-          <span className="muted small push">{audienceOf(rollout, change)}</span>
+          <DeliveryLabel delivery={{ state }} />
           {isActivation && <Label tone="warning">Activation</Label>}
-          <Label tone={tone}>{label}</Label>
+          {isCovered && <Label tone="warning">Beneath a temporary value</Label>}
+          <span className="wraps">
+            {isShown ? "This request" : requestId ? <Link href={urls.request(requestId)}>{name}</Link> : name}
+            {firstIndex != null && " and earlier changes"} in <NamespaceLink path={namespace} />
+            {request && (
+              <>
+                {" "}
+                by <Principal name={request.requestedBy} />
+              </>
+            )}
+          </span>
         </div>
-        <div className="row wraps">
-          {keys.map((key) => (
-            <Name key={key} text={key} />
-          ))}
-        </div>
+        {!isShown && <ValuesOf id={firstIndex == null ? requestId : undefined} keys={keys} />}
         {message && (
           <p className="small prose">
-            <Visible text={message} />
+            <Visible text={capitalized(message)} />
           </p>
         )}
-        <Decide rollout={rollout} decisions={decisionsForChange(rollout, change)} subject={nameOf(change)} />
+        <Actions actions={open.filter((action) => !isShown || !isWayBack(action))} request={request?.id} />
       </div>
     </li>
   );
@@ -159,21 +211,9 @@ function isReturning({ observed }: Rollout): boolean {
   return observed?.workloads.some((workload) => workload.isReturning) ?? false;
 }
 
-function audienceOf(rollout: Rollout, { state, isActivation }: Change): string {
-  if (rollout.isWatch) return "All applications get it";
-  const isHeld = state === "Failed" || state === "Queued";
-  if (isHeld && isActivation) return "The applications that have it keep it";
-  if (isHeld && isReturning(rollout)) return "Pods may have it until they are replaced";
-  if (rollout.unstaged?.length) {
-    if (isHeld) return "The unstaged applications get it";
-    if (state === "RollingOut") return "The selected and the unstaged applications get it";
-  }
-  return LOOKS[state]?.[2] ?? "";
-}
-
 function selectionOf(
   { unstaged = [], observed }: Rollout,
-  { isForEveryone, readers, namespaces, pods }: Attempt,
+  { isForEveryone, readers, namespaces, pods }: Schemas["AttemptView"],
 ): string {
   if (isForEveryone) return "All applications";
   const selected = [...readers, ...namespaces.map((path) => `readers of ${path}`)];
@@ -181,18 +221,4 @@ function selectionOf(
   if (selected.length === 0) return "The pods that this stage reaches";
   const hasOthers = unstaged.length > 0 || observed?.workloads.some(({ configMaps }) => configMaps.length > 0);
   return `${selected.join(", ")}; ${hasOthers ? "other HTTP readers" : "all others"} get the last good values`;
-}
-
-function Wait({ attempt: { stage, hasSoaked, endsAt, isUrgent, awaitsPods } }: { attempt: Attempt }): ReactNode {
-  const period = stage == null ? "bake" : "soak";
-  if (awaitsPods) return "A new pod to start and read";
-  // An urgent stage can be promoted before any pod has the change.
-  if (isUrgent && stage != null) return "Healthy applications with the urgent change, or a promotion";
-  if (hasSoaked) return `A promotion; the ${period} is over`;
-  if (!endsAt) return `The operator to see healthy applications; the ${period} begins then`;
-  return (
-    <span>
-      The {period} to end, on <Moment at={endsAt} /> if all stays healthy
-    </span>
-  );
 }

@@ -8,8 +8,8 @@ import { ShowMore } from "../../components/ShowMore";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { Visible } from "../../components/Visible";
-import { isRunning } from "./decisions";
-import { nameOf, RolloutPanel } from "./RolloutPanel";
+import { isRunning, nameOf } from "./changes";
+import { RolloutPanel } from "./RolloutPanel";
 
 const ROWS = 50;
 
@@ -31,37 +31,9 @@ export function RolloutTab({ namespace }: { namespace: string }): ReactNode {
     <>
       <ErrorAlert error={query.error} retry={query.refetch} />
       <RolloutPanel rollout={rollout} />
-      <Workloads rollout={rollout} />
-      <Pods pods={rollout.attempt?.pods ?? []} />
+      {!rollout.observed?.workloads.length && <Pods pods={rollout.attempt?.pods ?? []} />}
       {stagesReaders && <Readers rollout={rollout} />}
     </>
-  );
-}
-
-function Workloads({ rollout: { observed, attempt } }: { rollout: Rollout }): ReactNode {
-  if (!observed?.workloads.length) return null;
-  const podsOf = ({ isMissing, isReturning, updated, desired }: Schemas["ObservedWorkload"]): ReactNode => {
-    if (isMissing) return <Label tone="danger">Does not exist</Label>;
-    if (isReturning) return <Label tone="warning">Being replaced</Label>;
-    return attempt ? `${updated} of ${desired} have the changes` : desired;
-  };
-  return (
-    <DataTable label="Workloads" head={["Workload", "ConfigMaps", "Pods", "Message"]}>
-      {observed.workloads.map((workload) => (
-        <tr key={workload.name}>
-          <td>
-            <Visible text={workload.name} />
-          </td>
-          <td>
-            <Visible text={workload.configMaps.join(", ") || "None"} />
-          </td>
-          <td className="nowrap">{podsOf(workload)}</td>
-          <td className="wide">
-            <Visible text={workload.message ?? ""} />
-          </td>
-        </tr>
-      ))}
-    </DataTable>
   );
 }
 

@@ -3,18 +3,19 @@ import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
-import { queryClient, useRequest } from "../../api/queries";
+import { refreshAfterDecision, useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { activate } from "../../api/writes";
-import { useLogin } from "../../auth/login";
+import { useLogin, useRefusal } from "../../auth/login";
 import { DialogFooter } from "../../components/DialogFooter";
 import { Principal } from "../../components/Principal";
-import { ErrorAlert, Notice } from "../../components/states";
+import { ErrorAlert, Notice, Pending } from "../../components/states";
 import { Moment } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
 import { pendingEnd } from "../../terms";
 import { capitalized } from "../../text";
 import { urls } from "../../urls";
+import { RequestValues } from "../request/RequestValues";
 
 interface Props {
   standby: Pick<PublishRequest, "id" | "namespace" | "temporary">;
@@ -24,7 +25,7 @@ interface Props {
 export function Activate({ standby }: Props): ReactNode {
   const { me } = useLogin();
   const [isConfirming, setConfirming] = useState(false);
-  const lacksRole = useLacksRole(standby.namespace);
+  const lacksRole = useRefusal(standby.namespace, "publisher") !== undefined;
   return (
     <div className="row">
       <Button className="go" disabled={lacksRole || !me.person} onClick={() => setConfirming(true)}>
@@ -32,18 +33,12 @@ export function Activate({ standby }: Props): ReactNode {
       </Button>
       {(lacksRole || !me.person) && (
         <span className="muted small">
-          {lacksRole ? `This takes a publisher of ${standby.namespace}.` : "Only people can activate."}
+          {lacksRole ? `This takes a reviewer of ${standby.namespace}.` : "Only people can activate."}
         </span>
       )}
       {isConfirming && <Confirmation standby={standby} isEnd={false} onClose={() => setConfirming(false)} />}
     </div>
   );
-}
-
-/** The list of roles may be truncated, so the node judges a login that it does not mention. */
-function useLacksRole(path: string): boolean {
-  const role = useLogin().me.roles.find(({ namespace }) => namespace === path)?.role;
-  return role === "viewer" || role === "editor";
 }
 
 /** Why a standby change cannot be activated, or an expired change cannot be taken back. */
@@ -52,6 +47,22 @@ export function Failure({ text }: { text: string | null | undefined }): ReactNod
   return (
     <Notice tone="danger">
       <Visible text={capitalized(text)} />
+    </Notice>
+  );
+}
+
+/** The descendants in which an activation leaves keys as they are. */
+export function Unreached({ request: { unreached = [] } }: { request: PublishRequest }): ReactNode {
+  if (unreached.length === 0) return null;
+  return (
+    <Notice tone="warning" title="An activation will not reach these namespaces">
+      <ul>
+        {unreached.map(({ namespace, keys }) => (
+          <li key={namespace}>
+            <Name text={namespace} /> overrides or does not inherit <Visible text={keys.join(", ")} />
+          </li>
+        ))}
+      </ul>
     </Notice>
   );
 }
@@ -70,7 +81,7 @@ function LastActivation({ standby, id }: Props & { id: string }): ReactNode {
 
 function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode {
   const [isConfirming, setConfirming] = useState(false);
-  const lacksRole = useLacksRole(standby.namespace);
+  const lacksRole = useRefusal(standby.namespace, "publisher") !== undefined;
   const end = last && pendingEnd(last);
   // Nodes before 0.5 do not report `isActive`.
   if (!(standby.temporary?.isActive ?? end)) return null;
@@ -99,6 +110,7 @@ function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode
 
 function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onClose: () => void }): ReactNode {
   const { id, namespace, temporary } = standby;
+  const query = useRequest(id);
   const longest = temporary?.duration ?? "";
   const [duration, setDuration] = useState(longest);
   const [comment, setComment] = useState("");
@@ -106,14 +118,12 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
     mutationFn: () =>
       activate(id, { ...(isEnd ? { end: true } : { for: duration.trim() }), comment: comment.trim() || undefined }),
     onSuccess: onClose,
-    onSettled: async () => {
-      void queryClient.invalidateQueries({ queryKey: ["values"] });
-      await queryClient.invalidateQueries({ queryKey: ["workflow"] });
-    },
+    onSettled: refreshAfterDecision,
   });
   return (
     <Modal
       opened
+      size={640}
       onClose={onClose}
       title={<Visible text={`${isEnd ? "End" : "Activate"} ${temporary?.standby ?? id}?`} />}
     >
@@ -128,6 +138,15 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
           This {isEnd ? "restores the previous" : "publishes the approved"} values in <Name text={namespace} /> at once,
           without another review.
         </p>
+        {!isEnd &&
+          (query.data ? (
+            <>
+              <RequestValues request={query.data} />
+              <Unreached request={query.data} />
+            </>
+          ) : (
+            <Pending query={query} />
+          ))}
         {!isEnd && (
           <TextInput
             label="Duration"

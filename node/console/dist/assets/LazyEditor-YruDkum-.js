@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["assets/CodeEditor-CT8IJkmc.js","assets/rolldown-runtime-Dl_DZoUm.js","assets/index-iSyQt-lM.js","assets/index-BzueyOUy.css","assets/syntax-CYbpyUYb.js"])))=>i.map(i=>d[i]);
-import{Qn as e,kt as t}from"./index-iSyQt-lM.js";var n=t(`editor`,async()=>(await e(async()=>{let{CodeEditor:e}=await import(`./CodeEditor-CT8IJkmc.js`);return{CodeEditor:e}},__vite__mapDeps([0,1,2,3,4]))).CodeEditor);export{n as t};

@@ -1,1 +1,0 @@
-import{Cn as e,Sn as t,Tn as n,Xn as r,wn as i}from"./index-iSyQt-lM.js";async function a(n,a){let o={path:{path:r(n)},query:{...i(),...a}};return await e(t.GET(`/api/v1/audit/{path}`,{params:o}))}async function o(e,t){try{return await a(e,{...t,detail:`true`})}catch(r){if(!n(r,400))throw r;return a(e,t)}}export{o as t};

@@ -1,0 +1,102 @@
+import { Button, Modal } from "@mantine/core";
+import { UndoIcon } from "@primer/octicons-react";
+import { type ReactNode, useState } from "react";
+import { Link } from "wouter";
+
+import { useIsReread } from "../../api/reread";
+import { useRollout } from "../../api/rollouts";
+import type { Action, Rollout } from "../../api/types";
+import { Pending } from "../../components/states";
+import { Visible } from "../../components/Visible";
+import { urls } from "../../urls";
+import { ValuesOf } from "../request/RequestValues";
+import { idOf, isRunning } from "../rollout/changes";
+import { SkipNotice } from "../rollout/SkipNotice";
+import { Steps } from "../rollout/Steps";
+import { ActionForm } from "./ActionForm";
+import { TakeBackDialog } from "./TakeBack";
+import { isWayBack, movesRollout, wordsOf } from "./words";
+
+interface Props {
+  action: Action;
+  /** The request that it is about, if this login can read it. */
+  request?: string | null;
+}
+
+/** An action of a rollout or of the Now page. One that takes a review leads to the request. */
+export function ActionButton({ action, request }: Props): ReactNode {
+  const [pressed, setPressed] = useState<Action>();
+  const onClose = (): void => setPressed(undefined);
+  const takesBack = isWayBack(action);
+  if (!takesBack && !movesRollout(action)) {
+    return (
+      request && (
+        <Button size="xs" variant="default" component={Link} href={urls.request(request)}>
+          Open
+        </Button>
+      )
+    );
+  }
+  const isRoutine = action.action === "promote" && action.needs === "nobody";
+  return (
+    <>
+      <Button
+        size="xs"
+        variant={isRoutine ? undefined : "default"}
+        className={takesBack ? "danger" : isRoutine ? "go" : undefined}
+        leftSection={takesBack && <UndoIcon />}
+        onClick={() => setPressed(action)}
+      >
+        {takesBack ? "Take back" : wordsOf(action).label}
+      </Button>
+      {pressed &&
+        (request && isWayBack(pressed) ? (
+          <TakeBackDialog id={request} onClose={onClose} />
+        ) : (
+          <RolloutDialog action={pressed} onClose={onClose} />
+        ))}
+    </>
+  );
+}
+
+interface DialogProps {
+  action: Action;
+  onClose: () => void;
+}
+
+function RolloutDialog({ action, onClose }: DialogProps): ReactNode {
+  const query = useRollout(action.namespace);
+  const isReread = useIsReread(query);
+  return (
+    <Modal
+      opened
+      size={720}
+      onClose={onClose}
+      title={<Visible text={`${wordsOf(action).label} in ${action.namespace}?`} />}
+    >
+      {!isReread ? (
+        <Pending query={query} />
+      ) : query.data ? (
+        <RolloutForm action={action} rollout={query.data} onClose={onClose} />
+      ) : (
+        <p>This namespace no longer has a rollout.</p>
+      )}
+    </Modal>
+  );
+}
+
+function RolloutForm({ action, rollout, onClose }: DialogProps & { rollout: Rollout }): ReactNode {
+  const [seen] = useState(rollout);
+  const named = seen.changes.filter((change) => !action.request || idOf(change) === action.request);
+  // A promotion moves the whole stage, so everything in it is shown.
+  const moved = action.action === "promote" && named.some(isRunning) ? seen.changes.filter(isRunning) : named;
+  return (
+    <ActionForm action={action} revision={seen.revision} onClose={onClose}>
+      <SkipNotice rollout={seen} />
+      <Steps rollout={seen} />
+      {moved.map(({ index, requestId, keys }) => (
+        <ValuesOf key={index} id={requestId} keys={keys} />
+      ))}
+    </ActionForm>
+  );
+}

@@ -1,0 +1,98 @@
+import { Checkbox, Textarea } from "@mantine/core";
+import { useMutation } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+
+import { refreshAfterDecision } from "../../api/queries";
+import { decideRollout, useRollout } from "../../api/rollouts";
+import type { Action } from "../../api/types";
+import { activate, decide } from "../../api/writes";
+import { DialogFooter } from "../../components/DialogFooter";
+import { ErrorAlert, Notice } from "../../components/states";
+import { Visible } from "../../components/Visible";
+import { isWayBack, whoIsNeeded, wordsOf } from "./words";
+
+interface Props {
+  action: Action;
+  /** Of the request on the screen, for an undo. */
+  digest?: string;
+  /** Of the rollout on the screen, so that the decision holds for no later stage or change. */
+  revision?: number;
+  onClose: () => void;
+  /** The changes that it acts on. */
+  children: ReactNode;
+}
+
+/** Says what an action does and who else is needed, and sends it. */
+export function ActionForm({ action, digest = "", revision, onClose, children }: Props): ReactNode {
+  const [reason, setReason] = useState("");
+  const [full, setFull] = useState(false);
+  const { action: kind, namespace, request } = action;
+  const send = useMutation({
+    mutationFn: async () => {
+      const comment = reason.trim() || undefined;
+      if (kind === "promote" || kind === "retry" || kind === "abort") {
+        await decideRollout(namespace, { action: kind, request, full, revision, comment });
+      } else if (kind === "deactivate") {
+        await activate(request ?? "", { end: true, comment });
+      } else {
+        await decide({ id: request ?? "", digest }, "undo", reason);
+      }
+    },
+    onSuccess: onClose,
+    onSettled: refreshAfterDecision,
+  });
+  return (
+    <div className="stack">
+      <Effect action={action} skipsStages={full} />
+      {kind === "abort" && <Unstaged namespace={namespace} />}
+      {children}
+      {!isWayBack(action) && (
+        <Checkbox
+          label="Skip all remaining stages"
+          checked={full}
+          onChange={(event) => setFull(event.target.checked)}
+        />
+      )}
+      <Textarea
+        label="Reason"
+        placeholder="Optional, for the audit log"
+        rows={2}
+        data-autofocus
+        value={reason}
+        onChange={(event) => setReason(event.target.value)}
+      />
+      <ErrorAlert error={send.error} />
+      <DialogFooter
+        tone={isWayBack(action) ? "danger" : "go"}
+        loading={send.isPending}
+        onCancel={onClose}
+        onConfirm={() => send.mutate()}
+      >
+        {wordsOf(action).label}
+        {isWayBack(action) && " now"}
+      </DialogFooter>
+    </div>
+  );
+}
+
+export function Effect({ action, skipsStages }: { action: Action; skipsStages?: boolean }): ReactNode {
+  const { label, effect } = wordsOf(action);
+  const needs = skipsStages ? "secondPublisher" : action.needs;
+  return (
+    <Notice tone={needs === "nobody" ? "info" : "warning"} title={`${label}. ${whoIsNeeded({ ...action, needs })}`}>
+      <p>{skipsStages ? "All applications get the change at once, and the bake begins." : effect}</p>
+    </Notice>
+  );
+}
+
+function Unstaged({ namespace }: { namespace: string }): ReactNode {
+  const unstaged = useRollout(namespace).data?.unstaged ?? [];
+  if (unstaged.length === 0) return null;
+  return (
+    <Notice tone="warning">
+      <p>
+        These are in no stage, and keep the change: <Visible text={unstaged.join(", ")} />.
+      </p>
+    </Notice>
+  );
+}

@@ -1,0 +1,112 @@
+// One decision for taking a request back: the quickest way that the nodes offer, with the others below it.
+import { Button, Modal } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
+import { UndoIcon } from "@primer/octicons-react";
+import { useQuery } from "@tanstack/react-query";
+import { type ReactNode, useState } from "react";
+
+import { requestQuery } from "../../api/queries";
+import { useIsReread } from "../../api/reread";
+import type { Action, PublishRequest } from "../../api/types";
+import { useLogin } from "../../auth/login";
+import { kubectlRevert } from "../../commands";
+import { GuardedButton } from "../../components/GuardedButton";
+import { Notice, Pending } from "../../components/states";
+import { Name, Visible } from "../../components/Visible";
+import { Proposal } from "../../diff/ProposeDialog";
+import { shortId } from "../../text";
+import { refusalFor, Refused } from "../request/decision";
+import { RequestValues } from "../request/RequestValues";
+import { ActionForm, Effect } from "./ActionForm";
+import { isWayBack, whoIsNeeded, wordsOf } from "./words";
+
+export function TakeBack({ id, size, refusal }: { id: string; size?: "xs"; refusal?: string }): ReactNode {
+  const [isOpen, { open, close }] = useDisclosure();
+  return (
+    <>
+      <GuardedButton
+        refusal={refusal}
+        variant="default"
+        className="danger"
+        size={size}
+        leftSection={<UndoIcon />}
+        onClick={open}
+      >
+        Take back
+      </GuardedButton>
+      {isOpen && <TakeBackDialog id={id} onClose={close} />}
+    </>
+  );
+}
+
+export function TakeBackDialog({ id, onClose }: { id: string; onClose: () => void }): ReactNode {
+  const query = useQuery(requestQuery(id));
+  const isReread = useIsReread(query);
+  const title = `Take back ${query.data?.object?.name ?? shortId(id)}?`;
+  return (
+    <Modal opened size={720} onClose={onClose} title={<Visible text={title} />}>
+      {isReread && query.data ? <Ways request={query.data} onClose={onClose} /> : <Pending query={query} />}
+    </Modal>
+  );
+}
+
+function Ways({ request, onClose }: { request: PublishRequest; onClose: () => void }): ReactNode {
+  const { config } = useLogin();
+  const undoRefusal = request.undoUntil && refusalFor(request, "undo", config.mode);
+  const ways = (request.actions ?? (undoRefusal ? [] : legacyWays(request))).filter(isWayBack);
+  // The choice stays as it was made, so that the button never changes its meaning under the pointer.
+  const [chosen, choose] = useState(ways[0]);
+  const others = ways.filter((way) => keyOf(way) !== (chosen && keyOf(chosen)));
+  const reason = `Revert ${request.object?.name ?? request.id}`;
+  return (
+    <div className="stack">
+      {chosen && chosen.action !== "revert" ? (
+        <ActionForm key={keyOf(chosen)} action={chosen} digest={request.digest} onClose={onClose}>
+          <div className="stack tight">
+            <p className="muted">
+              The change to take back, in <Name text={chosen.namespace} />:
+            </p>
+            <RequestValues request={request} />
+          </div>
+        </ActionForm>
+      ) : (
+        <>
+          {chosen ? (
+            <Effect action={chosen} />
+          ) : (
+            <Notice tone="warning">No quicker way is open to this login. This is what a revert would come to.</Notice>
+          )}
+          <Proposal
+            submission={{ namespace: request.namespace, reverts: request.id, reason }}
+            command={(given, terms) => kubectlRevert(request, given, terms)}
+          />
+        </>
+      )}
+      {undoRefusal && chosen?.action !== "deactivate" && (
+        <Refused request={request} action="undo" refusal={undoRefusal} />
+      )}
+      {others.length > 0 && (
+        <section className="side-section" aria-label="Other ways">
+          <h2>Other ways</h2>
+          {others.map((way) => (
+            <div key={keyOf(way)} className="row">
+              <Button variant="default" size="xs" onClick={() => choose(way)}>
+                {wordsOf(way).label} {way.namespace !== request.namespace && `in ${way.namespace} `}instead
+              </Button>
+              <span className="muted small">{whoIsNeeded(way)}</span>
+            </div>
+          ))}
+        </section>
+      )}
+    </div>
+  );
+}
+
+function keyOf({ action, namespace }: Action): string {
+  return `${action} ${namespace}`;
+}
+
+/** Nodes before 0.5 list no actions, and `kubectl confman ui` must still be able to undo there. */
+function legacyWays({ id, namespace, undoUntil }: PublishRequest): Action[] {
+  return undoUntil ? [{ action: "undo", namespace, request: id, needs: "nobody", command: "" }] : [];
+}

@@ -1,0 +1,42 @@
+import { CheckIcon } from "@primer/octicons-react";
+import type { ReactNode } from "react";
+
+import type { Rollout, Schemas } from "../../api/types";
+import { Countdown } from "../../components/Time";
+import { Visible } from "../../components/Visible";
+
+/** The stages and the bake, and how far the running changes have come. */
+export function Steps({ rollout: { stages, attempt } }: { rollout: Rollout }): ReactNode {
+  const current = !attempt ? -1 : attempt.stage == null ? stages.length : stages.indexOf(attempt.stage);
+  return (
+    <ol className="steps" aria-label="Stages">
+      {[...stages, "bake"].map((name, index) => (
+        <li
+          key={index}
+          data-tone={index < current ? "success" : index === current ? "info" : "neutral"}
+          aria-current={index === current ? "step" : undefined}
+        >
+          <span className="bullet">{index < current ? <CheckIcon aria-label="Passed" /> : index + 1}</span>
+          <strong className="wraps">
+            <Visible text={name} />
+          </strong>
+          {attempt && index === current && (
+            <span className="toned small">
+              <Wait attempt={attempt} />
+            </span>
+          )}
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+function Wait({
+  attempt: { hasSoaked, endsAt, awaitsPods, isUrgent },
+}: {
+  attempt: Schemas["AttemptView"];
+}): ReactNode {
+  if (awaitsPods) return "Waits for a new pod";
+  if (hasSoaked && !isUrgent) return "Ready to promote";
+  return endsAt ? <Countdown to={endsAt} /> : "Waits for healthy applications";
+}

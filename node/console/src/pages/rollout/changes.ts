@@ -1,0 +1,17 @@
+import type { Schemas } from "../../api/types";
+import { shortId } from "../../text";
+
+export type Change = Schemas["RolloutChangeView"];
+
+/** How an action names the change. */
+export function idOf({ requestId, index }: Change): string {
+  return requestId ?? `write-${index}`;
+}
+
+export function nameOf({ requestName, requestId, index }: Change): string {
+  return requestName ?? (requestId ? shortId(requestId) : `Write ${index}`);
+}
+
+export function isRunning({ state }: Change): boolean {
+  return state === "RollingOut" || state === "Baking";
+}
