@@ -15,7 +15,7 @@ use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 
-use crate::auth::access::{Namespaces, is_allowed, iter_ancestry};
+use crate::auth::access::{Namespaces, inheritance_layers, is_allowed, iter_ancestry};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 
@@ -85,7 +85,9 @@ pub(super) fn of_change(
     // The rows can be newer than the ledgers in memory, and a change that those lack would count as delivered.
     let is_ahead = view.applied_position().is_none_or(|applied| applied.index < index);
     let mut found = Vec::new();
-    for owner in relatives(namespaces, source) {
+    let may_read_source = is_allowed(namespaces, caller, Action::ReadPublished, source);
+    let owners = relatives(namespaces, source);
+    for &owner in &owners {
         let Some(in_memory) = owner.rollout_or_watch() else {
             continue;
         };
@@ -104,7 +106,7 @@ pub(super) fn of_change(
         }
         if may_read(owner) {
             found.push(of_entry(owner, rollout, change));
-        } else if relatives(namespaces, &owner.path).into_iter().any(may_read) {
+        } else if may_read_source || relatives(namespaces, &owner.path).into_iter().any(may_read) {
             // The rollout decides what the caller's own applications get, but its details are not theirs to see.
             found.push(plain(state_of(rollout, change)));
         }
@@ -116,7 +118,9 @@ pub(super) fn of_change(
     if is_replaced(view, source, versions)? {
         return Ok(Some(plain(DeliveryState::Replaced)));
     }
-    let is_known = namespaces.get(source).is_none_or(|own| !has_legacy_rollout(own));
+    let is_known = !owners
+        .iter()
+        .any(|owner| has_legacy_rollout(owner) && inheritance_layers(namespaces, &owner.path).contains(source));
     Ok(is_known.then(|| plain(DeliveryState::Delivered)))
 }
 

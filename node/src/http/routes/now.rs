@@ -146,17 +146,18 @@ impl Collector<'_, '_> {
             if let Some(request) = view.request(&id)?
                 && request.awaits_expiry()
                 && self.may_read(&request.namespace)
-                && request.can_be_served(&mut History::new(view), &Withheld::around(view, &request.namespace)?)?
             {
                 items.push((id, temporary_item(&request)));
             }
         }
         items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
         for (id, mut item) in self.limit(items) {
-            if let Some(request) = view.request(&id)? {
+            if let Some(request) = view.request(&id)?
+                && request.can_be_served(&mut History::new(view), &Withheld::around(view, &request.namespace)?)?
+            {
                 item.action = self.finder.undo(view, &request)?;
+                self.found.items.push(item);
             }
-            self.found.items.push(item);
         }
         Ok(())
     }

@@ -159,3 +159,18 @@ async fn standby_change_names_overriding_child_and_is_listed_while_active() {
     take(&tree, "pat", &standby, "deactivate").await;
     assert_eq!(field_values(&now(&tree, "pat").await, "kind"), ["freeze"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_during_freeze_is_urgent_and_needs_two_admins() {
+    let tree = Tree::parent(reviewed(1)).await;
+    let request = tree.open(&tree.parent, changes(json!({"colour": "red"}))).await;
+    take(&tree, "pat", &request, "approve").await;
+    tree.govern(&tree.parent, frozen()).await;
+    let shown = get(&tree, "eve", &request_path(&request)).await;
+    let id = request["id"].as_str().expect("an ID");
+    assert_eq!(
+        shown["actions"][0]["command"],
+        format!("kubectl confman revert {id} --urgent")
+    );
+    assert_eq!(shown["actions"][0]["approvals"], 2);
+}

@@ -50,7 +50,8 @@ async fn find_with_actions(options: &Options, name: &str) -> Option<PublishReque
     let request = nodes.client.get_publish_request(&id).await.ok()??;
     let is_same_caller = nodes.reviews_as_caller() || request.object.is_none();
     // Nodes before 0.5.0 send neither the delivery nor the actions.
-    (is_same_caller && request.delivery.is_some()).then_some(request)
+    let has_advice = request.delivery.is_some() || !request.actions.is_empty();
+    (is_same_caller && has_advice).then_some(request)
 }
 
 /// Returns the nodes that have the request, and its ID there.

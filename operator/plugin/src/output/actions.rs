@@ -8,20 +8,34 @@ use crate::text::sanitize;
 /// Returns two lines: what the action does and who else it needs, then its command.
 pub(crate) fn describe(action: &ActionView, has_kubernetes: bool) -> String {
     format!(
-        "{} ({}):\n  {}\n",
+        "{} ({}{}):\n  {}\n",
         purpose(action.action),
         needs(action),
+        conditions(action, has_kubernetes),
         command(action, has_kubernetes)
     )
 }
 
+/// Returns what a revert needs besides its approvals.
+fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
+    let mut text = String::new();
+    if action.command.ends_with(" --urgent") {
+        text.push_str("; only admins can take it past the freeze");
+    }
+    if action.action == ActionKind::Revert && !has_kubernetes && action.command.contains(" -n ") {
+        text.push_str("; without Kubernetes, workflow.channels must include http");
+    }
+    text
+}
+
 /// Returns the action's command with the caller's global options.
-pub(crate) fn command(action: &ActionView, has_kubernetes: bool) -> String {
+fn command(action: &ActionView, has_kubernetes: bool) -> String {
     let arguments = action.command.trim_start_matches("kubectl confman ");
     let words: Vec<_> = arguments.split_whitespace().collect();
     let arguments = match (words.as_slice(), &action.request) {
         // Without Kubernetes, a request is known by its ID and not by its object.
         ([verb, _, "-n", _], Some(id)) if !has_kubernetes => format!("{verb} {id}"),
+        ([verb, _, "-n", _, flag], Some(id)) if !has_kubernetes => format!("{verb} {id} {flag}"),
         _ => words.join(" "),
     };
     format!("{KUBECTL_CONFMAN} {}", sanitize(&arguments))
@@ -68,5 +82,17 @@ mod tests {
         let action: ActionView = serde_json::from_value(action).expect("an action");
         assert_eq!(command(&action, true), action.command);
         assert_eq!(command(&action, false), "kubectl confman undo id-1");
+    }
+
+    #[test]
+    fn revert_names_the_freeze_and_the_channel() {
+        let action = json!({"action": "revert", "namespace": "/shop", "request": "id-1", "needs": "approvals",
+            "command": "kubectl confman revert limit-2000 -n shop --urgent"});
+        let action: ActionView = serde_json::from_value(action).expect("an action");
+        let text = describe(&action, false);
+        for part in ["freeze", "workflow.channels", "revert id-1 --urgent"] {
+            assert!(text.contains(part), "{text}");
+        }
+        assert!(!describe(&action, true).contains("workflow.channels"));
     }
 }

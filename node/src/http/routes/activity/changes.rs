@@ -67,9 +67,10 @@ pub(super) fn describe_delivery(
     if let Some(request) = request.filter(|request| request.published_index() == Some(index)) {
         return delivery::of_request(scan.view, &scan.caller, request);
     }
-    // A direct write has one key. The undo of a request may have more, so this event cannot tell whether it is replaced.
+    // The undo of a request may have several keys, and then this event cannot tell whether it is replaced.
+    let has_one_key = request.is_none_or(|request| request.effective_changes().count() == 1);
     let number = event.change.as_ref().and_then(|change| change.new_version);
-    let version = event.resource.key.as_ref().zip(number).filter(|_| request.is_none());
+    let version = event.resource.key.as_ref().zip(number).filter(|_| has_one_key);
     delivery::of_change(
         scan.view,
         &scan.caller,

@@ -6,14 +6,15 @@ use confman_api::problem::Problem;
 use confman_api::publish_request::{RefusalView, ReviewView};
 use confman_core::access::Action;
 use confman_core::cluster_version::Feature;
+use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId};
-use confman_core::namespace::ConfigNamespace;
+use confman_core::namespace::{ConfigNamespace, effective_channels, iter_lineage};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{
     ActivateStandby, AuthenticatedReview, Command, DecideRollout, OpenRequest, RolloutDecision,
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, RequestState};
-use confman_core::reviewers::count_approvals;
+use confman_core::reviewers::{assess_approval, count_approvals};
 use confman_core::rollout::HeldChange;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
@@ -25,6 +26,7 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::routes::delivery::relatives;
+use crate::time::now;
 use crate::validate::Validator;
 
 /// The most ledger entries for which one response offers actions.
@@ -184,7 +186,7 @@ impl ActionFinder {
         let works = match self.validator.rehearse(view, command)? {
             Some(Ok(_)) => true,
             Some(Err(Rejection::ChannelClosed { .. })) if self.is_kubernetes_login => {
-                confman_core::apply::undoable_until(view, request, crate::time::now())?.is_some()
+                confman_core::apply::undoable_until(view, request, now())?.is_some()
             }
             Some(Err(_)) | None => false,
         };
@@ -207,36 +209,69 @@ impl ActionFinder {
         Ok(works.then(|| offer(kind, request)))
     }
 
+    /// Offers a revert. During a freeze it is an urgent one, since no other would be published.
     fn revert(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Offer {
         let path = &request.namespace;
-        if !self.may(view, Action::Submit, path) {
+        let lineage = lineage(view.namespaces(), path);
+        // A dry run does not check the channel.
+        let channels = effective_channels(iter_lineage(&lineage));
+        let has_object = lineage.first().is_some_and(|own| own.claim.is_some());
+        let has_channel = channels.http || (channels.kubernetes && has_object);
+        if !(has_channel && self.may(view, Action::Submit, path)) {
             return Ok(None);
         }
-        let changes = plan_revert(view, request)?.unwrap_or_default();
-        let Some(spec) = RequestSpec::from_changes(path.to_string(), changes) else {
+        let Some((revert, cluster)) = self.rehearse_revert(view, request, false)?.zip(view.cluster()?) else {
             return Ok(None);
         };
+        let mut action = offer(ActionKind::Revert, request);
+        if revert.state == RequestState::Published {
+            return Ok(Some(action));
+        }
+        let effect = revert.compute_effect(view, &lineage)?;
+        let is_frozen_below = effect
+            .as_ref()
+            .is_some_and(|effect| revert.freeze_below(effect, &cluster, now()).is_some());
+        if !is_frozen_below && freeze_at(&lineage, now()).is_none() {
+            let missing = if revert.state == RequestState::PendingReview {
+                count_approvals(&revert, &lineage, &cluster.identity).missing()
+            } else {
+                0
+            };
+            return Ok(Some(with_approvals(action, missing)));
+        }
+        let Some(urgent) = self.rehearse_revert(view, request, true)? else {
+            return Ok(None);
+        };
+        let freezes = urgent.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
+        let own = assess_approval(&urgent, &lineage, &cluster.identity, &self.caller.login, &freezes);
+        action.command.push_str(" --urgent");
+        Ok(Some(with_approvals(action, own.missing_after)))
+    }
+
+    /// Returns the request that a revert would open, unless it would be refused or superseded.
+    fn rehearse_revert(
+        &self,
+        view: &SnapshotView<'_>,
+        request: &PublishRequest,
+        is_urgent: bool,
+    ) -> Result<Option<Box<PublishRequest>>, ReadError> {
+        let changes = plan_revert(view, request)?.unwrap_or_default();
+        let Some(mut spec) = RequestSpec::from_changes(request.namespace.to_string(), changes) else {
+            return Ok(None);
+        };
+        spec.reason = Some(format!("Reverts {}", request.id));
+        spec.terms.urgent = is_urgent;
         let command = Command::OpenRequest(OpenRequest {
             actor: self.caller.login.clone(),
-            namespace: path.clone(),
-            spec: RequestSpec {
-                reason: Some(format!("Reverts {}", request.id)),
-                ..spec
-            },
+            namespace: request.namespace.clone(),
+            spec,
             resubmits: None,
             verdict: None,
         });
         let Some(Ok(Outcome::Request(revert))) = self.validator.rehearse(view, command)? else {
             return Ok(None);
         };
-        let missing = match view.cluster()? {
-            _ if revert.state == RequestState::Superseded => return Ok(None),
-            Some(cluster) if revert.state == RequestState::PendingReview => {
-                count_approvals(&revert, &lineage(view.namespaces(), path), &cluster.identity).missing()
-            }
-            Some(_) | None => 0,
-        };
-        Ok(Some(with_approvals(offer(ActionKind::Revert, request), missing)))
+        Ok((revert.state != RequestState::Superseded).then_some(revert))
     }
 
     fn decide(&self, view: &SnapshotView<'_>, owner: &ConfigNamespace, change: &HeldChange, kind: ActionKind) -> Offer {

@@ -46,11 +46,8 @@ fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
         format!("{:13}{}", "", to_line(&item.message)),
     ];
     if let Some(action) = &item.action {
-        lines.push(format!(
-            "    Next ({}): {}",
-            actions::needs(action),
-            actions::command(action, has_kubernetes)
-        ));
+        let described = actions::describe(action, has_kubernetes);
+        lines.extend(described.lines().map(|line| format!("{:13}{line}", "")));
     }
     lines.join("\n") + "\n"
 }
