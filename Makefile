@@ -32,7 +32,7 @@ help: ## List the targets
 run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
 	@e2e/scripts/prepare node
 	@$(STEP) "build the node and the plugin" cargo build --workspace --locked --bin confman-node --bin kubectl-confman
-	@CONFMAN_LOG=$${CONFMAN_LOG:-warn} exec "$(BINARIES)/confman-node" dev --samples --port "$${PORT:-8080}" \
+	@CONFMAN_LOG=$${CONFMAN_LOG:-warn,confman::access=info} exec "$(BINARIES)/confman-node" dev --samples --port "$${PORT:-8080}" \
 	--data-dir "$${DATA_DIR:-$${XDG_DATA_HOME:-$$HOME/.local/share}/confman/dev}"
 
 .PHONY: demo

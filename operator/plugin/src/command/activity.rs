@@ -52,7 +52,8 @@ pub(crate) async fn run(options: &Options, args: &Activity) -> Result<(), Failur
         nodes.client.list_activity(&root, args.since, None, &paging).await
     })
     .await;
-    let items = items.map_err(|error| nodes.to_failure(&format!("read the activity of {root}"), &error))?;
+    let items =
+        items.map_err(|error| nodes.to_failure(&format!("read the activity of the namespace {root}"), &error))?;
     options.output.print(&Listing { items: &items }, || {
         if items.is_empty() {
             let since = args.since.map(|time| format!(" since {time}")).unwrap_or_default();
@@ -103,7 +104,8 @@ fn format_table(items: &[ActivityView], is_wide: bool) -> String {
     headings.extend(is_wide.then_some("APPROVERS"));
     let mut table = Table::new(&headings);
     for item in items {
-        let reason = item.reason.as_deref().unwrap_or_default();
+        let step = rollout_step(item);
+        let reason = step.as_deref().or(item.reason.as_deref()).unwrap_or_default();
         for (place, change) in describe_places(item, is_wide) {
             let mut row = vec![
                 Cell::styled(item.time.to_string(), DIM),
@@ -125,10 +127,25 @@ fn format_table(items: &[ActivityView], is_wide: bool) -> String {
     table.to_string()
 }
 
+/// Describes the move of a rollout, which the audit log records as an update of its namespace.
+fn rollout_step(item: &ActivityView) -> Option<String> {
+    let step = item.reason.as_deref()?.strip_prefix("rollout: ")?;
+    let is_move = item.keys.is_empty() && item.settings.is_none() && item.request.is_none();
+    is_move.then(|| match step.strip_prefix("holding back ") {
+        Some(changes) => format!("withheld {changes}"),
+        None => step.to_owned(),
+    })
+}
+
 /// Returns each path that `item` changes, with how it changes.
 fn describe_places(item: &ActivityView, is_wide: bool) -> Vec<(String, String)> {
     if item.keys.is_empty() {
-        return vec![(item.namespace.to_string(), "(settings)".to_owned())];
+        let label = if rollout_step(item).is_some() {
+            "(rollout)"
+        } else {
+            "(settings)"
+        };
+        return vec![(item.namespace.to_string(), label.to_owned())];
     }
     let has_values = ChangeKind::from_action(item.action) == ChangeKind::Values;
     let describe = |key: &ActivityKey| {

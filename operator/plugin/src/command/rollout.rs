@@ -141,6 +141,11 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
     let path = location.as_namespace()?;
     let mut view = match nodes.client.rollout(&path).await {
         Ok(view) => view,
+        Err(error) if error.is_not_found() && name.is_none() && location.object.is_none() => {
+            return Err(FailureKind::NotFound.with_message(format!(
+                "{path} has no rollout that you can read. Name a namespace; `status` lists the rollouts in progress"
+            )));
+        }
         Err(error) => {
             let failure = nodes.to_failure(&format!("read the rollout of {path}"), &error);
             let Some(name) = object_name(&location).filter(|_| error.is_not_found()) else {

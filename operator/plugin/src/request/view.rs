@@ -134,7 +134,7 @@ impl RequestView {
             ("Requested by", self.requester),
             self.co_authors,
             ("Reason", self.reason.unwrap_or_default()),
-            ("Terms", terms::describe(self.terms).unwrap_or_default()),
+            ("Options", terms::describe(self.terms).unwrap_or_default()),
             ("Pull requests", self.approval_details.pull_requests.join("\n")),
             ("Approvals", self.approvals),
             ("Still needs", self.approval_details.missing.join("\n")),

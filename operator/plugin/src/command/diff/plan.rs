@@ -284,7 +284,9 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
         return;
     }
     let terms = translate::terms::describe(request.terms());
-    planned.notes.extend(terms.map(|terms| format!("Terms: {terms}.")));
+    planned
+        .notes
+        .extend(terms.map(|terms| format!("Publishing options: {terms}.")));
     let review = request.review.as_ref();
     let waiting = review.and_then(|review| review.waiting.as_ref());
     let frozen = waiting.filter(|waiting| waiting.reason == translate::terms::FROZEN);
