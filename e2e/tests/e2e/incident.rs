@@ -34,16 +34,16 @@ fn harmful_change_among_twenty_is_found_and_taken_back_without_kubernetes() -> a
     let run = |line: &str| run_confirming_prompt(dir.path(), &format!("{setup}\n{line}"));
     let status = run("bob status")?;
     find_line(&status, &["cannot be read from Kubernetes"])?;
-    find_line(&status, &["Review ", "rate-limit", "by user:ada"])?;
+    find_line(&status, &["Review ", "rate-limit", "by user:dev/ada"])?;
     find_line(&run("bob search TIMEOUT")?, &["/payments/connect-timeout"])?;
-    find_line(&run("bob audit /payments --values")?, &["user:ada", "30 → 1"])?;
+    find_line(&run("bob audit /payments --values")?, &["user:dev/ada", "30 → 1"])?;
     let activity = run("bob activity --since 1h")?;
-    let harmful = find_request(&activity, &["user:ada", "30 → 1", "Delivered", "Fail faster"])?;
+    let harmful = find_request(&activity, &["user:dev/ada", "30 → 1", "Delivered", "Fail faster"])?;
     find_line(&run(&format!("bob undo {harmful} -r outage"))?, &["needs nobody else"])?;
     run(r#"test "$(bob get /payments/connect-timeout)" = 30"#)?;
     find_line(
         &run("bob activity /payments --limit 1")?,
-        &["user:bob", "1 → 30", "outage"],
+        &["user:dev/bob", "1 → 30", "outage"],
     )?;
 
     // Without an undo window, nothing is asked and nothing else is done.

@@ -137,6 +137,7 @@ fn status_without_role(route: &Route) -> u16 {
         | RouteId::Whoami
         | RouteId::ListNamespaces
         | RouteId::ListSchemas
+        | RouteId::Now
         | RouteId::ListPublishRequests => 200,
         // These clients would empty their configuration on a 404.
         RouteId::ConsulRoot | RouteId::ConsulKv | RouteId::AzureList | RouteId::AzureKey => 403,

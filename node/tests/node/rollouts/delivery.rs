@@ -128,9 +128,23 @@ async fn viewer_of_child_learns_only_state_of_parents_rollout() {
     let path = tree.parent.clone();
     let staged = Staged::enable(tree, path, canary_stage()).await;
     let tree = &staged.tree;
+    // The child's change joins the parent's rollout only if it may depend on a change that is withheld there.
+    tree.govern(
+        &tree.parent,
+        crate::bodies::schema(json!({"dependentRequired": {"host": ["port"]}})),
+    )
+    .await;
+    tree.publish(&tree.parent, json!({"port": 80})).await;
     let request = tree.publish(&tree.child, json!({"colour": "red"})).await;
-    staged.step(RolloutStep::Start).await;
-    staged.step(fail()).await;
+    for step in [
+        RolloutStep::Start,
+        RolloutStep::Advance,
+        RolloutStep::Advance,
+        RolloutStep::Start,
+        fail(),
+    ] {
+        staged.step(step).await;
+    }
     let message = "its rollout has failed or was aborted";
     let shown = get(tree, "delivery-viewer", &request_path(&request)).await;
     assert_eq!(shown["delivery"], json!({"state": "Failed", "message": message}));

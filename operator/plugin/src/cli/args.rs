@@ -95,7 +95,8 @@ mod tests {
         let parse = |line: &str| {
             let matches = parser().try_get_matches_from(format!("kubectl-confman {line}").split(' '));
             let args = Args::from_arg_matches(&matches.expect(line)).expect(line);
-            format!("{:?}", args.command)
+            // A time that is given relative to now differs between two runs of the parser.
+            format!("{:?}", args.command).replace(|letter: char| letter.is_ascii_digit(), "")
         };
         for example in help::all_examples() {
             let parsed = parse(example);

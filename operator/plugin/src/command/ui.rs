@@ -7,7 +7,6 @@
 )]
 
 mod backend;
-mod delivery;
 mod guard;
 pub(super) mod kubernetes;
 mod reply;
@@ -153,9 +152,6 @@ impl Server {
         }
         match kubernetes::handle_write(&self.backend, &request).await? {
             Some(reply) => Ok(reply),
-            None if delivery::is_publish_request_read(&request) => {
-                delivery::add_to_response(&self.backend, self.backend.relay(&request).await?).await
-            }
             None => self.backend.relay(&request).await,
         }
     }
