@@ -125,15 +125,15 @@ async fn change_is_not_delivered_while_descendant_withholds_it() {
 #[tokio::test(flavor = "multi_thread")]
 async fn viewer_of_child_learns_only_state_of_parents_rollout() {
     let tree = Tree::new(roles(), json!({"roles": {"viewer": users(&["delivery-viewer"])}})).await;
-    let path = tree.parent.clone();
-    let staged = Staged::enable(tree, path, canary_stage()).await;
-    let tree = &staged.tree;
     // The child's change joins the parent's rollout only if it may depend on a change that is withheld there.
     tree.govern(
         &tree.parent,
         crate::bodies::schema(json!({"dependentRequired": {"host": ["port"]}})),
     )
     .await;
+    let path = tree.parent.clone();
+    let staged = Staged::enable(tree, path, canary_stage()).await;
+    let tree = &staged.tree;
     tree.publish(&tree.parent, json!({"port": 80})).await;
     let request = tree.publish(&tree.child, json!({"colour": "red"})).await;
     for step in [
