@@ -22,7 +22,7 @@ export function CheckPlot({ check, changedAt }: Props): ReactNode {
         <strong>
           <Visible text={name} />
         </strong>
-        <strong className="toned push">{value ?? "No data"}</strong>
+        <strong className="toned push">{value == null ? "No data" : rounded(value)}</strong>
         <span className="muted small">{threshold}</span>
       </figcaption>
       {plot && (
@@ -54,4 +54,10 @@ export function CheckPlot({ check, changedAt }: Props): ReactNode {
       )}
     </figure>
   );
+}
+
+/** Shortens a ratio such as 0.3456904761904762. Whole numbers and infinities stay as they are. */
+function rounded(value: string): string {
+  const number = Number(value);
+  return Number.isFinite(number) && !Number.isInteger(number) ? String(Number(number.toPrecision(4))) : value;
 }
