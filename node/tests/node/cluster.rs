@@ -321,6 +321,8 @@ impl Cluster {
             .env("CONFMAN_SNAPSHOT_LOG_BYTES", settings.snapshot_log_bytes.to_string())
             .env("CONFMAN_LOGIN_FAILURES", settings.login_failures.to_string())
             .env("CONFMAN_KEEP_LOG_ENTRIES", settings.keep_log_entries.to_string())
+            // A scheduled backup would refuse the one that a test asks for at the same moment.
+            .env("CONFMAN_BACKUP_INTERVAL_SECONDS", "0")
             .envs(settings.environment.iter().cloned());
         if self.encryption_keys_path().exists() {
             command.env("CONFMAN_SEALING_KEYS", self.encryption_keys_path());
