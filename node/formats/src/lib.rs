@@ -4,10 +4,12 @@
 //! [`import()`] reads dotenv, properties, JSON, YAML, TOML and INI files, Consul exports and `ConfigMap` manifests, and
 //! reports anything ambiguous or lost. [`export`] and [`mod@write`] turn keys back into files, and [`spring`] builds
 //! the property sources of a Spring application. [`config_set`] reads the manifests that a pull request changes.
+//! [`content`] parses a value that holds a file, for schemas.
 
 #[doc(hidden)]
 mod compat;
 pub mod config_set;
+pub mod content;
 mod credentials;
 mod decode;
 pub mod dotnet;

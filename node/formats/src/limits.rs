@@ -15,6 +15,8 @@ pub const MAX_TOML_TABLES: usize = 25_000;
 pub const MAX_TOML_TOKENS: usize = 500_000;
 /// Maximum bytes that YAML anchors and aliases may copy; each value counts as 32 bytes plus its text.
 pub const MAX_ALIAS_BYTES: usize = 4 * 1024 * 1024;
+/// Maximum number of attributes of one XML element.
+pub(crate) const MAX_XML_ATTRIBUTES: usize = 256;
 /// Maximum number of imported keys: as many as fit in one change set.
 pub const MAX_KEYS: usize = RequestSpec::MAX_KEYS;
 /// Maximum number of documents to merge.

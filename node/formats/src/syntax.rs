@@ -1,8 +1,9 @@
-//! Wraps the JSON, YAML and TOML parsers with size limits and a common error type. Used by the import readers and by
+//! Wraps the JSON, YAML, TOML and XML parsers with size limits and a common error type. Used by the readers and by
 //! `check_syntax`.
 
 pub(crate) mod hints;
 pub(crate) mod wrappers;
+pub(crate) mod xml;
 
 use std::collections::BTreeSet;
 
@@ -37,12 +38,16 @@ impl SyntaxError {
     }
 }
 
-/// Checks that `text` parses, if `file_name` ends in `.json`, `.jsonc`, `.yaml`, `.yml` or `.toml`.
+/// Checks that `text` parses, if `file_name` ends in `.json`, `.jsonc`, `.yaml`, `.yml`, `.toml`, `.xml`, `.xsd`,
+/// `.xsl` or `.xslt`, or ends in `.config` and `text` starts like XML.
 ///
 /// Multiple YAML documents, custom tags, JSON comments and trailing commas are accepted. YAML aliases are not expanded,
 /// and the size of JSON and TOML trees is limited, so time and memory are bounded.
 pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    if xml::is_xml_file(file_name, text) {
+        return xml::check(text);
+    }
     match Format::from_extension(file_name) {
         Some(Format::Json) => parse_json(text)?
             .map(drop)

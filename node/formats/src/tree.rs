@@ -8,6 +8,9 @@ use crate::limits;
 use crate::message::excerpt;
 use crate::syntax::SyntaxError;
 
+/// What a value counts as in a budget of bytes, without its text.
+pub(crate) const VALUE_BYTES: usize = 32;
+
 /// A parsed value and its line number. For an object member this is the line of its name; 0 means that the value is a
 /// whole file.
 #[derive(Clone, Debug)]

@@ -7,11 +7,28 @@ use granit_parser::{Event, ScalarStyle, Span, Tag};
 use crate::limits;
 use crate::message::excerpt;
 use crate::syntax::{self, SyntaxError};
-use crate::tree::{Members, Node, NumberSpelling, ParseBudget, Value};
+use crate::tree::{Members, Node, NumberSpelling, ParseBudget, VALUE_BYTES, Value};
 
 /// Parses a YAML stream, and returns its non-empty documents.
 pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
-    let mut documents = read_stream(text, false)?.documents;
+    read_non_empty(text, Dialect::Core, &mut 0)
+}
+
+/// Like [`read`], but accepts an application's own tags, such as `!Ref`, whose scalars are text. Counts what anchors and
+/// aliases copy in `copied_bytes`, also on failure.
+pub(crate) fn read_any_tags(text: &str, copied_bytes: &mut usize) -> Result<Vec<Node>, SyntaxError> {
+    read_non_empty(text, Dialect::AnyTags, copied_bytes)
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Dialect {
+    Core,
+    AnyTags,
+    Go,
+}
+
+fn read_non_empty(text: &str, dialect: Dialect, copied_bytes: &mut usize) -> Result<Vec<Node>, SyntaxError> {
+    let mut documents = read_stream(text, dialect, copied_bytes)?.documents;
     documents.retain(|document| document.value != Value::Null);
     Ok(documents)
 }
@@ -26,17 +43,17 @@ pub(crate) struct Stream {
 /// Like [`read`], for a caller that must agree with Go's parser. Leaves folded and unquoted scalars other than null as
 /// [`Value::Styled`], and refuses the tags and merge keys that Go reads differently.
 pub(crate) fn read_like_go(text: &str) -> Result<Stream, SyntaxError> {
-    read_stream(text, true)
+    read_stream(text, Dialect::Go, &mut 0)
 }
 
-fn read_stream(text: &str, is_like_go: bool) -> Result<Stream, SyntaxError> {
+fn read_stream(text: &str, dialect: Dialect, copied_bytes: &mut usize) -> Result<Stream, SyntaxError> {
     let mut reader = Reader {
-        is_like_go,
+        dialect,
         source: text,
         events: syntax::yaml_events(text),
         anchors: BTreeMap::new(),
         budget: ParseBudget::default(),
-        copied_bytes: 0,
+        copied_bytes,
         unquoted_keys: BTreeSet::new(),
     };
     let mut documents = Vec::new();
@@ -55,12 +72,12 @@ fn read_stream(text: &str, is_like_go: bool) -> Result<Stream, SyntaxError> {
 type SpannedEvent<'t> = (Event<'t>, Span);
 
 struct Reader<'t, E> {
-    is_like_go: bool,
+    dialect: Dialect,
     source: &'t str,
     events: E,
     anchors: BTreeMap<usize, Node>,
     budget: ParseBudget,
-    copied_bytes: usize,
+    copied_bytes: &'t mut usize,
     unquoted_keys: BTreeSet<(usize, String)>,
 }
 
@@ -73,18 +90,20 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
     fn read_node(&mut self, (event, span): SpannedEvent<'t>, depth: usize) -> Result<Node, SyntaxError> {
         let line = span.start.line();
         self.budget.count_value(line, depth)?;
-        if self.is_like_go && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
+        if self.dialect == Dialect::Go && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
             return Err(SyntaxError::new(line, "no tag but !!str is supported; remove it"));
         }
-        let is_text = event.tag().map_or(Ok(false), |tag| is_string_tag(tag, line))?;
+        let is_text = event
+            .tag()
+            .map_or(Ok(false), |tag| is_string_tag(tag, line, self.dialect))?;
         let value = if let Some((text, style)) = event.scalar() {
-            if self.is_like_go && style == ScalarStyle::Folded {
+            if self.dialect == Dialect::Go && style == ScalarStyle::Folded {
                 Value::Styled(self.end_block_like_go(text, span)?.to_owned(), style)
-            } else if self.is_like_go && style == ScalarStyle::Literal {
+            } else if self.dialect == Dialect::Go && style == ScalarStyle::Literal {
                 Value::Text(self.end_block_like_go(text, span)?.to_owned())
             } else if is_text || (style != ScalarStyle::Plain && event.tag().is_none()) {
                 Value::Text(text.to_owned())
-            } else if self.is_like_go && resolve_plain_scalar(text) != Value::Null {
+            } else if self.dialect == Dialect::Go && resolve_plain_scalar(text) != Value::Null {
                 Value::Styled(text.to_owned(), style)
             } else {
                 resolve_plain_scalar(text)
@@ -92,7 +111,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         } else if let Some(anchor) = event.alias_id() {
             let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");
             let node = self.anchors.get(&anchor).ok_or_else(recursive)?;
-            count_copy(node, line, depth, &mut self.copied_bytes)?;
+            count_copy(node, line, depth, self.copied_bytes)?;
             node.value.clone()
         } else if matches!(event, Event::SequenceStart(..)) {
             let mut items = Vec::new();
@@ -105,7 +124,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         };
         let node = Node::new(line, value);
         if let Some(anchor) = event.anchor_id() {
-            count_copy(&node, line, depth, &mut self.copied_bytes)?;
+            count_copy(&node, line, depth, self.copied_bytes)?;
             self.anchors.insert(anchor, node.clone());
         }
         Ok(node)
@@ -132,7 +151,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
             let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
             let Node { line, value: name } = self.read_node(event, depth)?;
-            let is_unquoted = self.is_like_go && !matches!(name, Value::Text(_));
+            let is_unquoted = self.dialect == Dialect::Go && !matches!(name, Value::Text(_));
             let name = written.or_else(|| name.scalar_text().map(str::to_owned));
             let reason = "a key is a mapping or a list; if this is a {{ template }}, quote it";
             let name = name.ok_or_else(|| SyntaxError::new(line, reason))?;
@@ -144,7 +163,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
             let value = self.read_node(value, depth)?.value;
             // Some of Go's parsers let a merge key override what precedes it, and take a quoted `<<` for one.
-            if self.is_like_go && name == "<<" && !(is_merge && members.is_empty() && merged.is_empty()) {
+            if self.dialect == Dialect::Go && name == "<<" && !(is_merge && members.is_empty() && merged.is_empty()) {
                 return Err(SyntaxError::new(
                     line,
                     "<< must be unquoted, and the first key of its mapping",
@@ -184,7 +203,7 @@ fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Re
 /// Charges a copy of `node` against the alias and depth limits, before the copy is made.
 fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), SyntaxError> {
     ParseBudget::default().count_value(line, depth)?;
-    *copied += 32 + node.value.scalar_text().map_or(0, str::len);
+    *copied += VALUE_BYTES + node.value.scalar_text().map_or(0, str::len);
     if *copied > limits::MAX_ALIAS_BYTES {
         let message = format!(
             "anchors and aliases expand to more than {} bytes",
@@ -205,11 +224,13 @@ fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Res
     Ok(())
 }
 
-/// Returns `true` if the tag forces its scalar to be a string. A tag that JSON cannot express is an error.
-fn is_string_tag(tag: &Tag, line: usize) -> Result<bool, SyntaxError> {
+/// Returns `true` if the tag forces its scalar to be a string. A tag that JSON cannot express is an error, unless
+/// the dialect accepts any.
+fn is_string_tag(tag: &Tag, line: usize, dialect: Dialect) -> Result<bool, SyntaxError> {
     match (tag.core_suffix(), tag.original().as_str()) {
         (Some("str"), _) | (_, "!" | "!!timestamp") => Ok(true),
         (Some(_), _) => Ok(false),
+        (None, _) if dialect == Dialect::AnyTags => Ok(true),
         (None, other) => Err(SyntaxError::new(
             line,
             format!("the tag {} would be lost", excerpt(other)),
