@@ -373,7 +373,7 @@ images: packaged-binaries ## Write the container images and SBOMs to target/imag
 
 .PHONY: dist
 dist: OUT = target/dist
-dist: packaged-binaries ## Write binary archives, charts, install.yaml, the krew manifest and checksums to target/dist (REGISTRY= DOWNLOAD_URL= PROFILE=release|debug)
+dist: packaged-binaries ## Write binary archives, charts, install.yaml, JSON Schemas, the krew manifest and checksums to target/dist (REGISTRY= DOWNLOAD_URL= PROFILE=release|debug)
 	@$(STEP) "packages" e2e/scripts/dist "$(PACKAGED)" "$(OUT)"
 
 .PHONY: krew

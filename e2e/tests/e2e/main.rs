@@ -7,6 +7,7 @@ mod gitops;
 mod helm_values;
 mod incident;
 mod kube;
+mod kubeconform;
 mod lifecycle;
 mod quickstart;
 mod released;

@@ -1,4 +1,6 @@
-//! Checks that the committed CRD YAML and the CRD reference match what the Rust types generate.
+//! Checks that the committed CRD YAML, JSON Schemas and CRD reference match what the Rust types generate.
+
+mod json_schema;
 
 use std::fmt::Write as _;
 use std::path::Path;
@@ -10,6 +12,27 @@ const INTRODUCTION: &str = "\
 
 Generated from `crds/src` by `make generate`. All kinds are namespaced, in `confman.io/v1alpha1`. `kubectl explain` shows the
 same descriptions. A required field is only required where its parent is set.
+";
+
+const JSON_SCHEMAS_SECTION: &str = "
+## Editors and kubeconform
+
+[`crds/schemas`](../../crds/schemas) has a JSON Schema of each kind, laid out as in the CRDs catalog. A release has them in
+`confman-schemas.tar.gz`, which unpacks to `schemas`.
+
+```sh
+kubeconform -strict -schema-location 'schemas/{{.Group}}/{{.ResourceKind}}_{{.ResourceAPIVersion}}.json' production/
+```
+
+Add `-schema-location default` for Kubernetes' own kinds. In an editor with the YAML language server, start a manifest with the
+relative path of its schema:
+
+```yaml
+# yaml-language-server: $schema=../schemas/confman.io/configset_v1alpha1.json
+```
+
+The schemas refuse unknown fields, wrong types and numbers out of range. They do not check rules between fields, or your
+values against [their namespace's schema](../guides/schemas.md).
 ";
 
 /// Fields that copy a Kubernetes type, whose members are not listed.
@@ -45,6 +68,20 @@ fn committed_crds_match_types() {
 }
 
 #[test]
+fn committed_json_schemas_match_types() {
+    for crd in confman_crds::manifest::generate_crds().expect("the CRDs") {
+        let (group, kind) = (&crd.spec.group, &crd.spec.names.kind);
+        for version in &crd.spec.versions {
+            let mut validation = serde_json::to_value(&version.schema).expect("a schema is JSON");
+            let api_version = format!("{group}/{}", version.name);
+            let schema = json_schema::from_crd_schema(&api_version, kind, validation["openAPIV3Schema"].take());
+            let file = format!("crds/schemas/{group}/{}_{}.json", kind.to_lowercase(), version.name);
+            assert_committed(&file, &format!("{schema:#}\n"));
+        }
+    }
+}
+
+#[test]
 fn committed_reference_describes_every_field() -> std::fmt::Result {
     let (mut contents, mut sections) = (Vec::new(), String::new());
     for crd in confman_crds::manifest::generate_crds().expect("the CRDs") {
@@ -63,7 +100,10 @@ fn committed_reference_describes_every_field() -> std::fmt::Result {
             write_fields(&mut sections, "", &schema["properties"][part])?;
         }
     }
-    let page = format!("{INTRODUCTION}\n{}\n{sections}", contents.join(", "));
+    let page = format!(
+        "{INTRODUCTION}\n{}\n{JSON_SCHEMAS_SECTION}{sections}",
+        contents.join(", ")
+    );
     assert_committed("docs/reference/crds.md", &page);
     Ok(())
 }
