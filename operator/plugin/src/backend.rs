@@ -125,18 +125,19 @@ impl Backend {
     }
 
     /// Returns the request that [`Self::submit`] would create, or fails as it would. Nothing is stored.
+    /// `None` if it would succeed because the key to delete is gone already.
     pub(crate) async fn dry_run(
         &self,
         nodes: &NodeConnection,
         proposal: &Proposal<'_>,
         args: &RequestArgs,
         wait: WaitArgs,
-    ) -> Result<PublishRequestView, Failure> {
+    ) -> Result<Option<PublishRequestView>, Failure> {
         match self {
             Self::Kubernetes(connection) => {
                 Box::pin(kubernetes::dry_run(connection, nodes, proposal, args, wait)).await
             }
-            Self::Direct(_) => Box::pin(http_api::dry_run(nodes, proposal, args, wait)).await,
+            Self::Direct(_) => Box::pin(http_api::dry_run(nodes, proposal, args, wait)).await.map(Some),
         }
     }
 }

@@ -51,7 +51,12 @@ impl Cluster {
         Terminal::new(&self.world.namespace, self.nodes.http_url(0))
     }
 
-    async fn start(identity: Value, defaults: Value, encryption_keys: Option<&str>, binary: Option<PathBuf>) -> Self {
+    pub(crate) async fn start(
+        identity: Value,
+        defaults: Value,
+        encryption_keys: Option<&str>,
+        binary: Option<PathBuf>,
+    ) -> Self {
         let world = World::empty().await;
         world.bind_role("confman-view", &["ada", "bob"]).await;
         world.bind_role("confman-governor", &["bob"]).await;

@@ -6,6 +6,7 @@ mod change_sets;
 mod cluster;
 mod config_sets;
 mod contexts;
+mod dry_runs;
 mod encryption_keys;
 mod erasing;
 mod governance;

@@ -1,7 +1,5 @@
 //! The commands with `--url` and an API key, but no kubeconfig. Kubernetes only prepares the published values.
 
-use confman_crds::ConfigNamespace;
-use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::{ensure, eventually};
 use serde_json::json;
 
@@ -51,22 +49,9 @@ async fn commands_work_with_the_nodes_alone() {
     let workflow = json!({"requireApproval": true, "minApprovers": 1, "channels": ["kubernetes", "http"]});
     let cluster = Cluster::with_defaults(json!({"workflow": workflow})).await;
     let terminal = &cluster.terminal();
-    let schema = json!({"properties": {"rate-limit": {"maximum": 100}}});
-    let patch = json!({"spec": {"schema": {"inline": schema.to_string()}}});
-    let namespaces = cluster.world.api::<ConfigNamespace>("platform").await;
-    let patched = namespaces.merge("payments", &patch).await.expect("platform governs");
-    let generation = patched.metadata.generation;
-    let is_bound = |object: &ConfigNamespace| {
-        object
-            .status
-            .iter()
-            .any(|status| status.observed_generation == generation)
-    };
-    namespaces.wait_until("payments", "the schema is bound", is_bound).await;
     publish(terminal, "10");
     let second = publish(terminal, "20");
 
-    check_dry_runs(terminal);
     check(terminal, &format!("submit {KEY} 20"), 0, &["nothing has changed"]);
     check(terminal, &format!("diff {KEY}"), 0, &["-10", "+20"]);
     check(
@@ -107,26 +92,6 @@ async fn commands_work_with_the_nodes_alone() {
         &["+30", "without the temporary changes of rate-limit"],
     );
     check_request(terminal, "promote /teams/payments /", &["+30"]);
-}
-
-/// Both backends give the same answers, and neither leaves a request behind.
-fn check_dry_runs(terminal: &Terminal) {
-    assert_shows(&terminal.capture("echo 'rate-limit: 101' > high.yaml"), 0, &[]);
-    let cases = [
-        ("submit /teams/payments/rate-limit 21", 0, "+21"),
-        ("submit /teams/payments/rate-limit 101", 3, "\n  /rate-limit: "),
-        ("submit /teams/payments/ratelimit 21", 0, "did you mean rate-limit?"),
-        ("import /teams/payments --from-file high.yaml", 3, "\n  /rate-limit: "),
-    ];
-    for (arguments, code, shown) in cases {
-        check(terminal, &format!("{arguments} --dry-run"), code, &[shown]);
-        assert_shows(
-            &terminal.capture(&format!("kubectl confman {arguments} --dry-run")),
-            code,
-            &[shown],
-        );
-    }
-    check(terminal, "review --all", 0, &["No request is open"]);
 }
 
 async fn wait_until_watched(terminal: &Terminal, text: &str) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 use confman_api::client::RequestFilter;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
+use confman_api::namespace::Channel;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
 use confman_translate::inheritance;
@@ -49,7 +50,7 @@ pub(crate) fn check_wait(wait: WaitArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn check_co_authors(args: &RequestArgs) -> Result<(), Failure> {
+pub(crate) fn check_co_authors(args: &RequestArgs) -> Result<(), Failure> {
     if let Some(name) = args.on_behalf_of.iter().find(|name| !name.contains(':')) {
         return Err(FailureKind::Usage.with_message(format!(
             "without Kubernetes, --on-behalf-of takes a subject as `whoami` prints it, such as user:corp/{name}"
@@ -80,18 +81,15 @@ pub(super) async fn dry_run(
 ) -> Result<PublishRequestView, Failure> {
     check_wait(wait)?;
     check_co_authors(args)?;
-    let plan = Box::pin(proposal.plan(nodes, args)).await?;
-    // The nodes' dry run serves both backends, so it does not check the channel.
-    let namespace = nodes.client.get_namespace(&plan.namespace).await;
-    let namespace = namespace.map_err(|error| nodes.to_failure(&proposal.action(), &error))?;
-    let channels = namespace.and_then(|namespace| namespace.effective?.workflow.channels);
-    if channels.is_some_and(|open| !open.http) {
+    let body = proposal.to_dry_run_body(args)?;
+    if Box::pin(proposal.is_channel_closed(nodes, Channel::Http)).await? {
         return Err(FailureKind::Rejected.with_message(format!(
             "{} takes no requests over HTTP. Submit it through Kubernetes, or have an admin change workflow.channels",
-            plan.namespace
+            proposal.namespace()
         )));
     }
-    Ok(plan)
+    let planned = nodes.client.plan_change_set(&body).await;
+    planned.map_err(|error| nodes.to_failure(&proposal.action(), &error))
 }
 
 /// Prints the status of a new request. With `--wait`, first polls until the request reaches a final state.

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use confman_api::internal::Operation;
+use confman_api::client::ClientError;
+use confman_api::internal::{Operation, Rejection};
+use confman_api::namespace::Channel;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::value::ValueType;
 use confman_crds::PublishRequest;
@@ -17,6 +19,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::{print_notice, warnings};
 use crate::request::difference::status_effective_lines;
 use crate::request::outcome::{self, WaitArgs, WaitOutcome, WaitUntil};
+use crate::request::view::is_already_live;
 use crate::request::{
     delivery, is_duplicate, is_final, is_submission_rejected, pending_message, print_effective_changes,
 };
@@ -26,41 +29,91 @@ const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Limit on the numbered names tried for one change while its earlier request objects still exist.
 const MAX_IDENTICAL_REQUESTS: u32 = 100;
 
-/// Checks a request as the nodes and the API server would, without creating it.
+/// Checks a request as the API server and then the nodes would, without creating it.
 pub(super) async fn dry_run(
     connection: &Connection,
     nodes: &NodeConnection,
     proposal: &Proposal<'_>,
     args: &RequestArgs,
     wait: WaitArgs,
-) -> Result<PublishRequestView, Failure> {
+) -> Result<Option<PublishRequestView>, Failure> {
     let object = Box::pin(proposal.to_object(connection, args)).await?;
     if wait.wait == Some(WaitUntil::Delivered) {
         delivery::require_rollout_or_watch(connection, &object).await?;
-    }
-    // An object names its co-authors as Kubernetes users, which the HTTP API does not take.
-    let mut for_nodes = args.clone();
-    for_nodes.on_behalf_of.clear();
-    let plan = Box::pin(proposal.plan(nodes, &for_nodes)).await?;
-    let has_values = !matches!(proposal, Proposal::Draft(..));
-    for change in plan.key_changes() {
-        let is_secret = change.sensitive && change.value_type != Some(ValueType::SecretRef);
-        if has_values && is_secret && change.operation == Operation::Put {
-            return Err(FailureKind::Rejected.with_message(format!(
-                "{} is sensitive, and a request object would show it; use `submit --draft`",
-                change.key
-            )));
-        }
     }
     let parameters = PostParams {
         dry_run: true,
         ..PostParams::default()
     };
     match connection.api::<PublishRequest>().create(&parameters, &object).await {
-        Ok(_) => Ok(plan),
-        Err(kube::Error::Api(status)) if status.reason == "AlreadyExists" => Ok(plan),
-        Err(error) => Err(kube_failure(&proposal.action(), &error)),
+        Ok(_) => {}
+        Err(kube::Error::Api(status)) if status.reason == "AlreadyExists" => {}
+        Err(error) => return Err(kube_failure(&proposal.action(), &error)),
     }
+    if Box::pin(proposal.is_channel_closed(nodes, Channel::Kubernetes)).await? {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{} takes no requests through Kubernetes. Submit it with --url and --no-kubernetes, or have an admin change \
+             workflow.channels",
+            proposal.namespace()
+        )));
+    }
+    let planned = Box::pin(plan_as_object(nodes, proposal, args)).await;
+    // A draft goes to the nodes first, and its value is not in the object.
+    if matches!(proposal, Proposal::Draft(..)) {
+        return planned;
+    }
+    let plan = planned.map_err(not_found_as_rejected)?;
+    if let Some(plan) = &plan {
+        check_has_no_secret(plan)?;
+    }
+    Ok(plan)
+}
+
+/// The cluster rejects an object whose namespace is missing or hidden, where a read reports that it was not found.
+pub(crate) fn not_found_as_rejected(mut failure: Failure) -> Failure {
+    if failure.kind == FailureKind::NotFound {
+        failure.kind = FailureKind::Rejected;
+    }
+    failure
+}
+
+/// Has the nodes check a request over HTTP, by the rules for an object: a change that is already done succeeds, whatever
+/// version it expects. Returns `None` if it deletes a key that is gone.
+async fn plan_as_object(
+    nodes: &NodeConnection,
+    proposal: &Proposal<'_>,
+    args: &RequestArgs,
+) -> Result<Option<PublishRequestView>, Failure> {
+    let mut for_nodes = args.clone();
+    // An object names its co-authors as Kubernetes users, which the HTTP API does not take.
+    for_nodes.on_behalf_of.clear();
+    let with_version = proposal.to_dry_run_body(&for_nodes)?;
+    for_nodes.expected_version = None;
+    let without_version = proposal.to_dry_run_body(&for_nodes)?;
+
+    let mut planned = nodes.client.plan_change_set(&without_version).await;
+    if args.expected_version.is_some() && planned.as_ref().is_ok_and(|plan| !is_already_live(plan)) {
+        planned = nodes.client.plan_change_set(&with_version).await;
+    }
+    let is_single_deletion = matches!(proposal, Proposal::Value(_, None));
+    match planned {
+        Ok(plan) => Ok(Some(plan)),
+        Err(ClientError::Refused(Rejection::KeyNotFound { .. }, _)) if is_single_deletion => Ok(None),
+        Err(error) => Err(nodes.to_failure(&proposal.action(), &error)),
+    }
+}
+
+fn check_has_no_secret(plan: &PublishRequestView) -> Result<(), Failure> {
+    for change in plan.key_changes() {
+        let is_secret = change.sensitive && change.value_type != Some(ValueType::SecretRef);
+        if is_secret && change.operation == Operation::Put {
+            return Err(FailureKind::Rejected.with_message(format!(
+                "{} is sensitive, and a request object would show it; use `submit --draft`",
+                change.key
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Creates the request and waits until the cluster accepts it. With `--wait`, also waits until it is decided or

@@ -1,7 +1,7 @@
 //! `submit --draft`, for values too secret or too large for a Kubernetes object. The value is uploaded to the nodes,
 //! and the request contains only its digest.
 
-use confman_api::client::{NewValue, Precondition};
+use confman_api::client::{ClientError, NewValue, Precondition};
 use confman_api::digest::Digest;
 use confman_api::value::{ConfigValue, ValueType};
 use serde_json::value::RawValue;
@@ -32,6 +32,10 @@ async fn warn_about_contributors(nodes: &NodeConnection, location: &ConfigLocati
         .client
         .get_draft(&location.namespace, location.require_key()?)
         .await;
+    // The path of a namespace returns a list of drafts. Writing to it fails with the reason.
+    if matches!(found, Err(ClientError::Unreadable(_))) {
+        return Ok(());
+    }
     let Some(draft) = found.map_err(failed)? else {
         return Ok(());
     };

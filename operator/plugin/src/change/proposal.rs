@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::digest::Digest;
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::Operation;
+use confman_api::namespace::Channel;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::value::ConfigValue;
 use confman_crds::PublishRequest;
@@ -108,16 +109,29 @@ impl Proposal<'_> {
         args.build_request(spec)
     }
 
-    /// Has the nodes check the request without storing it.
-    pub(crate) async fn plan(&self, nodes: &NodeConnection, args: &RequestArgs) -> Result<PublishRequestView, Failure> {
-        // A dry run uploads no draft, so it sends the value itself.
-        let body = if let Self::Draft(location, value, _) = *self {
-            Self::Value(location, Some(value)).to_body(args)?
-        } else {
-            self.to_body(args)?
-        };
-        let planned = nodes.client.plan_change_set(&body).await;
-        planned.map_err(|error| nodes.to_failure(&self.action(), &error))
+    /// Like [`Self::to_body`], for a dry run. That uploads no draft, so it sends the value itself.
+    pub(crate) fn to_dry_run_body(&self, args: &RequestArgs) -> Result<ChangeSetBody, Failure> {
+        if let Self::Draft(location, value, _) = *self {
+            return Self::Value(location, Some(value)).to_body(args);
+        }
+        self.to_body(args)
+    }
+
+    /// Returns whether the namespace takes no requests through `channel`. The nodes' dry run serves both backends, so it
+    /// does not check that.
+    pub(crate) async fn is_channel_closed(&self, nodes: &NodeConnection, channel: Channel) -> Result<bool, Failure> {
+        let namespace = nodes.client.get_namespace(self.namespace()).await;
+        let namespace = namespace.map_err(|error| nodes.to_failure(&self.action(), &error))?;
+        let channels = namespace.and_then(|namespace| namespace.effective?.workflow.channels);
+        Ok(channels.is_some_and(|channels| !channels.are_open_to(channel)))
+    }
+
+    pub(crate) fn namespace(&self) -> &NamespacePath {
+        match *self {
+            Self::Value(location, _) | Self::Draft(location, ..) | Self::Rollback(location, _) => &location.namespace,
+            Self::Values(view, _) => &view.path,
+            Self::Planned(_, plan) => &plan.namespace,
+        }
     }
 }
 

@@ -104,7 +104,7 @@ async fn dry_run(
     args: &ChangeSetArgs,
     view: &EffectiveView,
     changes: &Changes,
-) -> Result<PublishRequestView, Failure> {
+) -> Result<Option<PublishRequestView>, Failure> {
     check_fits_object(backend, view, changes)?;
     let proposal = Proposal::Values(view, changes);
     backend
@@ -222,7 +222,8 @@ async fn plan_changes(
     let mut refusal = None;
     if args.dry_run && !listed.is_empty() {
         match dry_run(backend, &args.change_set, view, &listed).await {
-            Ok(planned) => effective = preview_effective(view, imported, planned),
+            Ok(Some(planned)) => effective = preview_effective(view, imported, planned),
+            Ok(None) => {}
             Err(failure) => refusal = Some(failure),
         }
     }

@@ -1,14 +1,18 @@
 //! `submit`: creates a request for one key and reports what it waits for.
 
+use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::publish_request::PublishRequestView;
+use confman_crds::ConfigNamespace;
+use serde_json::Value;
 
-use crate::backend::{Backend, Target, kubernetes};
+use crate::backend::{Backend, Target, http_api, kubernetes};
 use crate::change::proposal::Proposal;
 use crate::change::terms::TermOptions;
 use crate::change::value::{ChangeArgs, RequestArgs, object_name_and_key};
 use crate::change::{draft, spelling};
 use crate::client::connection::{Connection, Options};
+use crate::client::location::ConfigLocation;
 use crate::failure::Failure;
 use crate::output::{print_notice, warnings};
 use crate::request::difference::RequestDiff;
@@ -67,10 +71,12 @@ pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure>
         return Box::pin(submit_without_nodes(connection, args)).await;
     }
     backend.check_wait(args.wait)?;
-    let location = backend.locate(Some(&args.change.key)).await?;
+    let location = Box::pin(locate(&backend, args)).await?;
+    // No draft is uploaded for a request that cannot be created.
     if backend.kubernetes().is_some() {
-        // No draft is uploaded for a request that cannot be created.
         object_name_and_key(&location)?;
+    } else {
+        http_api::check_co_authors(&args.change.request)?;
     }
     let value = args.change.read_value(!args.draft)?;
     let nodes = backend.nodes(Some(&location)).await?;
@@ -78,7 +84,8 @@ pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure>
         Box::pin(spelling::check_on_nodes(&nodes, &location)).await;
     }
     let proposal = match value.as_ref().filter(|_| args.draft) {
-        Some(value) if args.dry_run => Proposal::Draft(&location, value, value.digest()),
+        // The API server gets a placeholder, because a secret could be guessed from its unkeyed digest.
+        Some(value) if args.dry_run => Proposal::Draft(&location, value, Digest::of(b"")),
         Some(value) => Proposal::Draft(&location, value, draft::upload(&nodes, &location, value).await?),
         None => Proposal::Value(&location, value.as_ref()),
     };
@@ -86,11 +93,25 @@ pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure>
         let plan = backend
             .dry_run(&nodes, &proposal, &args.change.request, args.wait)
             .await?;
-        return print_plan(options, &plan);
+        return print_plan(options, plan.as_ref());
     }
     backend
         .submit(options, &proposal, &args.change.request, args.wait)
         .await
+}
+
+/// Resolves the key. [`submit_without_nodes`] leaves it to admission to reject an unknown `ConfigNamespace`, so its dry run
+/// reports a rejection too.
+async fn locate(backend: &Backend, args: &Submit) -> Result<ConfigLocation, Failure> {
+    let key = args.change.key.as_str();
+    if !args.draft
+        && key.contains('/')
+        && let Some(connection) = backend.kubernetes()
+    {
+        let namespaces = connection.list::<ConfigNamespace>().await?;
+        return ConfigLocation::resolve(&namespaces, key).map_err(kubernetes::not_found_as_rejected);
+    }
+    backend.locate(Some(key)).await
 }
 
 /// Creates the object that `render` prints. This also works for those who cannot reach a node.
@@ -104,7 +125,11 @@ async fn submit_without_nodes(connection: &Connection, args: &Submit) -> Result<
     kubernetes::submit(connection, request, args.wait).await
 }
 
-fn print_plan(options: &Options, plan: &PublishRequestView) -> Result<(), Failure> {
+fn print_plan(options: &Options, plan: Option<&PublishRequestView>) -> Result<(), Failure> {
+    let Some(plan) = plan else {
+        print_notice("There is nothing to delete; nothing was submitted");
+        return options.output.print(&Value::Null, String::new);
+    };
     options
         .output
         .print(plan, || RequestDiff::from_response(plan).render())?;
