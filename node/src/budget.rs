@@ -1,10 +1,9 @@
 //! One memory budget for request bodies, the Raft pipeline, storage and caches, derived from the container's limit.
 
-pub(crate) mod large_work;
-
 use std::path::Path;
 
 use confman_api::limits;
+pub(crate) use confman_validate::large_work;
 
 const MIB: usize = 1 << 20;
 

@@ -13,7 +13,6 @@
 
 pub mod auth;
 pub mod budget;
-mod changes;
 pub mod cli;
 #[doc(hidden)]
 mod compat;

@@ -17,6 +17,7 @@ use base64::engine::general_purpose::STANDARD;
 use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::KeyRules;
+pub use confman_core::validation_error::SecretError;
 use confman_core::value::{ConfigValue, ValueType};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hmac;
@@ -41,27 +42,6 @@ pub enum KeysError {
     /// The file is empty, too large, has too many keys or repeats a name.
     #[error("the sealing keys must be 1 to {MAX_KEYS} lines with different names")]
     Count,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SecretError {
-    /// No encryption keys are loaded.
-    #[error(
-        "the nodes have no sealing key: name the Secret with the existing keys in spec.encryptionKeySecretRef of the ConfmanCluster, or \
-         start them with --sealing-keys"
-    )]
-    NoKey,
-    /// The key that encrypted the value is no longer in the key file.
-    #[error("the key that encrypted this value is not among the sealing keys: add its line to their file again")]
-    UnknownKey,
-    /// Authentication failed: the envelope is corrupt, belongs to another config key, or was encrypted with a different
-    /// key of the same name.
-    #[error(
-        "cannot decrypt the value: it was encrypted with a different sealing key of the same name, or it is damaged"
-    )]
-    Damaged,
-    #[error("there is no randomness")]
-    NoRandomness,
 }
 
 struct EncryptionKey {

@@ -1,111 +1,55 @@
-//! Validates a command on the leader, before it enters the log.
-//!
-//! The `prepare` method checks the change against the schemas of every affected view, encrypts secret values, and
-//! attaches a `Verdict` that records the result and the revisions it was based on. The state machine compares those
-//! revisions when it applies the command, and does not accept an outdated verdict.
-//!
-//! Handlers also use the validator for dry runs, warnings and schema lookups, and its `Gate` to tell which values are
-//! secret.
+//! Connects `confman_validate` to this node's store, encryption keys and memory budget.
 
-mod active_schemas;
-pub(crate) mod baseline;
-mod deadline;
-mod gate;
-mod namespaces;
-mod plain_secrets;
+mod loading;
 mod reencryption;
-mod relations;
-mod rollout;
-mod rule_patterns;
-mod schemas;
-mod secret_schemas;
-mod served;
-mod spec;
-mod spring_overrides;
 #[cfg(test)]
 mod tests;
-mod verdict;
-mod view_object;
-mod view_schemas;
-mod violations;
-mod warnings;
 
+use std::borrow::Cow;
+use std::ops::Deref;
 use std::sync::Arc;
 
-use confman_core::access::Action;
-use confman_core::apply::dry_run;
-use confman_core::effect::Edit;
-use confman_core::ids::{ConfigKey, LogPosition, NamespacePath};
-use confman_core::namespace::{ConfigNamespace, is_authorized, iter_lineage, schema_lineage};
-use confman_core::outcome::{Outcome, Rejection};
-use confman_core::principal::Actor;
-use confman_core::proposal::{
-    Command, DeclareNamespace, MoveRollout, Proposal, PutNamespace, RolloutStep, UpdateEntryMetadata,
-};
-use confman_core::rollout::Choice;
-use confman_core::schema::Violation;
-use confman_core::state::StateView as _;
+use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
+use confman_core::namespace::SchemaBinding;
+use confman_core::outcome::Rejection;
+use confman_core::proposal::Command;
+use confman_core::publish_request::PublishRequest;
+use confman_core::schema::{KeyRules, Violation};
 use confman_core::value::ConfigValue;
-use confman_core::verdict::Verdict;
-use confman_schema::{NamespaceDocument, ParsedValue, PinnedValidators, SchemaCache, SchemaSet};
+use confman_core::warning::Warning;
+use confman_schema::{SchemaCache, SchemaSet};
 use confman_store::{ReadError, SnapshotView, StateReader};
-use parking_lot::RwLock;
+use confman_validate::{CacheLimits, Host};
+pub(crate) use confman_validate::{MaskedRequest, baseline, is_withheld_from_projection};
+pub use confman_validate::{MayRead, SchemaImpact, compile_with_references, own_schema_text, projection_layout};
 
-use self::active_schemas::ActiveSchemaCache;
-pub(crate) use self::gate::{Gate, MaskedRequest, is_withheld_from_projection};
-pub use self::namespaces::SchemaImpact;
-use self::relations::Intent;
-pub use self::schemas::{compile_with_references, own_schema_text};
-use self::secret_schemas::SecretSchemaCache;
-use self::spec::{http_reviewer, reject_plain_secrets};
-use self::verdict::validates_effective_views;
-use self::violations::ValidationPurpose;
-pub use self::warnings::projection_layout;
-use crate::auth::access::lineage;
 use crate::budget::MemoryBudget;
-use crate::budget::large_work::{InputMeter, json_bytes};
 pub use crate::compat::validate::*;
 use crate::secrets::{KeyPath, SecretError, Secrets};
 use crate::time::now;
 
-/// Maximum keys per namespace that a cross-key schema can validate.
-const MAX_KEYS: usize = 10_000;
-/// Maximum keys that inline validation reads.
-const MAX_INLINE_KEYS: usize = 100;
-/// Maximum open requests checked in a schema dry run.
-const MAX_REQUESTS_CHECKED: usize = 1_000;
-
-/// Decides whether the recipient of a message may read a namespace, and so whether the message may name it.
-pub type MayRead<'a> = &'a dyn Fn(&NamespacePath) -> bool;
-
-#[derive(Debug, thiserror::Error)]
-pub enum ValidationError {
-    /// The command is rejected before it enters the log.
-    #[error(transparent)]
-    Refused(#[from] Rejection),
-    #[error(transparent)]
-    State(#[from] ReadError),
-    /// A secret value could not be encrypted.
-    #[error(transparent)]
-    Secret(#[from] SecretError),
-    /// Only in inline mode: a schema is not compiled yet, or validation is too expensive. Retry on a blocking thread.
-    #[error("the command is slow to validate")]
-    TakesLong,
-}
+pub type ValidationError = confman_validate::ValidationError<ReadError>;
+pub(crate) type Gate<'a, 'r> = confman_validate::Gate<'a, SnapshotView<'r>>;
 
 /// Validates commands against the schemas, and encrypts their secret values. Cheap to clone.
+///
+/// Its own methods read the node's latest state. Those of [`confman_validate::Validator`] take a snapshot.
 #[derive(Clone)]
 pub struct Validator {
+    shared: confman_validate::Validator,
     pub(crate) state: StateReader,
     pub(crate) schemas: Arc<SchemaCache>,
     secrets: Secrets,
-    /// Whether expensive validation fails with `TakesLong`.
-    is_inline: bool,
-    /// False on an async worker thread: compiling a schema or waiting for memory then fails with `TakesLong` too.
-    may_block: bool,
-    memory: MemoryBudget,
-    active_schemas: Arc<RwLock<ActiveSchemaCache>>,
-    secret_schemas: Arc<SecretSchemaCache>,
+    /// Makes concurrent readers of namespaces with descendants wait for the first, which may look at thousands.
+    loading_secret_schemas: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl Deref for Validator {
+    type Target = confman_validate::Validator;
+
+    fn deref(&self) -> &Self::Target {
+        &self.shared
+    }
 }
 
 impl Validator {
@@ -114,74 +58,45 @@ impl Validator {
     }
 
     pub(crate) fn with_budget(state: StateReader, secrets: Secrets, memory: MemoryBudget) -> Self {
+        let host = NodeHost {
+            state: state.clone(),
+            secrets: secrets.clone(),
+        };
+        let limits = CacheLimits {
+            schema_bytes: memory.schema_cache_bytes(),
+            pinned_schema_bytes: memory.pinned_schema_bytes(),
+        };
+        let shared = confman_validate::Validator::new(Arc::new(host), limits);
         Self {
+            schemas: Arc::clone(shared.schema_cache()),
+            shared,
             state,
-            schemas: Arc::new(SchemaCache::with_memory_limit(memory.schema_cache_bytes())),
             secrets,
-            is_inline: false,
-            may_block: true,
-            memory,
-            active_schemas: Arc::new(RwLock::new(ActiveSchemaCache::new(memory.schema_cache_bytes() / 4))),
-            secret_schemas: Arc::default(),
+            loading_secret_schemas: Arc::default(),
         }
     }
 
-    /// Returns a copy for use on async workers. Its [`Self::prepare`] fails with [`ValidationError::TakesLong`] rather
-    /// than take more than a few milliseconds.
+    /// Returns a copy for use on async workers. Its [`Self::prepare`] fails with `TakesLong` rather than take more than a
+    /// few milliseconds.
     #[must_use]
     pub fn inline(&self) -> Self {
         Self {
-            may_block: false,
-            ..self.quick()
+            shared: self.shared.inline(),
+            ..self.clone()
         }
     }
 
     /// Like [`Self::inline`], for a blocking thread: the copy compiles schemas and waits for memory.
     pub(crate) fn quick(&self) -> Self {
         Self {
-            is_inline: true,
+            shared: self.shared.quick(),
             ..self.clone()
         }
     }
 
     /// The log position of the state used for validation; zero before the first entry.
     pub fn applied_position(&self) -> LogPosition {
-        self.state
-            .applied_position()
-            .unwrap_or(LogPosition { term: 0, index: 0 })
-    }
-
-    /// Returns the outcome that `command` would have as the next log entry, without storing anything.
-    pub(crate) fn dry_run(
-        &self,
-        view: &SnapshotView<'_>,
-        command: Command,
-    ) -> Result<Result<Outcome, Rejection>, ReadError> {
-        let applied = self.applied_position();
-        let at = LogPosition {
-            index: applied.index + 1,
-            ..applied
-        };
-        let proposal = Proposal {
-            proposed_at: now(),
-            trace_id: None,
-            idempotency: None,
-            command,
-        };
-        dry_run(view, at, &proposal)
-    }
-
-    /// Like [`Self::dry_run`], for a command that has no verdict yet. Returns `None` if it does not pass validation.
-    pub(crate) fn rehearse(
-        &self,
-        view: &SnapshotView<'_>,
-        mut command: Command,
-    ) -> Result<Option<Result<Outcome, Rejection>>, ReadError> {
-        match self.prepare_in(view, &mut command) {
-            Ok(()) => self.dry_run(view, command).map(Some),
-            Err(ValidationError::State(error)) => Err(error),
-            Err(ValidationError::Refused(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => Ok(None),
-        }
+        applied_position(&self.state)
     }
 
     pub fn secrets(&self) -> &Secrets {
@@ -202,128 +117,12 @@ impl Validator {
     /// Validates `command` against this node's applied state, attaches the verdict, and encrypts its secret values.
     pub fn prepare(&self, command: &mut Command) -> Result<(), ValidationError> {
         self.check_cluster_version(command)?;
-        self.state.read(|view| self.prepare_in(view, command))?;
+        self.state.read(|view| self.shared.prepare_in(view, command))?;
         #[cfg(feature = "next-version")]
         if let Command::PutEntry(put) = command
             && self.state.cluster_version() >= Command::NextPutEntry(put.clone()).min_cluster_version()
         {
             *command = Command::NextPutEntry(put.clone());
-        }
-        Ok(())
-    }
-
-    #[expect(clippy::too_many_lines, reason = "one line for each command")]
-    fn prepare_in(&self, view: &SnapshotView<'_>, command: &mut Command) -> Result<(), ValidationError> {
-        match command {
-            Command::PutEntry(put) => {
-                let edit = Edit::single_value(&put.key, Some(&put.value));
-                put.verdict = self.validate_write(view, &put.namespace, &edit, Some(&put.actor))?;
-                self.protect_secret(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
-            }
-            Command::PutDraft(put) if put.is_deletion => {}
-            Command::PutDraft(put) => {
-                let edit = Edit::single_value(&put.key, Some(&put.value));
-                put.verdict = self.build_verdict(
-                    view,
-                    &put.namespace,
-                    &edit,
-                    ValidationPurpose::Write,
-                    Intent::default(),
-                    &|_| false,
-                )?;
-                self.protect_secret(&put.namespace, &put.key, &mut put.value, put.verdict.as_ref())?;
-            }
-            Command::DeleteEntry(delete) => {
-                let edit = Edit::single_value(&delete.key, None);
-                delete.verdict = self.validate_write(view, &delete.namespace, &edit, Some(&delete.actor))?;
-            }
-            Command::RollBackEntry(rollback) => {
-                let version = view.version(&rollback.namespace, &rollback.key, rollback.to_version)?;
-                let value = version.and_then(|version| version.value);
-                let edit = Edit::single_value(&rollback.key, value.as_ref());
-                rollback.verdict = self.validate_write(view, &rollback.namespace, &edit, Some(&rollback.actor))?;
-            }
-            Command::DescribeEntry(describe) => describe.verdict = self.validate_metadata(view, describe)?,
-            Command::OpenRequest(open) => {
-                open.verdict = self.validate_submission(view, &open.namespace, &open.spec, Some(&open.actor))?;
-                for (key, value) in open.spec.values_mut() {
-                    self.protect_secret(&open.namespace, key, value, open.verdict.as_ref())?;
-                }
-            }
-            Command::SubmitRequest(submit) => {
-                let object = &submit.requester.statement;
-                let path = view.claimed_path(&object.kubernetes_namespace, &submit.spec.namespace_ref)?;
-                if let Some(path) = path {
-                    submit.verdict = self.validate_submission(view, &path, &submit.spec, None)?;
-                    reject_plain_secrets(&submit.spec, submit.verdict.as_ref())?;
-                }
-            }
-            Command::ApproveRequest(review) | Command::PublishApproved(review) => {
-                review.verdict = self.validate_request(view, &review.request_id, http_reviewer(&review.review))?;
-            }
-            Command::ActivateStandby(activate) => activate.verdict = self.validate_activation(view, activate)?,
-            Command::PublishHeld(held) => match self.validate_timed_step(view, &held.request_id) {
-                // No client is waiting for the result, so record the rejection in the log.
-                Err(ValidationError::Refused(rejection)) => held.refusal = Some(rejection.to_string()),
-                verdict => held.verdict = verdict?,
-            },
-            Command::VerifyPullRequests(verify) => {
-                verify.verdict = self.validate_request(view, &verify.request_id, None)?;
-            }
-            Command::UndoRequest(undo) => {
-                undo.verdict = self.validate_undo(view, &undo.request_id, http_reviewer(&undo.review))?;
-            }
-            Command::UndoRollout(undo) => undo.verdict = self.validate_undo(view, &undo.request_id, None)?,
-            Command::UndoWrite(undo) => undo.verdict = self.validate_undo_of_write(view, undo)?,
-            Command::MoveRollout(step) if step.step == RolloutStep::Start => {
-                step.batch = self.choose_batch(view, &step.namespace, Choice::default())?;
-            }
-            Command::MoveRollout(MoveRollout {
-                namespace,
-                step: RolloutStep::Blame { changes, .. },
-                batch,
-                ..
-            }) => *batch = self.validate_withdrawal(view, namespace, changes)?,
-            Command::DecideRollout(decide) => decide.batch = self.validate_decision(view, decide)?,
-            Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
-                self.check_schema(view, command)?;
-                if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
-                | Command::PutNamespace(PutNamespace { path, settings, .. }) = &*command
-                {
-                    self.check_secret_exposure(view, command, path, &settings.governance)?;
-                }
-            }
-            Command::InitialiseCluster(_)
-            | Command::RegisterStampKey(_)
-            | Command::RetireStampKey(_)
-            | Command::ReleaseNamespace(_)
-            | Command::RejectRequest(_)
-            | Command::WithdrawRequest(_)
-            | Command::AddComment(_)
-            | Command::DismissApproval(_)
-            | Command::RecoverAdmins(_)
-            | Command::RequestErasure(_)
-            | Command::DecideErasure(_)
-            | Command::StartReencryption(_)
-            | Command::SweepRows(_)
-            | Command::FinishSweep(_)
-            | Command::MoveRollout(_)
-            | Command::DeleteDraft(_)
-            | Command::DeleteNamespace(_)
-            | Command::DeleteSchema(_)
-            | Command::SetIdentity(_)
-            | Command::GovernCluster(_)
-            | Command::RaiseClusterVersion(_)
-            | Command::AddStampKey(_)
-            | Command::IssueApiKey(_)
-            | Command::RevokeApiKey(_)
-            | Command::RecordDelivery(_)
-            | Command::RecoverCluster(_)
-            | Command::CompareReplicas(_)
-            | Command::ReportPullRequestCheck(_)
-            | Command::NoteRotation(_) => {}
-            #[cfg(feature = "next-version")]
-            Command::NextPutEntry(_) => {}
         }
         Ok(())
     }
@@ -335,136 +134,92 @@ impl Validator {
         key: &ConfigKey,
         value: &ConfigValue,
     ) -> Result<Vec<Violation>, ValidationError> {
-        let edit = Edit::single_value(key, Some(value));
-        // Violations need no filtering: only editors read drafts, and an editor may read every descendant that
-        // inherits the value.
-        let verdict = self.state.read(|view| {
-            self.build_verdict(
-                view,
-                namespace,
-                &edit,
-                ValidationPurpose::Write,
-                Intent::default(),
-                &|_| true,
-            )
-        })?;
-        Ok(verdict.map(|verdict| verdict.violations).unwrap_or_default())
+        self.state
+            .read(|view| self.shared.preview_violations_in(view, namespace, key, value))
     }
 
-    /// Returns the verdict on publishing `edit`, including warnings if `workflow.warnings` is `deny`. `actor` is the
-    /// HTTP caller, if any; violations name only the descendants that this caller may read.
-    fn validate_write(
+    /// Returns what would become invalid if the namespace at `path` bound `schema`.
+    pub fn schema_impact(
+        &self,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<SchemaImpact, ValidationError> {
+        self.state.read(|view| self.shared.schema_impact_in(view, path, schema))
+    }
+
+    pub fn schema_set(&self, namespace: &NamespacePath) -> Result<SchemaSet, ValidationError> {
+        self.state.read(|view| self.shared.schema_set_in(view, namespace))
+    }
+
+    /// Returns the schema violations of the namespace's effective values, or `None` if no schema applies.
+    pub fn find_violations(&self, namespace: &NamespacePath) -> Result<Option<Vec<Violation>>, ValidationError> {
+        self.state.read(|view| self.shared.find_violations_in(view, namespace))
+    }
+
+    /// Returns the warnings about `request`, computed from the state in `view`. A request in a final state has none.
+    pub fn request_warnings(
         &self,
         view: &SnapshotView<'_>,
-        namespace: &NamespacePath,
-        edit: &Edit<'_>,
-        actor: Option<&Actor>,
-    ) -> Result<Option<Verdict>, ValidationError> {
-        self.validate_edit(view, namespace, edit, Intent::default(), actor)
+        request: &PublishRequest,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, ReadError> {
+        self.shared.request_warnings(view, request, may_read)
     }
 
-    fn validate_edit(
-        &self,
-        view: &SnapshotView<'_>,
-        namespace: &NamespacePath,
-        edit: &Edit<'_>,
-        intent: Intent<'_>,
-        actor: Option<&Actor>,
-    ) -> Result<Option<Verdict>, ValidationError> {
-        let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
-        let mut verdict = self.build_verdict(view, namespace, edit, ValidationPurpose::Write, intent, &may_read)?;
-        self.add_warnings(view, namespace, edit, &may_read, &mut verdict)?;
-        Ok(verdict)
-    }
-
-    /// Returns the verdict on a metadata change that flips `final`, or `None` if `final` is unchanged.
-    fn validate_metadata(
-        &self,
-        view: &SnapshotView<'_>,
-        command: &UpdateEntryMetadata,
-    ) -> Result<Option<Verdict>, ValidationError> {
-        let entry = view.entry(&command.namespace, &command.key)?;
-        let is_flipped = entry.is_some_and(|entry| entry.meta.is_final != command.meta.is_final);
-        if !is_flipped || !validates_effective_views(view)? {
-            return Ok(None);
-        }
-        let edit = Edit::Final(&command.key, command.meta.is_final);
-        self.validate_write(view, &command.namespace, &edit, Some(&command.actor))
-    }
-
-    /// In inline mode, fails with `TakesLong` if the next step `is_expensive`.
-    fn defer_if(&self, is_expensive: bool) -> Result<(), ValidationError> {
-        if self.is_inline && is_expensive {
-            return Err(ValidationError::TakesLong);
-        }
-        Ok(())
-    }
-
-    /// In inline mode, fails with `TakesLong` if validating `object` against `schema_set` would be slow.
-    fn defer_if_slow(&self, schema_set: &SchemaSet, object: &NamespaceDocument) -> Result<(), ValidationError> {
-        self.defer_if(self.is_inline && !schema_set.fits_quick_budget(object))
-    }
-
-    /// Keeps the validators of `schema_set` from being evicted. In inline mode, fails with `TakesLong` if it cannot.
-    fn pin_validators(&self, pinned: &mut PinnedValidators, schema_set: &SchemaSet) -> Result<(), ValidationError> {
-        self.defer_if(!pinned.pin(schema_set, self.may_block))
-    }
-
-    /// Compiles the schemas that apply to the first namespace of `lineage` into one set.
-    fn compile_schema_set(
-        &self,
-        view: &SnapshotView<'_>,
-        lineage: &[Arc<ConfigNamespace>],
-    ) -> Result<SchemaSet, ValidationError> {
-        let mut compiled = Vec::new();
-        for namespace in schema_lineage(iter_lineage(lineage)) {
-            let text = own_schema_text(view, namespace)?;
-            compiled.extend(text.map(|text| self.compile_supported(view, &text)).transpose()?);
-        }
-        Ok(SchemaSet::new(compiled))
-    }
-
-    /// Converts a value to the form that schemas validate, decrypting it if possible.
-    /// `meter` must outlive the result.
-    fn schema_value(
+    /// Returns whether a direct write to `namespace` could have warnings. Does no disk I/O.
+    pub(crate) fn may_warn_about_write(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
-        value: &ConfigValue,
-        meter: &mut InputMeter,
-    ) -> Result<ParsedValue, ValidationError> {
-        let value: &ConfigValue = &self.secrets.decrypt_or_original(namespace, key, value);
-        let bytes = json_bytes([value]);
-        self.defer_if(!self.may_block && meter.is_large_with(bytes))?;
-        meter.add(bytes);
-        Ok(ParsedValue::from_value(value))
+        value: Option<&ConfigValue>,
+    ) -> Result<bool, ReadError> {
+        self.state
+            .read(|view| confman_validate::may_warn_about_write(view, namespace, key, value))
+    }
+}
+
+fn applied_position(state: &StateReader) -> LogPosition {
+    state.applied_position().unwrap_or(LogPosition { term: 0, index: 0 })
+}
+
+struct NodeHost {
+    state: StateReader,
+    secrets: Secrets,
+}
+
+impl Host for NodeHost {
+    fn now(&self) -> Timestamp {
+        now()
     }
 
-    /// Encrypts `value`, or gives it a keyed digest, if the verdict marks its key as a secret.
-    fn protect_secret(
+    fn applied_position(&self) -> LogPosition {
+        applied_position(&self.state)
+    }
+
+    fn cluster_version(&self) -> u16 {
+        self.state.cluster_version()
+    }
+
+    fn is_offline(&self) -> bool {
+        false
+    }
+
+    fn decrypt_or_original<'v>(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        value: &'v ConfigValue,
+    ) -> Cow<'v, ConfigValue> {
+        self.secrets.decrypt_or_original(namespace, key, value)
+    }
+
+    fn protect(
         &self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         value: &mut ConfigValue,
-        verdict: Option<&Verdict>,
-    ) -> Result<(), ValidationError> {
-        let Some(verdict) = verdict else { return Ok(()) };
-        let protected = self
-            .secrets
-            .protect(KeyPath { namespace, key }, value, verdict.rules_for(key));
-        protected.map_err(|error| match error {
-            SecretError::NoKey => ValidationError::Refused(Rejection::NotSealed {
-                key: key.clone(),
-                is_stored: false,
-            }),
-            SecretError::UnknownKey | SecretError::Damaged | SecretError::NoRandomness => error.into(),
-        })
+        rules: &KeyRules,
+    ) -> Result<(), SecretError> {
+        self.secrets.protect(KeyPath { namespace, key }, value, rules)
     }
-}
-
-/// Returns whether `actor` may read the namespace at `path`. Without an actor the result is `false`: the rejection then
-/// goes into an object's status or the log, and must not name descendants.
-fn can_read_namespace(view: &SnapshotView<'_>, actor: Option<&Actor>, path: &NamespacePath) -> bool {
-    let lineage = || lineage(view.namespaces(), path);
-    actor.is_some_and(|actor| is_authorized(iter_lineage(&lineage()), actor, Action::ReadPublished))
 }

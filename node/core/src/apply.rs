@@ -11,6 +11,7 @@
 //!
 //! Nothing here writes. The store commits the returned changes atomically.
 
+pub mod assumed;
 mod caller;
 mod commands;
 mod context;
@@ -80,6 +81,10 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
         }),
         Err(error) => Err(error),
     };
+    to_transition(result)
+}
+
+fn to_transition<E>(result: Result<StateUpdate, ApplyError<E>>) -> Result<Transition, E> {
     match result {
         Ok(StateUpdate { outcome, changes }) => Ok(Transition {
             result: Ok(outcome),

@@ -1,4 +1,7 @@
-//! An in-memory implementation of the replicated state, for tests and as the reference for the on-disk store.
+//! An in-memory implementation of the replicated state, for offline validation, for tests, and as the reference for
+//! the on-disk store.
+
+mod snapshot;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -14,6 +17,7 @@ use crate::idempotency::IdempotencyRecord;
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
+use crate::snapshot::{NamespaceMap, descendant_namespaces};
 use crate::state::{Change, Occupant, StateView, StoredSchema};
 use crate::sweep::Row;
 use crate::webhook::{Delivery, TargetHealth};
@@ -25,11 +29,14 @@ pub struct MemoryState {
     stamp_keys: BTreeMap<String, StampKey>,
     nonces: BTreeMap<String, RequestId>,
     applied_specs: BTreeMap<(String, String, Digest), RequestId>,
-    pub(crate) namespaces: BTreeMap<NamespacePath, Arc<ConfigNamespace>>,
+    pub(crate) namespaces: Arc<NamespaceMap>,
     claims: BTreeMap<(String, String), NamespacePath>,
-    entries: BTreeMap<(NamespacePath, ConfigKey), ConfigEntry>,
+    entries: BTreeMap<NamespacePath, BTreeMap<ConfigKey, ConfigEntry>>,
     versions: BTreeMap<(NamespacePath, ConfigKey, u64), Version>,
     requests: BTreeMap<RequestId, PublishRequest>,
+    requests_by_namespace: BTreeMap<NamespacePath, BTreeSet<RequestId>>,
+    /// The published requests that have yet to expire.
+    expiring_requests: BTreeSet<RequestId>,
     comments: BTreeMap<RequestId, Vec<Comment>>,
     content_revisions: BTreeMap<NamespacePath, u64>,
     drafts: BTreeMap<(NamespacePath, ConfigKey), Draft>,
@@ -71,7 +78,7 @@ impl MemoryState {
                     .insert((kubernetes_namespace, name, spec_digest), request_id);
             }
             Change::PutNamespace(namespace) => {
-                self.namespaces.insert(namespace.path.clone(), Arc::new(*namespace));
+                Arc::make_mut(&mut self.namespaces).insert(namespace.path.clone(), Arc::new(*namespace));
             }
             Change::PutClaim {
                 kubernetes_namespace,
@@ -87,17 +94,16 @@ impl MemoryState {
                 self.claims.remove(&(kubernetes_namespace, name));
             }
             Change::PutEntry(entry) => {
-                self.entries.insert((entry.namespace.clone(), entry.key.clone()), entry);
+                let own = self.entries.entry(entry.namespace.clone()).or_default();
+                own.insert(entry.key.clone(), entry);
             }
             Change::PutVersion(version) => {
                 let row_key = (version.namespace.clone(), version.key.clone(), version.number);
                 self.versions.insert(row_key, *version);
             }
-            Change::PutRequest(request) => {
-                self.requests.insert(request.id.clone(), *request);
-            }
+            Change::PutRequest(request) => self.put_request(*request),
             Change::DeleteNamespace(path) => {
-                self.namespaces.remove(&path);
+                Arc::make_mut(&mut self.namespaces).remove(&path);
             }
             Change::DeleteVersion { namespace, key, number } => {
                 self.versions.remove(&(namespace, key, number));
@@ -154,6 +160,40 @@ impl MemoryState {
             // These rows only serve queries of the audit log. Apply never reads them, so they are not stored here.
             Change::ListInheritedEvent { .. } | Change::PutSettingsRecord(_) => {}
         }
+    }
+
+    fn put_request(&mut self, request: PublishRequest) {
+        let own = self.requests_by_namespace.entry(request.namespace.clone()).or_default();
+        own.insert(request.id.clone());
+        if request.awaits_expiry() {
+            self.expiring_requests.insert(request.id.clone());
+        } else {
+            self.expiring_requests.remove(&request.id);
+        }
+        self.requests.insert(request.id.clone(), request);
+    }
+
+    fn iter_open_requests(&self, namespace: &NamespacePath) -> impl Iterator<Item = &PublishRequest> {
+        let ids = self.requests_by_namespace.get(namespace).into_iter().flatten();
+        ids.filter_map(|id| self.requests.get(id))
+            .filter(|request| !request.state.is_final())
+    }
+
+    fn find_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Option<&ConfigEntry> {
+        self.entries.get(namespace)?.get(key)
+    }
+
+    fn own_entries(&self, namespace: &NamespacePath) -> impl Iterator<Item = &ConfigEntry> {
+        self.entries.get(namespace).into_iter().flat_map(BTreeMap::values)
+    }
+
+    fn live_entries(&self, namespace: &NamespacePath) -> impl Iterator<Item = &ConfigEntry> {
+        self.own_entries(namespace).filter(|entry| entry.live.is_some())
+    }
+
+    fn live_version(&self, entry: &ConfigEntry) -> Option<&Version> {
+        self.versions
+            .get(&(entry.namespace.clone(), entry.key.clone(), entry.live?))
     }
 
     /// All drafts, ordered by namespace and key.
@@ -233,15 +273,12 @@ impl StateView for MemoryState {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Result<Vec<Arc<ConfigNamespace>>, Infallible> {
-        let below = self
-            .namespaces
-            .values()
-            .filter(|namespace| namespace.path.is_below(path));
-        Ok(below.cloned().collect())
+        let below = descendant_namespaces(&self.namespaces, path);
+        Ok(below.map(|(_, namespace)| Arc::clone(namespace)).collect())
     }
 
     fn entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Infallible> {
-        Ok(self.entries.get(&(namespace.clone(), key.clone())).cloned())
+        Ok(self.find_entry(namespace, key).cloned())
     }
 
     fn described_entry(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, Infallible> {
@@ -249,19 +286,17 @@ impl StateView for MemoryState {
     }
 
     fn described_keys(&self, namespace: &NamespacePath) -> Result<Vec<ConfigKey>, Infallible> {
-        let own = self.entries.values().filter(|entry| entry.namespace == *namespace);
+        let own = self.own_entries(namespace);
         Ok(own.filter(|it| !it.is_plain()).map(|it| it.key.clone()).collect())
     }
 
     fn live_head(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<VersionHead>, Infallible> {
-        let entry = self.entries.get(&(namespace.clone(), key.clone()));
-        let version = |number| self.versions.get(&(namespace.clone(), key.clone(), number));
-        Ok(entry.and_then(|entry| entry.live).and_then(version).map(Version::head))
+        let entry = self.find_entry(namespace, key);
+        Ok(entry.and_then(|entry| self.live_version(entry)).map(Version::head))
     }
 
     fn list_keys(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<ConfigKey>, Infallible> {
-        let own = self.entries.values().filter(|entry| entry.namespace == *namespace);
-        let live = own.filter(|entry| entry.live.is_some());
+        let live = self.live_entries(namespace);
         Ok(live.take(limit).map(|entry| entry.key.clone()).collect())
     }
 
@@ -278,14 +313,17 @@ impl StateView for MemoryState {
         Ok(open.map(|request| request.id.clone()).collect())
     }
 
+    fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Infallible> {
+        Ok(self
+            .iter_open_requests(namespace)
+            .map(|request| request.id.clone())
+            .collect())
+    }
+
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Infallible> {
-        let live = self
-            .entries
-            .values()
-            .find(|entry| entry.namespace == *path && entry.live.is_some());
+        let live = self.live_entries(path).next();
         let draft = || self.drafts.keys().find(|(namespace, _)| namespace == path);
-        let open = |request: &&PublishRequest| request.namespace == *path && !request.state.is_final();
-        let request = || self.requests.values().find(open);
+        let request = || self.iter_open_requests(path).next();
         Ok(live
             .map(|entry| Occupant::Key(entry.key.clone()))
             .or_else(|| draft().map(|(_, key)| Occupant::Draft(key.clone())))
@@ -293,7 +331,7 @@ impl StateView for MemoryState {
     }
 
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Infallible> {
-        Ok(self.entries.values().any(|entry| entry.namespace == *path))
+        Ok(self.entries.contains_key(path))
     }
 
     fn content_revision(&self, path: &NamespacePath) -> Result<u64, Infallible> {

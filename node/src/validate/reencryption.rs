@@ -4,8 +4,8 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::sweep::Row;
 use confman_core::value::ConfigValue;
 use confman_store::SnapshotView;
+use confman_validate::is_plain_text;
 
-use super::plain_secrets::is_plain_text;
 use super::{ValidationError, Validator};
 use crate::secrets::KeyPath;
 

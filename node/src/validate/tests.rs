@@ -4,8 +4,9 @@ use std::pin::pin;
 use std::sync::mpsc;
 
 use confman_core::identity::Identity;
-use confman_core::namespace::{Governance, NamespaceSettings, SchemaBinding, Workflow};
-use confman_core::principal::Principal;
+use confman_core::namespace::{Governance, NamespaceSettings, Workflow};
+use confman_core::principal::{Actor, Principal};
+use confman_core::proposal::{Proposal, PutNamespace};
 use confman_store::EncodedProposal;
 use confman_store::types::{CommittedLeaderId, Entry, LogId};
 use futures::FutureExt as _;

@@ -13,6 +13,7 @@
 //! are stored as JSON; see `codec/document.rs`.
 
 use bytes::{Buf, Bytes};
+use confman_core::cluster::NEWEST_VERSION;
 use prost::Message;
 
 mod applied;
@@ -51,7 +52,11 @@ pub use rows::Revision;
 /// The envelope format that this binary writes, and the only one that it reads.
 pub const FORMAT: u8 = 1;
 /// Highest cluster version that this binary understands.
-pub const SUPPORTED_CLUSTER_VERSION: u16 = if cfg!(feature = "next-version") { 6 } else { 5 };
+pub const SUPPORTED_CLUSTER_VERSION: u16 = if cfg!(feature = "next-version") {
+    NEWEST_VERSION + 1
+} else {
+    NEWEST_VERSION
+};
 pub const HEADER_BYTES: usize = 9;
 
 /// The type tag in a record's envelope. Numbers are never reused.

@@ -14,6 +14,7 @@ mod search;
 mod tables;
 #[cfg(test)]
 mod tests;
+mod validation;
 
 use std::cell::{OnceCell, RefCell};
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::{HeldValues, Rollout};
+use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
 use rocksdb::{DB, ReadOptions, SnapshotWithThreadMode};
 use tokio::sync::watch;
@@ -33,7 +35,7 @@ use tokio::sync::watch;
 pub use self::audit::{AuditPosition, AuditRange, FilterAction};
 pub use self::listing::{LiveRange, Page, PageBudget, ScanOrder};
 pub use self::requests::RequestRange;
-use self::rows::{RowSource, View, descendant_namespaces};
+use self::rows::{RowSource, View};
 use crate::codec::{AppliedRow, Record};
 use crate::generation::{Generation, ReadError, decode_row};
 use crate::keys::{self, Family};

@@ -11,6 +11,8 @@ mod sweep;
 use crate::proposal::Command;
 use crate::state::StateView;
 
+pub(super) use self::namespace::declare_namespace::apply_as as declare_namespace_as;
+pub(super) use self::request::submit_request::apply_as as submit_request_as;
 use super::StateUpdate;
 use super::context::{ApplyResult, Context};
 

@@ -12,11 +12,11 @@ use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
 use confman_core::webhook::{Delivery, DeliveryResult, WebhookEvent, WebhookTarget};
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, StateReader};
+use confman_validate::changes;
 use tokio::sync::watch;
 
 use super::payload::EventDetails;
 use super::scheduler::{TargetId, target_id};
-use crate::changes;
 pub use crate::compat::tasks_webhooks_outbox::*;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::raft::read::Reader;

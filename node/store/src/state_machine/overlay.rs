@@ -13,6 +13,7 @@ use confman_core::entry::{ConfigEntry, Version};
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::{Change, StateView as _};
 
 use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InlineLiveRow, LiveRow, NonceUse, Record, Revision};
@@ -22,7 +23,7 @@ use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::replica_hash::RowHash;
 use crate::state::VisibleState;
-use crate::view::rows::{RowSource, View, descendant_namespaces};
+use crate::view::rows::{RowSource, View};
 
 /// The visible state with the current batch's changes layered on top.
 pub(crate) struct Overlay {

@@ -28,7 +28,7 @@ pub struct PageBudget {
 
 impl PageBudget {
     /// The default byte limit, which bounds the memory of one page.
-    pub const DEFAULT_BYTES: usize = 4 << 20;
+    pub const DEFAULT_BYTES: usize = confman_core::snapshot::MAX_PAGE_BYTES;
 
     /// Returns a budget for `items` items, with the default byte limit.
     pub const fn for_items(items: usize) -> Self {

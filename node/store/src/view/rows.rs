@@ -1,7 +1,6 @@
 //! Implements `confman_core`'s `StateView` over any source of rows: a database snapshot, the latest rows, or a staged
 //! batch.
 
-use std::ops::Bound;
 use std::sync::Arc;
 
 use confman_core::api_key::ApiKeyRecord;
@@ -21,7 +20,6 @@ use confman_core::webhook::{Delivery, TargetHealth};
 use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Record, Revision};
 use crate::generation::ReadError;
 use crate::keys::{self, Family};
-use crate::state::NamespaceMap;
 
 /// A source of database rows and in-memory namespaces for a [`View`].
 pub trait RowSource {
@@ -45,17 +43,6 @@ pub trait RowSource {
     fn raise_fault_if_corrupt<T>(&self, read: Result<T, ReadError>) -> Result<T, ReadError> {
         read
     }
-}
-
-/// Iterates over the namespaces in `map` that are strictly below `path`.
-pub(crate) fn descendant_namespaces<'m>(
-    map: &'m NamespaceMap,
-    path: &'m NamespacePath,
-) -> impl Iterator<Item = (&'m NamespacePath, &'m Arc<ConfigNamespace>)> {
-    // Siblings such as "/a-b" also start with "/a", and sort between "/a" and "/a/b".
-    map.range::<NamespacePath, _>((Bound::Excluded(path), Bound::Unbounded))
-        .take_while(|(candidate, _)| candidate.as_str().starts_with(path.as_str()))
-        .filter(|(candidate, _)| candidate.is_below(path))
 }
 
 pub(super) fn config_key_from_row(namespace: &NamespacePath, row_key: &[u8]) -> Result<ConfigKey, ReadError> {

@@ -8,8 +8,8 @@ use confman_api::publish_request::ImpactView;
 use confman_core::effect::Effect;
 use confman_core::publish_request::PublishRequest;
 use confman_store::ReadError;
+use confman_validate::changes;
 
-use crate::changes;
 use crate::validate::{Gate, MayRead};
 
 /// Maximum number of indirect changes in a response.

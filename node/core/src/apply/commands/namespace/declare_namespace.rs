@@ -2,6 +2,7 @@
 //! loosening waits for approval.
 
 use crate::apply::StateUpdate;
+use crate::apply::caller::Caller;
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_kubernetes_name, check_stamp_field, check_stamped_user,
 };
@@ -24,18 +25,26 @@ use crate::state::StateView;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DeclareNamespace) -> ApplyResult<StateUpdate, V> {
     check_stamp(context, command)?;
+    let caller = context.stamped_caller(&command.governance.statement.user, &command.governance.key_id)?;
+    apply_as(context, command, &caller)
+}
+
+/// Applies the command once its stamp has identified `caller`.
+pub(crate) fn apply_as<V: StateView>(
+    context: &Context<'_, V>,
+    command: &DeclareNamespace,
+    caller: &Caller,
+) -> ApplyResult<StateUpdate, V> {
     check_claim(command)?;
     check_settings(context, &command.settings)?;
     check_new_safeguards(context, &command.path, &command.settings)?;
     check_may_declare(context, &command.claim, &command.path)?;
     let lineage = context.lineage(&command.path)?;
-    let statement = &command.governance.statement;
-    let caller = context.stamped_caller(&statement.user, &command.governance.key_id)?;
     let desired = DesiredNamespace {
         path: &command.path,
         settings: &command.settings,
         claim: Some((&command.claim, &command.governance)),
-        caller: &caller,
+        caller,
         is_partial: false,
     };
     match lineage.first() {

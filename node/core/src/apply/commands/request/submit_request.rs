@@ -2,7 +2,7 @@
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::caller::check_channel;
+use crate::apply::caller::{Caller, check_channel};
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, authorize, check_key_is_not_namespace, check_kubernetes_name, check_stamp_field,
     check_stamped_user, invalid_stamp,
@@ -22,13 +22,22 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
         return Ok(handle_duplicate(command, existing)?);
     }
     check_stamp(context, command)?;
+    let caller = context.stamped_caller(&command.requester.statement.user, &command.requester.key_id)?;
+    apply_as(context, command, &caller)
+}
+
+/// Applies the command once its stamp has identified `caller`.
+pub(crate) fn apply_as<V: StateView>(
+    context: &Context<'_, V>,
+    command: &SubmitRequest,
+    caller: &Caller,
+) -> ApplyResult<StateUpdate, V> {
     check_spec(&command.spec, RequestSpec::MAX_VALUE_BYTES)?;
     let path = claimed_path(context, command)?;
     let lineage = context.lineage(&path)?;
     let statement = &command.requester.statement;
-    let caller = context.stamped_caller(&statement.user, &command.requester.key_id)?;
     authorize(&caller.actor, Action::Submit, &lineage, &path)?;
-    check_channel(&lineage, &caller, true)?;
+    check_channel(&lineage, caller, true)?;
     for key in command.spec.keys() {
         check_key_is_not_namespace(context, &path, key)?;
     }
@@ -44,7 +53,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &SubmitRequ
         namespace: &path,
         lineage: &lineage,
         spec: &command.spec,
-        caller: &caller,
+        caller,
         resubmits: last_edit.flatten(),
         verdict: command.verdict.as_ref(),
     };

@@ -1,0 +1,278 @@
+//! Computes the effective values before and after a publish request, for reviewers and webhooks. Secrets are
+//! masked.
+
+use confman_api::diff::{DiffEntryView, DiffView};
+use confman_api::effective_change::{EffectiveChangeView, EffectiveValue};
+use confman_api::publish_request::UnsettledView;
+use confman_core::effect::{Effect, KeyEffect, Origin};
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::json::pointer_token;
+use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::snapshot::Snapshot;
+use confman_core::unsettled::{History, Layer, Unsettled};
+
+use crate::baseline::Baseline;
+use crate::large_work::diff;
+use crate::{Gate, MayRead};
+
+/// Maximum number of unsettled changes in a response.
+const MAX_UNSETTLED_CHANGES: usize = 50;
+
+/// The effective value of one key before and after a change; `None` where the key has no value.
+pub struct KeyDiff<'r> {
+    pub key: &'r ConfigKey,
+    pub before: Option<EffectiveValue>,
+    pub after: Option<EffectiveValue>,
+}
+
+impl KeyDiff<'_> {
+    fn present_values(&self) -> impl Iterator<Item = &EffectiveValue> {
+        self.before.iter().chain(&self.after)
+    }
+
+    /// Returns `true` if the old or new value is a secret. Both values are then masked, because one hints at the other.
+    pub fn is_secret(&self) -> bool {
+        self.present_values().any(|side| side.is_secret)
+    }
+
+    /// Returns `false` if history retention has dropped the old or new value.
+    pub fn is_complete(&self) -> bool {
+        self.present_values().all(|side| side.value.is_some())
+    }
+
+    pub fn involves_inheritance(&self, namespace: &NamespacePath) -> bool {
+        self.present_values().any(|side| side.namespace != *namespace)
+    }
+
+    pub fn to_view(&self, namespace: &NamespacePath) -> EffectiveChangeView {
+        EffectiveChangeView::new(namespace, self.key, self.before.as_ref(), self.after.as_ref())
+    }
+
+    /// Masks both values if either is secret, or `is_secret`.
+    fn mask_if(mut self, is_secret: bool) -> Self {
+        let is_secret = is_secret || self.is_secret();
+        for side in self.before.iter_mut().chain(&mut self.after) {
+            side.is_secret = is_secret;
+        }
+        self
+    }
+}
+
+/// Returns the diff for one `change` of `request` against the permanent value, in the request's own namespace.
+///
+/// `effect` may be given for an open request. Its new override is compared with the value that is inherited now.
+pub fn diff_for_request<'r, V: Snapshot>(
+    baseline: &mut Baseline<'_, V>,
+    request: &'r PublishRequest,
+    change: &RequestedChange<'r>,
+    effect: Option<&Effect>,
+) -> Result<KeyDiff<'r>, V::Error> {
+    let (gate, key) = (baseline.gate, change.key);
+    let old = baseline.old_layer(change)?;
+    let before = match load_layer(gate, &request.namespace, key, &old)? {
+        Some(own) => Some(own),
+        None if request.state.is_final() => load_recorded(gate, request, key)?,
+        None => {
+            let inherited = baseline.permanent_inherited(key)?;
+            inherited.map(|origin| load_value(gate, key, &origin)).transpose()?
+        }
+    };
+    diff_from(gate, request, change, effect, before)
+}
+
+/// Returns the diff for the undo or expiry of one `change` of `request`, which may uncover a temporary value.
+pub fn diff_for_ending<'r, V: Snapshot>(
+    gate: &Gate<'_, V>,
+    request: &'r PublishRequest,
+    change: &RequestedChange<'r>,
+) -> Result<KeyDiff<'r>, V::Error> {
+    let (key, namespace) = (change.key, &request.namespace);
+    let layer = History::new(gate.view).restored(namespace, key, change.base_version)?;
+    let restored = match load_layer(gate, namespace, key, &layer)? {
+        Some(own) => Some(own),
+        None => load_recorded(gate, request, key)?,
+    };
+    let mut diff = diff_from(gate, request, change, None, restored)?;
+    std::mem::swap(&mut diff.before, &mut diff.after);
+    Ok(diff)
+}
+
+/// Pairs `before` with the result of `change`. A deletion shows the inherited value recorded at submission, if there is
+/// one, because it cannot be published with any other.
+fn diff_from<'r, V: Snapshot>(
+    gate: &Gate<'_, V>,
+    request: &'r PublishRequest,
+    change: &RequestedChange<'r>,
+    effect: Option<&Effect>,
+    before: Option<EffectiveValue>,
+) -> Result<KeyDiff<'r>, V::Error> {
+    let (key, namespace) = (change.key, &request.namespace);
+    let after = match change.value {
+        Some(value) => Some(EffectiveValue {
+            namespace: namespace.clone(),
+            version: change.published_version,
+            value: Some(value.clone()),
+            is_secret: false,
+        }),
+        None if request.inheritance.is_some() => load_recorded(gate, request, key)?,
+        None => {
+            let inherited = effect.and_then(|effect| effect.inherited().get(key));
+            inherited.map(|origin| load_value(gate, key, origin)).transpose()?
+        }
+    };
+    let mut is_secret = change.is_masked() || gate.is_secret_key(namespace, key);
+    if before
+        .as_ref()
+        .is_none_or(|old| old.namespace != *namespace || old.version != Some(change.base_version))
+    {
+        // The new value may repeat the version that the diff looks past.
+        is_secret |= gate.has_secrets(&gate.view.version(namespace, key, change.base_version)?);
+    }
+    Ok(KeyDiff { key, before, after }.mask_if(is_secret))
+}
+
+/// Lists where readers can have another value than the old side of the diff of an open `request`.
+pub fn unsettled_changes<V: Snapshot>(
+    baseline: &mut Baseline<'_, V>,
+    request: &PublishRequest,
+    may_read: MayRead<'_>,
+) -> Result<Vec<UnsettledView>, V::Error> {
+    let mut listed = Vec::new();
+    if request.state.is_final() {
+        return Ok(listed);
+    }
+    for change in request.changes() {
+        for stack in baseline.stacks(change.key)? {
+            for ((layer, unsettled), beneath) in stack.unsettled.iter().zip(stack.layers().skip(1)) {
+                if listed.len() == MAX_UNSETTLED_CHANGES {
+                    return Ok(listed);
+                }
+                let (gate, key, owner) = (baseline.gate, change.key, &unsettled.change.namespace);
+                let before = load_layer(gate, owner, key, beneath)?;
+                let after = load_layer(gate, owner, key, layer)?;
+                let is_secret = change.is_masked() || gate.is_secret_key(&request.namespace, key);
+                let diff = KeyDiff { key, before, after }.mask_if(is_secret);
+                let summary = diff.to_view(&request.namespace).summary;
+                let cause = baseline.describe(unsettled, may_read);
+                listed.push(UnsettledView {
+                    key: key.clone(),
+                    request_id: unsettled.change.id(),
+                    message: format!("{} the change {summary}: {cause}", describe_reach(unsettled)),
+                });
+            }
+        }
+    }
+    Ok(listed)
+}
+
+const fn describe_reach(unsettled: &Unsettled) -> &'static str {
+    if unsettled.change.has_failed() {
+        "a rollout withholds"
+    } else if unsettled.change.is_temporary() {
+        "readers temporarily get"
+    } else {
+        "readers may still lack or lose"
+    }
+}
+
+/// Returns the diff for a `change` in the effective view of `namespace`, which a request affects. `requested` is what the
+/// request does to the key, if anything.
+pub fn diff_for_effect<'r, V: Snapshot>(
+    gate: &Gate<'_, V>,
+    namespace: &NamespacePath,
+    change: &'r KeyEffect,
+    requested: Option<&RequestedChange<'_>>,
+) -> Result<KeyDiff<'r>, V::Error> {
+    let key = change.key();
+    let load_side = |origin: Option<&Origin>| match origin {
+        Some(origin) if origin.is_new() => Ok(Some(EffectiveValue {
+            namespace: origin.namespace.clone(),
+            version: None,
+            value: requested.and_then(|it| it.value).cloned(),
+            is_secret: gate.is_secret_key(&origin.namespace, key),
+        })),
+        origin => origin.map(|stored| load_value(gate, key, stored)).transpose(),
+    };
+    let (before, after) = (load_side(change.before())?, load_side(change.after())?);
+    let is_secret = requested.is_some_and(RequestedChange::is_masked) || gate.is_secret_key(namespace, key);
+    Ok(KeyDiff { key, before, after }.mask_if(is_secret))
+}
+
+fn load_value<V: Snapshot>(gate: &Gate<'_, V>, key: &ConfigKey, origin: &Origin) -> Result<EffectiveValue, V::Error> {
+    let version = gate.view.version(&origin.namespace, key, origin.version)?;
+    Ok(stored_value(gate, &origin.namespace, origin.version, version))
+}
+
+/// `version` is `None` if retention has dropped version `number`.
+fn stored_value<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    namespace: &NamespacePath,
+    number: u64,
+    version: Option<Version>,
+) -> EffectiveValue {
+    EffectiveValue {
+        namespace: namespace.clone(),
+        version: Some(number),
+        is_secret: gate.has_secrets(&version),
+        value: version.and_then(|version| version.value),
+    }
+}
+
+/// Returns `None` if the key has no value in `layer`.
+fn load_layer<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    layer: &Layer,
+) -> Result<Option<EffectiveValue>, V::Error> {
+    let version = gate.view.version(namespace, key, layer.number)?;
+    let has_value = layer.number > 0 && version.as_ref().is_none_or(|version| version.value.is_some());
+    Ok(has_value.then(|| stored_value(gate, namespace, layer.number, version)))
+}
+
+/// Loads the inherited value that `request` has recorded for `key` or, if that was temporary, the one beneath it.
+fn load_recorded<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    request: &PublishRequest,
+    key: &ConfigKey,
+) -> Result<Option<EffectiveValue>, V::Error> {
+    let Some(origin) = request
+        .inheritance
+        .as_ref()
+        .and_then(|recorded| recorded.inherited.get(key))
+    else {
+        return Ok(None);
+    };
+    let permanent = History::new(gate.view).permanent_at(&origin.namespace, key, origin.version)?;
+    load_layer(gate, &origin.namespace, key, &permanent)
+}
+
+/// Diffs each key's effective value before and after the request. Returns `None` if history retention has dropped one
+/// of the values. A change set is diffed as one object with a member per key.
+pub fn diff_keys(request: &PublishRequest, key_diffs: &[KeyDiff<'_>]) -> Option<DiffView> {
+    let mut combined = DiffView {
+        entries: Vec::new(),
+        truncated: false,
+        masked: false,
+    };
+    for change in key_diffs {
+        if !change.is_complete() {
+            return None;
+        }
+        let [before, after] = [&change.before, &change.after].map(|side| side.as_ref()?.value.as_ref());
+        let key_diff = DiffView::from_diff(diff(before, after, change.is_secret()), change.is_secret());
+        if !request.is_change_set() {
+            return Some(key_diff);
+        }
+        combined.truncated |= key_diff.truncated;
+        let token = pointer_token(change.key.as_str());
+        combined
+            .entries
+            .extend(key_diff.entries.into_iter().map(|entry| DiffEntryView {
+                pointer: format!("{token}{}", entry.pointer),
+                ..entry
+            }));
+    }
+    Some(combined)
+}

@@ -1,0 +1,200 @@
+//! Validates whole namespaces, against either their current schemas or one that is about to be bound.
+
+use std::sync::Arc;
+
+use confman_core::access::Action;
+use confman_core::effect::{Effect, KeyEffect};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right};
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::Command;
+use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
+use confman_core::snapshot::{Snapshot, inheritance_layers, lineage};
+use confman_core::warning::Warning;
+use confman_schema::{SchemaSet, limit_violations};
+
+use super::plain_secrets::{self, PlainSecret};
+use super::verdict::validates_effective_views;
+use super::view_object::ViewObject;
+use super::view_schemas::ViewSchemas;
+use super::violations::{ValidationPurpose, ViolationFinder};
+use super::{MAX_REQUESTS_CHECKED, ValidationError, Validator};
+
+type InvalidatedRequest = (RequestId, ConfigKey, Vec<Violation>);
+
+/// The live values and open requests that a proposed schema would invalidate.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SchemaImpact {
+    pub live: Vec<Violation>,
+    /// Open requests that could no longer be published, each with its first key and its violations.
+    pub requests: Vec<InvalidatedRequest>,
+}
+
+impl Validator {
+    /// Returns what would become invalid if the namespace at `path` bound `schema`.
+    pub fn schema_impact_in<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<SchemaImpact, ValidationError<V::Error>> {
+        let lineage = lineage_with_schema(view, path, schema)?;
+        Ok(SchemaImpact {
+            live: self.live_violations(view, path, &self.compile_schema_set(view, &lineage)?)?,
+            requests: self.invalidated_requests(view, path, &lineage)?,
+        })
+    }
+
+    /// Returns the open requests that would add a violation to the namespace's own effective view under the schemas of
+    /// `lineage`.
+    fn invalidated_requests<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        lineage: &[Arc<ConfigNamespace>],
+    ) -> Result<Vec<InvalidatedRequest>, ValidationError<V::Error>> {
+        let mut broken = Vec::new();
+        for request in view.list_open_requests(path, MAX_REQUESTS_CHECKED)? {
+            let Some(first) = request.changes().next() else {
+                continue;
+            };
+            let edit = request.to_value_edit();
+            let Some(effect) = Effect::compute_own_view(view, lineage, &edit, validates_effective_views(view)?)? else {
+                continue;
+            };
+            let schemas = ViewSchemas::new(self, view, &effect)?;
+            let mut violations = ViolationFinder::new(self, view, &edit, ValidationPurpose::Write)
+                .run(&schemas, &|_| false)?
+                .violations;
+            let plain = edit
+                .new_values()
+                .filter(|(key, value)| !schemas.own_rules(key).is_protected(value));
+            let changed = plain.filter(|(key, _)| effect.own_view().key(key).is_some_and(KeyEffect::changes_value));
+            violations.extend(changed.map(|(key, _)| plain_secrets::request_violation(key)));
+            if !violations.is_empty() {
+                broken.push((request.id.clone(), first.key.clone(), limit_violations(violations)));
+            }
+        }
+        Ok(broken)
+    }
+
+    /// Returns the violations of `schema_set` in the view of `path`, including secrets stored in plain text.
+    fn live_violations<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schema_set: &SchemaSet,
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let layers = validated_layers(view, path)?;
+        let mut violations = schema_set.violations(ViewObject::new(self, view).load(layers.iter())?);
+        self.mask_violations(view, &layers, schema_set, &mut violations)?;
+        let remaining = MAX_VIOLATIONS.saturating_sub(violations.len());
+        let plain = plain_secrets::find(view, &layers, schema_set)?;
+        violations.extend(plain.iter().take(remaining).map(PlainSecret::to_violation));
+        Ok(violations)
+    }
+
+    /// Warns about each plain-text value in the view of `path` whose key would be encrypted under `schema`.
+    pub fn plain_secret_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
+        let lineage = lineage_with_schema(view, path, schema)?;
+        let layers = validated_layers(view, path)?;
+        let plain = plain_secrets::find(view, &layers, &self.compile_schema_set(view, &lineage)?)?;
+        Ok(plain.iter().map(PlainSecret::to_warning).collect())
+    }
+
+    /// Rejects a new namespace whose roles would let new subjects read an inherited secret that was stored before a
+    /// schema marked it as secret. The state machine requires a second admin for values stored as secrets, but cannot
+    /// recognise these older values.
+    pub(super) fn check_secret_exposure<V: Snapshot>(
+        &self,
+        view: &V,
+        command: &Command,
+        path: &NamespacePath,
+        governance: &Governance,
+    ) -> Result<(), ValidationError<V::Error>> {
+        let ancestors = lineage(view.namespaces(), path);
+        let Some(parent) = ancestors.first().filter(|nearest| nearest.path != *path) else {
+            return Ok(());
+        };
+        if !governance.inherit
+            || !validates_effective_views(view)?
+            || !grants_new_right(&governance.roles, &ancestors, Action::ReadPublished)
+        {
+            return Ok(());
+        }
+        let (layers, mut exposed) = (inheritance_layers(view.namespaces(), &parent.path), Vec::new());
+        for owner in &layers {
+            // Finding the schemas looks at every descendant, and an empty namespace has nothing to expose.
+            if view.live_keys(owner, "", 1)?.is_empty() {
+                continue;
+            }
+            let schemas = self.secret_schemas(view, owner)?;
+            self.defer_if(!schemas.is_empty())?;
+            let keys = plain_secrets::find_unprotected(view, &layers, owner, &schemas, KeyRules::is_masked)?;
+            exposed.extend(keys.into_iter().map(|key| (owner, key)));
+        }
+        if let Some((owner, key)) = exposed.first()
+            && let Ok(Outcome::NamespaceDeclared { .. }) = self.dry_run(view, command.clone())?
+        {
+            Err(Rejection::LooseningNeedsApproval {
+                detail: format!(
+                    "{path} would show the secret {} to new subjects; create it without roles, then request them",
+                    owner.join(key)
+                ),
+            })?;
+        }
+        Ok(())
+    }
+
+    pub fn schema_set_in<V: Snapshot>(
+        &self,
+        view: &V,
+        namespace: &NamespacePath,
+    ) -> Result<SchemaSet, ValidationError<V::Error>> {
+        Ok(self.active_schemas(view, namespace)?.schema_set.clone())
+    }
+
+    /// Returns the schema violations of the namespace's effective values, or `None` if no schema applies.
+    pub fn find_violations_in<V: Snapshot>(
+        &self,
+        view: &V,
+        namespace: &NamespacePath,
+    ) -> Result<Option<Vec<Violation>>, ValidationError<V::Error>> {
+        let schema_set = self.schema_set_in(view, namespace)?;
+        if schema_set.is_empty() {
+            return Ok(None);
+        }
+        self.live_violations(view, namespace, &schema_set).map(Some)
+    }
+}
+
+/// Returns the lineage of `path` as if it bound `schema`.
+fn lineage_with_schema<V: Snapshot>(
+    view: &V,
+    path: &NamespacePath,
+    schema: Option<&SchemaBinding>,
+) -> Result<Vec<Arc<ConfigNamespace>>, Rejection> {
+    let mut lineage = lineage(view.namespaces(), path);
+    let own = lineage.first_mut().ok_or_else(|| Rejection::NamespaceNotFound {
+        namespace: path.to_string(),
+    })?;
+    Arc::make_mut(own).settings.governance.schema = schema.cloned();
+    Ok(lineage)
+}
+
+/// Returns the namespaces whose values the schemas of `path` validate, nearest first.
+fn validated_layers<V: Snapshot>(
+    view: &V,
+    path: &NamespacePath,
+) -> Result<Vec<NamespacePath>, ValidationError<V::Error>> {
+    Ok(if validates_effective_views(view)? {
+        inheritance_layers(view.namespaces(), path)
+    } else {
+        vec![path.clone()]
+    })
+}

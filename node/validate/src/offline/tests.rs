@@ -1,0 +1,163 @@
+//! Tests that an offline cluster applies the nodes' rules.
+
+use confman_core::access::Role;
+use confman_core::namespace::{Governance, SchemaBinding, WarningMode};
+use confman_core::publish_request::Operation;
+use confman_core::snapshot::Snapshot;
+use confman_testing::builders::{claim, governance, key, path, reason, seconds, settings, spec, user, workflow};
+
+use super::*;
+
+const PORTS: &str = r#"{"properties":{"port":{"maximum":100}}}"#;
+
+fn start(author: &str) -> Cluster {
+    Cluster::new(ClusterSettings::default(), user(author), seconds(1)).expect("a cluster")
+}
+
+/// Declares the object `name`, in which `a.b` stands for the path `/a/b`.
+fn declare(cluster: &mut Cluster, name: &str, governance: Governance) -> Option<Report> {
+    let namespace = path(&format!("/{}", name.replace('.', "/")));
+    cluster
+        .declare_namespace(claim(name), namespace, settings(governance))
+        .expect("valid settings")
+}
+
+fn put(cluster: &mut Cluster, object: &str, name: &str, text: &str) -> Result<Report, Rejection> {
+    Ok(cluster.submit("confman", spec(object, name, text))?.expect("a change"))
+}
+
+fn with_schema(text: &str) -> Governance {
+    Governance {
+        schema: Some(SchemaBinding::Inline(text.to_owned())),
+        ..Governance::inherited()
+    }
+}
+
+fn with_workflow(workflow: Workflow) -> Governance {
+    Governance {
+        workflow: Some(workflow),
+        ..Governance::inherited()
+    }
+}
+
+#[test]
+fn change_is_published_and_reports_its_approvals() {
+    for (author, required) in [("ada", 2), ("system:serviceaccount:flux:flux", 3)] {
+        let mut cluster = start(author);
+        declare(&mut cluster, "a", with_workflow(workflow(2)));
+        declare(&mut cluster, "a.b", Governance::inherited());
+        let report = put(&mut cluster, "a", "port", "1").expect("a valid value");
+        assert_eq!(report.approvals.required, required);
+        assert_eq!(report.descendants, [path("/a/b")]);
+        assert!(matches!(cluster.submit("confman", spec("a", "port", "1")), Ok(None)));
+    }
+}
+
+#[test]
+fn descendant_schema_refuses_a_value_until_it_is_removed() {
+    let mut cluster = start("ada");
+    declare(&mut cluster, "a", Governance::inherited());
+    declare(&mut cluster, "a.b", with_schema(PORTS));
+    let refused = put(&mut cluster, "a", "port", "101").expect_err("too large");
+    assert!(format!("{refused:?}").contains("in /a/b: "), "{refused:?}");
+    let loosening = declare(&mut cluster, "a.b", Governance::inherited());
+    assert!(loosening.expect("it needs approval").loosens.is_some());
+    put(&mut cluster, "a", "port", "101").expect("no schema applies");
+    declare(&mut cluster, "a.b", with_schema(PORTS));
+    assert_eq!(cluster.violations(&path("/a/b")).expect("a list")[0].keyword, "maximum");
+}
+
+#[test]
+fn schema_is_stored_at_the_given_revision() {
+    let mut cluster = start("ada");
+    for (name, revision) in [("a", 3), ("b", 7)] {
+        let reference = SchemaReference {
+            path: path("/ports"),
+            revision,
+        };
+        cluster
+            .store_schema(&reference, PORTS.to_owned())
+            .expect("a valid schema");
+        let bound = Governance {
+            schema: Some(SchemaBinding::Stored(reference)),
+            ..Governance::inherited()
+        };
+        declare(&mut cluster, name, bound);
+        let refused = put(&mut cluster, name, "port", "101").expect_err("too large");
+        assert_eq!(reason(&refused), "ValidationFailed");
+    }
+}
+
+#[test]
+fn final_key_cannot_be_overridden_offline() {
+    let mut cluster = start("ada");
+    declare(&mut cluster, "a", Governance::inherited());
+    declare(&mut cluster, "a.b", Governance::inherited());
+    put(&mut cluster, "a", "port", "1").expect("a valid value");
+    let meta = EntryMeta {
+        is_final: true,
+        ..EntryMeta::default()
+    };
+    cluster.describe_key(path("/a"), key("port"), meta).expect("a live key");
+    let refused = put(&mut cluster, "a.b", "port", "2").expect_err("it is final");
+    assert_eq!(reason(&refused), "FinalKey");
+}
+
+#[test]
+fn warnings_refuse_only_where_they_are_denied() {
+    let mut cluster = start("ada");
+    let strict = Workflow {
+        warnings: Some(WarningMode::Deny),
+        ..Workflow::REVIEWED
+    };
+    declare(&mut cluster, "a", Governance::inherited());
+    declare(&mut cluster, "b", with_workflow(strict));
+    let report = put(&mut cluster, "a", "app.json", "{").expect("only a warning");
+    assert!(
+        report
+            .warnings
+            .iter()
+            .any(|warning| warning.message.contains("not valid JSON"))
+    );
+    let refused = put(&mut cluster, "b", "app.json", "{").expect_err("denied");
+    assert_eq!(reason(&refused), "WarningsDenied");
+}
+
+#[test]
+fn secrets_are_refused_in_manifests_and_masked_in_reports() {
+    let mut cluster = start("ada");
+    declare(&mut cluster, "a", Governance::inherited());
+    put(&mut cluster, "a", "token", "hunter2").expect("not a secret yet");
+    declare(
+        &mut cluster,
+        "a",
+        with_schema(r#"{"properties":{"token":{"x-confman-sensitive":true}}}"#),
+    );
+    let refused = put(&mut cluster, "a", "token", "hunter3").expect_err("a secret");
+    assert_eq!(reason(&refused), "PlainSecretInObject");
+    let deletion = RequestSpec {
+        operation: Operation::Delete,
+        value: None,
+        ..spec("a", "token", "1")
+    };
+    let report = cluster
+        .submit("confman", deletion)
+        .expect("a live key")
+        .expect("a change");
+    assert_eq!(report.changes.len(), 1);
+    assert!(!format!("{report:?}").contains("hunter2"));
+}
+
+#[test]
+fn declaring_namespaces_never_copies_their_map() {
+    let mut cluster = start("ada");
+    let map = Arc::as_ptr(Snapshot::namespaces(cluster.state()));
+    for name in ["a", "a.b", "c"] {
+        let with_roles = Governance {
+            roles: governance(&[(Role::Editor, &["user:bob"])]).roles,
+            ..with_schema(PORTS)
+        };
+        declare(&mut cluster, name, with_roles);
+        assert_eq!(Arc::as_ptr(Snapshot::namespaces(cluster.state())), map);
+    }
+}

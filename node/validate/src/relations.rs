@@ -1,0 +1,337 @@
+//! Decides in which views an edit must keep the relations between keys, while other changes are unsettled.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use confman_core::effect::{Edit, KeyEffect, ViewEffect};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::{inheritance_chain, iter_lineage};
+use confman_core::rollout::{HeldChange, Rollout, governing_rollout};
+use confman_core::schema::Violation;
+use confman_core::snapshot::Snapshot;
+use confman_core::unsettled::{Unsettled, View, Withheld, combinations};
+use confman_schema::SchemaSet;
+
+use super::ValidationError;
+use super::served::{Comparison, ServedViews, Unpublished};
+
+/// Keyword of the violation that names the unsettled change behind the other violations.
+const UNSETTLED_CHANGE: &str = "unsettled-change";
+const MAX_NAMED_KEYS: usize = 10;
+
+/// How an edit reaches the readers of a rollout.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Delivery<'a> {
+    /// Through the stages, whose views are validated when they start.
+    #[default]
+    Ordinary,
+    Urgent,
+    Activation,
+    /// At once, because it ends this change.
+    Ending(&'a HeldChange),
+}
+
+/// What a command is about to do with an edit. The default is an ordinary publish of all its keys.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Intent<'a> {
+    pub(super) delivery: Delivery<'a>,
+    /// The keys that a request lists, and does not write.
+    pub(super) unchanged: &'a [&'a ConfigKey],
+}
+
+impl<'a> Intent<'a> {
+    pub(super) const fn ending(change: &'a HeldChange) -> Self {
+        Self {
+            delivery: Delivery::Ending(change),
+            unchanged: &[],
+        }
+    }
+
+    /// The part of `edit` that goes on top of the stored values. An ending instead leaves its change out of them.
+    pub(super) fn unpublished(self, namespace: &'a NamespacePath, edit: &Edit<'a>) -> Unpublished<'a> {
+        match self.delivery {
+            Delivery::Ending(_) => Unpublished::default(),
+            Delivery::Ordinary | Delivery::Urgent | Delivery::Activation => {
+                Unpublished::new(namespace, edit, self.unchanged)
+            }
+        }
+    }
+}
+
+/// What the checks of all namespaces have found out about rollouts.
+#[derive(Default)]
+pub(super) struct RolloutFindings {
+    /// The rollouts on whose state the result depends.
+    pub(super) read: BTreeSet<NamespacePath>,
+    pub(super) conflicts: BTreeSet<NamespacePath>,
+    /// True if a view is invalid although the published one is valid.
+    pub(super) has_hidden_violation: bool,
+}
+
+/// Checks one edit in the views of one namespace.
+pub(super) struct Relations<'r, 'a, V> {
+    pub(super) views: &'r mut ServedViews<'a, V>,
+    pub(super) findings: &'r mut RolloutFindings,
+    pub(super) schemas: &'r SchemaSet,
+    pub(super) effect: &'r ViewEffect,
+    pub(super) source: &'r NamespacePath,
+    pub(super) edit: &'r Unpublished<'r>,
+    pub(super) delivery: Delivery<'r>,
+}
+
+impl<V: Snapshot> Relations<'_, '_, V> {
+    /// Returns the violations that refuse the edit, or `None` if nothing is unsettled and there is only the published view.
+    pub(super) fn check(&mut self) -> Result<Option<Vec<Violation>>, ValidationError<V::Error>> {
+        let effect = self.effect;
+        let may_end = self.changes_that_may_end()?;
+        let withheld = Withheld::by(effect.lineage().iter().rev());
+        // The stages of a namespace's `ConfigMap`s follow its own ledger, even where an ancestor's serves its HTTP readers.
+        let own = iter_lineage(effect.lineage())
+            .next()
+            .and_then(|own| Some((own, own.active_rollout()?)));
+        let mut ledgers = Vec::from_iter(own.filter(|(_, rollout)| !rollout.scope.has_readers()));
+        ledgers.extend(governing_rollout(iter_lineage(effect.lineage())));
+        ledgers.retain(|(_, rollout)| rollout.entries().next().is_some());
+        if may_end.is_empty() && ledgers.is_empty() {
+            return Ok(None);
+        }
+        let mut published = self.violations_without(&[])?;
+        if published.is_empty() {
+            published = self.violations_after_endings(&[], &may_end)?;
+        } else {
+            published.extend(self.blame(&[], may_end.iter().chain(withheld.changes()))?);
+        }
+        let mut found = published;
+        for (owner, rollout) in ledgers {
+            // A descendant's rollout validates an inherited change when it starts, and its failures refuse nothing above it.
+            let is_own = !owner.path.is_below(self.source);
+            found = match self.delivery {
+                Delivery::Urgent if is_own && found.is_empty() => self.check_urgent(&owner.path, rollout, &withheld)?,
+                // Only people read the published view, unless it is projected to `ConfigMap`s.
+                Delivery::Activation
+                    if found.is_empty() || !effect.lineage().first().is_some_and(|own| own.is_projected()) =>
+                {
+                    let last_good = self.check_at_once(&owner.path, rollout, &may_end)?;
+                    if is_own || !found.is_empty() {
+                        last_good
+                    } else {
+                        Vec::new()
+                    }
+                }
+                Delivery::Ending(_) if found.is_empty() => self.check_at_once(&owner.path, rollout, &may_end)?,
+                Delivery::Ordinary | Delivery::Urgent | Delivery::Activation | Delivery::Ending(_) => found,
+            };
+        }
+        Ok(Some(found))
+    }
+
+    /// Lists the temporary changes of this view, and the unsettled overrides that keep the edit from it for now.
+    fn changes_that_may_end(&mut self) -> Result<Vec<Arc<Unsettled>>, ValidationError<V::Error>> {
+        let providers: Vec<_> = self.effect.layers().map(|layer| &layer.path).collect();
+        let mut changes = self.views.temporary_changes(&providers)?;
+        changes.extend(self.effect.unshielded().iter().map(|(_, change)| Arc::clone(change)));
+        let mut seen = BTreeSet::new();
+        changes.retain(|unsettled| seen.insert(unsettled.change.index));
+        Ok(changes)
+    }
+
+    /// An urgent change must not need a failed one. If it needs another withheld change, it waits for that.
+    fn check_urgent(
+        &mut self,
+        path: &NamespacePath,
+        rollout: &Rollout,
+        withheld: &Withheld,
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        self.findings.read.insert(path.clone());
+        let failed = withheld
+            .changes()
+            .iter()
+            .filter(|unsettled| unsettled.change.has_failed());
+        let omitted: Vec<_> = failed.clone().map(|unsettled| &unsettled.change).collect();
+        let mut violations = self.violations_without(&omitted)?;
+        if !violations.is_empty() {
+            violations.extend(self.blame(&omitted, failed)?);
+            return Ok(violations);
+        }
+        let overtaken = rollout.after_starting(&BTreeSet::new());
+        let views = if path == self.source {
+            let mut selected = overtaken.views();
+            selected.retain(|omitted| !omitted.iter().any(|change| change.is_running() || change.is_paused()));
+            selected
+        } else {
+            rollout.views()
+        };
+        self.note_conflicts(path, &views)?;
+        Ok(Vec::new())
+    }
+
+    /// An activation or an ending waits for no other change, so it must be valid in the last good view. Running changes
+    /// step back if it is invalid beside them.
+    fn check_at_once(
+        &mut self,
+        path: &NamespacePath,
+        rollout: &Rollout,
+        may_end: &[Arc<Unsettled>],
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        if !rollout.changes.is_empty() {
+            self.findings.read.insert(path.clone());
+        }
+        let served = rollout.served();
+        let lacks_served = |omitted: &Vec<&HeldChange>| {
+            served
+                .iter()
+                .all(|index| omitted.iter().any(|change| change.index == *index))
+        };
+        let (lasting, running): (Vec<_>, Vec<_>) = rollout.views().into_iter().partition(lacks_served);
+        for omitted in lasting {
+            let mut violations = self.violations_without(&omitted)?;
+            if violations.is_empty() {
+                violations = self.violations_after_endings(&omitted, may_end)?;
+            } else {
+                let entries: Vec<_> = rollout
+                    .entries()
+                    .map(|change| Arc::new(Unsettled::in_rollout(path, change)))
+                    .collect();
+                violations.extend(self.blame(&omitted, may_end.iter().chain(&entries))?);
+            }
+            if !violations.is_empty() {
+                self.findings.has_hidden_violation = true;
+                return Ok(violations);
+            }
+        }
+        self.note_conflicts(path, &running)?;
+        Ok(Vec::new())
+    }
+
+    fn note_conflicts(
+        &mut self,
+        path: &NamespacePath,
+        views: &[Vec<&HeldChange>],
+    ) -> Result<(), ValidationError<V::Error>> {
+        for omitted in views {
+            if !self.violations_without(omitted)?.is_empty() {
+                self.findings.conflicts.insert(path.clone());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the violations of the first view that becomes invalid when some of `may_end` have ended.
+    fn violations_after_endings(
+        &mut self,
+        omitted: &[&HeldChange],
+        may_end: &[Arc<Unsettled>],
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        // Nobody has approved a temporary change for longer, so only what would be served now can block its end.
+        if matches!(self.delivery, Delivery::Ending(ended) if ended.is_temporary()) {
+            return Ok(Vec::new());
+        }
+        for ended in combinations(&Vec::from_iter(may_end)) {
+            let without = ended
+                .iter()
+                .map(|unsettled| &unsettled.change)
+                .chain(omitted.iter().copied());
+            let mut violations = self.violations_without(&without.collect::<Vec<_>>())?;
+            if !violations.is_empty() {
+                self.findings.has_hidden_violation = true;
+                violations.extend(ended.iter().map(|unsettled| name_needed(unsettled)));
+                return Ok(violations);
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    /// Names the changes that make the view without `omitted` invalid, by their presence or by their absence.
+    fn blame<'u>(
+        &mut self,
+        omitted: &[&HeldChange],
+        suspects: impl Iterator<Item = &'u Arc<Unsettled>>,
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let mut seen = BTreeSet::new();
+        let suspects: Vec<_> = suspects
+            .filter(|suspect| suspect.change.keys().next().is_some() && seen.insert(suspect.change.index))
+            .collect();
+        let is_omitted = |suspect: &Unsettled| omitted.iter().any(|change| change.index == suspect.change.index);
+        for blamed in combinations(&suspects) {
+            let mut toggled = omitted.to_vec();
+            toggled.retain(|change| blamed.iter().all(|suspect| suspect.change.index != change.index));
+            toggled.extend(
+                blamed
+                    .iter()
+                    .filter(|suspect| !is_omitted(suspect))
+                    .map(|suspect| &suspect.change),
+            );
+            let is_ended = |suspect: &&Arc<Unsettled>| matches!(self.delivery, Delivery::Ending(ended) if ended.index == suspect.change.index);
+            if !blamed.iter().any(is_ended) && self.violations_without(&toggled)?.is_empty() {
+                let name = |suspect: &Arc<Unsettled>| {
+                    if is_omitted(suspect) {
+                        name_needed(suspect)
+                    } else {
+                        name_conflicting(suspect)
+                    }
+                };
+                return Ok(blamed.into_iter().map(name).collect());
+            }
+        }
+        Ok(Vec::new())
+    }
+
+    fn violations_without(&mut self, omitted: &[&HeldChange]) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let before = View {
+            providers: inheritance_chain(iter_lineage(self.effect.lineage()))
+                .map(|provider| &provider.path)
+                .collect(),
+            omitted: omitted.to_vec(),
+        };
+        let mut after = View {
+            providers: self.effect.layers().map(|provider| &provider.path).collect(),
+            omitted: omitted.to_vec(),
+        };
+        if let Delivery::Ending(ended) = self.delivery {
+            after.omitted.push(ended);
+        }
+        let keys: Vec<&ConfigKey> = self.effect.keys().map(KeyEffect::key).collect();
+        self.views.new_violations(
+            self.schemas,
+            &Comparison {
+                before,
+                after,
+                edit: self.edit,
+                keys: &keys,
+            },
+        )
+    }
+}
+
+/// Says that the edit is invalid without `unsettled`, and which keys it could include instead.
+fn name_needed(unsettled: &Unsettled) -> Violation {
+    let keys = list_keys(&unsettled.change);
+    remark(format!(
+        "valid only together with an unsettled change; include its keys ({keys}), or settle it first: {unsettled}"
+    ))
+}
+
+fn name_conflicting(unsettled: &Unsettled) -> Violation {
+    let keys = list_keys(&unsettled.change);
+    let id = unsettled.change.request_id.as_ref();
+    let undo = id
+        .map(|id| format!(", or run `kubectl confman undo {id}` first"))
+        .unwrap_or_default();
+    remark(format!(
+        "invalid only beside an unsettled change; replace its keys ({keys}){undo}: {unsettled}"
+    ))
+}
+
+fn list_keys(change: &HeldChange) -> String {
+    let keys: Vec<_> = change.keys().take(MAX_NAMED_KEYS).map(ConfigKey::as_str).collect();
+    keys.join(", ")
+}
+
+fn remark(message: String) -> Violation {
+    Violation {
+        pointer: String::new(),
+        keyword: UNSETTLED_CHANGE.to_owned(),
+        message,
+        choices: BTreeMap::new(),
+    }
+}

@@ -1,0 +1,282 @@
+//! Validates the views that a rollout would serve. Each change was valid with all those before it, but a view may lack
+//! some of them.
+
+use std::collections::BTreeSet;
+
+use confman_core::cluster_version::Feature;
+use confman_core::effect::{Edit, inheriting_descendants};
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::iter_lineage;
+use confman_core::outcome::Rejection;
+use confman_core::proposal::{DecideRollout, RolloutDecision, UndoWrite};
+use confman_core::rollout::{Batch, Choice, HeldChange, HeldValues, Rollout, governing_rollout};
+use confman_core::safeguards::RolloutScope;
+use confman_core::schema::Violation;
+use confman_core::snapshot::{RolloutSnapshot, Snapshot, inheritance_layers, iter_ancestry, lineage};
+use confman_core::unsettled::{History, Unsettled, View, Withheld, combinations};
+use confman_core::verdict::Verdict;
+
+use super::relations::Intent;
+use super::served::{Comparison, ServedViews, Unpublished};
+use super::view_object::ViewObject;
+use super::violations::ValidationPurpose;
+use super::{ValidationError, Validator};
+
+/// The most changes that a refusal names.
+const MAX_NAMED_CHANGES: usize = 5;
+
+impl Validator {
+    /// Returns the changes that a promotion may start, or that may keep running after an abort.
+    pub(super) fn validate_decision<V: RolloutSnapshot>(
+        &self,
+        view: &V,
+        command: &DecideRollout,
+    ) -> Result<Option<Batch>, ValidationError<V::Error>> {
+        let (path, named) = (&command.namespace, command.request_id.as_ref());
+        let Some(rollout) = view.stored_rollout(path)? else {
+            return Ok(None);
+        };
+        match command.decision {
+            RolloutDecision::Promote { is_retry, .. } if rollout.attempt.is_none() || named.is_some() => self
+                .choose_batch(
+                    view,
+                    path,
+                    Choice {
+                        is_retry,
+                        is_manual: true,
+                        named,
+                    },
+                ),
+            RolloutDecision::Promote { .. } => Ok(None),
+            RolloutDecision::Abort => self.validate_withdrawal(view, path, &rollout.changes_to_abort(named)),
+        }
+    }
+
+    /// Returns the changes that may keep running once `withdrawn` have failed.
+    pub(super) fn validate_withdrawal<V: RolloutSnapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        withdrawn: &BTreeSet<u64>,
+    ) -> Result<Option<Batch>, ValidationError<V::Error>> {
+        let Some(rollout) = view.stored_rollout(path)? else {
+            return Ok(None);
+        };
+        let next = rollout.after_aborting(withdrawn);
+        let mut changes = next.served();
+        let is_unaffected = changes.is_empty() || changes == rollout.served();
+        // Nothing may stop an abort or a failure, so what cannot be validated counts as invalid.
+        match (!is_unaffected).then(|| self.find_invalid_view(view, path, &next)) {
+            None | Some(Ok(None)) => {}
+            Some(Err(error @ (ValidationError::TakesLong | ValidationError::State(_)))) => return Err(error),
+            Some(Ok(Some(_)) | Err(_)) => changes.clear(),
+        }
+        Ok(Some(Batch {
+            revision: rollout.revision,
+            changes,
+        }))
+    }
+
+    /// Chooses the first batch that could start in the rollout of `path` and leaves every served view valid. Returns
+    /// `None` if none could start; the state machine then says why.
+    pub(super) fn choose_batch<V: RolloutSnapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        choice: Choice<'_>,
+    ) -> Result<Option<Batch>, ValidationError<V::Error>> {
+        let (lineage, mut first_violation) = (lineage(view.namespaces(), path), None);
+        let Some(rollout) = view.stored_rollout(path)? else {
+            return Ok(None);
+        };
+        let batches = rollout.batches_for(iter_lineage(&lineage), choice).into_iter();
+        for changes in batches.filter(|it| rollout.can_start(it)) {
+            let violation = if view.has(Feature::UnsettledChanges)? && !rollout.has_only_undos(&changes) {
+                self.find_invalid_view(view, path, &rollout.after_starting(&changes))?
+            } else {
+                self.legacy_find_invalid_view(view, path, &rollout, &changes)?
+            };
+            let Some(violation) = violation else {
+                let revision = rollout.revision;
+                return Ok(Some(Batch { revision, changes }));
+            };
+            first_violation.get_or_insert(violation);
+        }
+        let Some(violation) = first_violation else {
+            return Ok(None);
+        };
+        let detail = format!("the next change would violate the schema: {violation}");
+        Err(Rejection::RolloutRefused { detail })?
+    }
+
+    /// Describes a violation in a view that the rollout of `path` could serve in the state `next`, and that its last good
+    /// view does not have.
+    fn find_invalid_view<V: Snapshot>(
+        &self,
+        state: &V,
+        path: &NamespacePath,
+        next: &Rollout,
+    ) -> Result<Option<String>, ValidationError<V::Error>> {
+        if next.scope == RolloutScope::Watch {
+            return Ok(None);
+        }
+        let mut views = ServedViews::new(self, state);
+        for namespace in governed_namespaces(state, path)? {
+            let schemas = &self.active_schemas(state, &namespace)?.schema_set;
+            if schemas.is_property_only() {
+                continue;
+            }
+            let layers = inheritance_layers(state.namespaces(), &namespace);
+            let providers: Vec<_> = layers.iter().collect();
+            let temporary = views.temporary_changes(&providers)?;
+            // What an ancestor has not accepted can still fail there, and is then taken from this rollout's readers too.
+            let above = Withheld::by(lineage(state.namespaces(), path).iter().skip(1).rev());
+            let may_fail = above.changes().iter().filter(|unsettled| {
+                unsettled.change.is_running() && next.entries().all(|own| own.index != unsettled.change.index)
+            });
+            let may_end: Vec<_> = temporary.iter().chain(may_fail).collect();
+            let mut violations_without = |omitted: &[&HeldChange], ended: &[&HeldChange]| {
+                let view_without = |omitted| View {
+                    providers: providers.clone(),
+                    omitted,
+                };
+                let comparison = Comparison {
+                    before: view_without(next.entries().chain(ended.iter().copied()).collect()),
+                    after: view_without([omitted, ended].concat()),
+                    edit: &Unpublished::default(),
+                    keys: &[],
+                };
+                views.new_violations(schemas, &comparison)
+            };
+            // A violation of the permanent values is older than their schema, and stays in effect.
+            let known = violations_without(
+                &[],
+                &temporary.iter().map(|unsettled| &unsettled.change).collect::<Vec<_>>(),
+            )?;
+            for ended in std::iter::once(Vec::new()).chain(combinations(&may_end)) {
+                let ended_changes: Vec<_> = ended.iter().map(|unsettled| &unsettled.change).collect();
+                for omitted in next.views().iter().skip(1) {
+                    let mut found = violations_without(omitted, &ended_changes)?;
+                    remove_known(&mut found, &known);
+                    self.mask_violations(state, &layers, schemas, &mut found)?;
+                    let Some(first) = found.first() else { continue };
+                    let withheld = omitted.iter().filter(|change| change.keys().next().is_some());
+                    let withheld = withheld.map(|change| Unsettled::in_rollout(path, change).to_string());
+                    let others: Vec<_> = withheld
+                        .chain(may_end.iter().map(ToString::to_string))
+                        .take(MAX_NAMED_CHANGES)
+                        .collect();
+                    return Ok(Some(format!(
+                        "in {namespace}, {}. Publish a fix, or settle another change first: {}",
+                        describe(first),
+                        others.join(". Also, ")
+                    )));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    fn legacy_find_invalid_view<V: RolloutSnapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        rollout: &Rollout,
+        batch: &BTreeSet<u64>,
+    ) -> Result<Option<String>, ValidationError<V::Error>> {
+        let is_baking = rollout.attempt.as_ref().is_some_and(|it| it.is_for_everyone);
+        let audiences = [Some(false), rollout.attempt.as_ref().map(|_| true)];
+        for namespace in &governed_namespaces(view, path)? {
+            for is_selected in audiences.into_iter().flatten() {
+                let has = |it: &HeldChange| (is_selected || is_baking) && it.is_running();
+                let (before, after) = (
+                    rollout.held_values(has),
+                    rollout.held_values(|it| batch.contains(&it.index) || has(it)),
+                );
+                if let Some(violation) = self.first_new_violation(view, namespace, Some(before), after)? {
+                    return Ok(Some(format!(
+                        "in {namespace}, {violation}. Undo or revert the withheld change, publish a fix, or retry it"
+                    )));
+                }
+            }
+        }
+        Ok(None)
+    }
+
+    /// Describes a violation that the view of `namespace` has with `after`, but neither with `before` nor when live.
+    pub fn first_new_violation<V: RolloutSnapshot>(
+        &self,
+        view: &V,
+        namespace: &NamespacePath,
+        before: Option<HeldValues>,
+        after: HeldValues,
+    ) -> Result<Option<String>, ValidationError<V::Error>> {
+        let active = self.active_schemas(view, namespace)?;
+        let (schemas, layers) = (&active.schema_set, inheritance_layers(view.namespaces(), namespace));
+        if schemas.is_property_only() {
+            return Ok(None);
+        }
+        self.defer_if(true)?;
+        let violations = |held| {
+            let validate = || Ok(schemas.violations(ViewObject::new(self, view).load(layers.iter())?));
+            view.with_held_values::<Result<_, ValidationError<V::Error>>>(held, validate)
+        };
+        let mut found = violations(Some(after))?;
+        for held in [before, None] {
+            if !found.is_empty() {
+                remove_known(&mut found, &violations(held)?);
+            }
+        }
+        self.mask_violations(view, &layers, schemas, &mut found)?;
+        Ok(found.first().map(describe))
+    }
+
+    /// Returns the verdict on restoring the value that a direct write replaced.
+    pub(super) fn validate_undo_of_write<V: Snapshot>(
+        &self,
+        view: &V,
+        undo: &UndoWrite,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        let restored = History::new(view).restored(&undo.namespace, &undo.key, undo.version.saturating_sub(1))?;
+        let previous = view.version(&undo.namespace, &undo.key, restored.number)?;
+        let ended = view
+            .version(&undo.namespace, &undo.key, undo.version)?
+            .as_ref()
+            .map(HeldChange::for_direct_write);
+        let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
+        let value = previous.and_then(|version| version.value);
+        let edit = Edit::single_value(&undo.key, value.as_ref());
+        self.build_verdict(view, &undo.namespace, &edit, ValidationPurpose::Undo, intent, &|_| {
+            false
+        })
+    }
+}
+
+/// Lists `path` and the descendants whose readers its rollout serves.
+fn governed_namespaces<V: Snapshot>(
+    view: &V,
+    path: &NamespacePath,
+) -> Result<Vec<NamespacePath>, ValidationError<V::Error>> {
+    let mut governed = vec![path.clone()];
+    for descendant in inheriting_descendants(view, path)? {
+        let governing = governing_rollout(iter_ancestry(view.namespaces(), &descendant.path));
+        governed.extend(
+            governing
+                .filter(|(owner, _)| owner.path == *path)
+                .map(|_| descendant.path.clone()),
+        );
+    }
+    Ok(governed)
+}
+
+fn remove_known(found: &mut Vec<Violation>, known: &[Violation]) {
+    found.retain(|new| {
+        !known
+            .iter()
+            .any(|old| old.pointer == new.pointer && old.keyword == new.keyword)
+    });
+}
+
+fn describe(violation: &Violation) -> String {
+    format!("{} {}", violation.pointer, violation.message).trim().to_owned()
+}

@@ -1,0 +1,110 @@
+//! Finds the patterns of approver rules that match a changed setting inside an object or a Spring file, such as `db.*`
+//! for `url` in the object `db`. `confman_core` cannot, because it neither parses nor decrypts values.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use confman_core::cluster_version::CURRENT_RULES_VERSION;
+use confman_core::effect::{Edit, Effect, Origin, ViewEffect, spring_may_merge};
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::ConfigNamespace;
+use confman_core::setting_name::Spellings;
+use confman_core::snapshot::{Snapshot, lineage};
+use confman_formats::spring::changed_property_names;
+use confman_schema::Stopwatch;
+
+use super::deadline::check_deadline;
+use super::{MAX_INLINE_KEYS, ValidationError, Validator};
+use crate::large_work;
+
+fn cluster_version<V: Snapshot>(state: &V) -> Result<u16, ValidationError<V::Error>> {
+    Ok(state.cluster()?.map_or(0, |cluster| cluster.version))
+}
+
+impl Validator {
+    /// Returns whether the verdict on `edit` must list the patterns. Costs little where there are no rules.
+    pub(super) fn may_match_rules_inside<V: Snapshot>(
+        &self,
+        state: &V,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        descendants: &[Arc<ConfigNamespace>],
+    ) -> Result<bool, ValidationError<V::Error>> {
+        let has_rules = |it: &Arc<ConfigNamespace>| !it.settings.governance.review_rules.approvers.is_empty();
+        let mut above = namespace
+            .self_and_ancestor_strs()
+            .filter_map(|it| state.namespaces().get(it));
+        if !above.any(has_rules) && !descendants.iter().any(has_rules) {
+            return Ok(false);
+        }
+        let version = cluster_version(state)?;
+        if version < CURRENT_RULES_VERSION {
+            return Ok(false);
+        }
+        let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
+        self.defer_if(!is_small || !descendants.is_empty())?;
+        match Effect::compute(state, &lineage(state.namespaces(), namespace), edit)? {
+            Some(effect) => Ok(effect.may_match_rules_inside(state, version)?),
+            None => Ok(false),
+        }
+    }
+
+    /// Returns the patterns that match inside the values of `effect`, or `None` if none could.
+    pub(super) fn patterns_matched_inside<V: Snapshot>(
+        &self,
+        state: &V,
+        effect: &Effect,
+        edit: &Edit<'_>,
+        started: Stopwatch,
+    ) -> Result<Option<BTreeSet<String>>, ValidationError<V::Error>> {
+        if !effect.may_match_rules_inside(state, cluster_version(state)?)? {
+            return Ok(None);
+        }
+        self.defer_if(true)?;
+        let new_values: BTreeMap<_, _> = edit.new_values().collect();
+        let patterns = effect.rule_patterns().into_iter();
+        let mut unmatched: Vec<_> = patterns.map(|it| (it, Spellings::of_pattern(it))).collect();
+        let (mut matched, mut seen) = (BTreeSet::new(), BTreeSet::new());
+        for change in effect.replacements() {
+            let (key, sides) = (change.key(), [change.before(), change.after()]);
+            let [old_source, new_source] = sides.map(|side| side.map(|origin| &origin.namespace));
+            if !seen.insert((key, old_source, new_source)) {
+                continue;
+            }
+            check_deadline(started)?;
+            let load = |origin: &Origin| {
+                let value = if origin.is_new() {
+                    new_values.get(key).copied().cloned()
+                } else {
+                    state
+                        .version(&origin.namespace, key, origin.version)?
+                        .and_then(|it| it.value)
+                };
+                let structured = value.filter(|value| spring_may_merge(key, value));
+                let decrypt = |value| Cow::into_owned(self.host.decrypt_or_original(&origin.namespace, key, value));
+                Ok::<_, ValidationError<V::Error>>(structured.as_ref().map(decrypt))
+            };
+            let [old, new] = sides.map(|side| side.map(load).transpose());
+            let (old, new) = (old?.flatten(), new?.flatten());
+            // An override pins every setting that it has, and `final` locks every one, even where the value stays.
+            let all = old_source != new_source || effect.is_governance();
+            let (values, namespaces) = ([old.as_ref(), new.as_ref()], || effect.views().map(ViewEffect::path));
+            let names = large_work::run_on(values.into_iter().flatten(), || {
+                changed_property_names(key, values, all, namespaces())
+            });
+            // If the names are unknown, every rule applies.
+            let Some(names) = names else {
+                matched.extend(unmatched.drain(..).map(|(text, _)| text.to_owned()));
+                continue;
+            };
+            for name in &names {
+                check_deadline(started)?;
+                let name = Spellings::of_name(name);
+                let found = unmatched.extract_if(.., |(_, pattern)| pattern.matches(&name));
+                matched.extend(found.map(|(text, _)| text.to_owned()));
+            }
+        }
+        Ok(Some(matched))
+    }
+}

@@ -1,0 +1,184 @@
+//! Evaluates schemas that relate keys to each other, in the views that unsettled changes can lead to. The core lists those
+//! views and resolves their keys (`docs/adr/0043-unsettled-changes.md`).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use confman_core::effect::{Edit, Origin};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::schema::Violation;
+use confman_core::snapshot::Snapshot;
+use confman_core::unsettled::{History, Unsettled, View};
+use confman_core::value::ConfigValue;
+use confman_schema::{NamespaceDocument, SchemaSet, Stopwatch};
+
+use super::deadline::check_deadline;
+use super::view_object::ViewObject;
+use super::{ValidationError, Validator};
+
+/// An edit that is not stored yet.
+#[derive(Default)]
+pub(super) struct Unpublished<'a> {
+    namespace: Option<&'a NamespacePath>,
+    values: BTreeMap<&'a ConfigKey, Option<(&'a ConfigValue, Origin)>>,
+    finals: BTreeMap<&'a ConfigKey, bool>,
+}
+
+impl<'a> Unpublished<'a> {
+    pub(super) fn new(namespace: &'a NamespacePath, edit: &Edit<'a>, unchanged: &[&ConfigKey]) -> Self {
+        let origin = |value: &ConfigValue| Origin {
+            namespace: namespace.clone(),
+            version: 0,
+            digest: value.digest(),
+        };
+        let mut unpublished = Self {
+            namespace: Some(namespace),
+            ..Self::default()
+        };
+        match edit {
+            Edit::Values(values) => {
+                for &(key, value) in values {
+                    unpublished
+                        .values
+                        .insert(key, value.map(|value| (value, origin(value))));
+                }
+            }
+            Edit::Final(key, is_final) => unpublished.finals.extend([(*key, *is_final)]),
+            Edit::Settings(_) | Edit::Create => {}
+        }
+        for key in unchanged {
+            unpublished.values.remove(*key);
+        }
+        unpublished
+    }
+
+    fn apply(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        stored: (Option<Origin>, bool),
+    ) -> (Option<Origin>, bool) {
+        if self.namespace != Some(namespace) {
+            return stored;
+        }
+        let written = self
+            .values
+            .get(key)
+            .map(|value| value.as_ref().map(|(_, origin)| origin.clone()));
+        (
+            written.unwrap_or(stored.0),
+            self.finals.get(key).copied().unwrap_or(stored.1),
+        )
+    }
+}
+
+/// Two views of one namespace, to find the violations that only the second has.
+pub(super) struct Comparison<'c> {
+    pub(super) before: View<'c>,
+    pub(super) after: View<'c>,
+    /// What `after` has beyond the stored values.
+    pub(super) edit: &'c Unpublished<'c>,
+    /// The keys that the edit can change.
+    pub(super) keys: &'c [&'c ConfigKey],
+}
+
+pub(super) struct ServedViews<'a, V> {
+    validator: &'a Validator,
+    state: &'a V,
+    history: History<'a, V>,
+    started: Stopwatch,
+    pub(super) object: ViewObject<'a, V>,
+    /// The temporary changes of the whole cluster, the first to expire first. Loaded when they are first needed.
+    temporary: Option<Vec<Arc<Unsettled>>>,
+}
+
+impl<'a, V: Snapshot> ServedViews<'a, V> {
+    pub(super) fn new(validator: &'a Validator, state: &'a V) -> Self {
+        Self {
+            validator,
+            state,
+            history: History::new(state),
+            started: Stopwatch::start(),
+            object: ViewObject::new(validator, state),
+            temporary: None,
+        }
+    }
+
+    /// Lists the temporary changes in `providers`, the first to expire first.
+    pub(super) fn temporary_changes(
+        &mut self,
+        providers: &[&NamespacePath],
+    ) -> Result<Vec<Arc<Unsettled>>, ValidationError<V::Error>> {
+        if self.temporary.is_none() {
+            let ids = self.state.list_expiring_request_ids()?;
+            self.validator.defer_if(!ids.is_empty())?;
+            let mut by_end = BTreeMap::new();
+            for id in ids {
+                let Some(request) = self.state.request(&id)? else {
+                    continue;
+                };
+                by_end.extend(
+                    Unsettled::temporary(&request).map(|change| ((request.expires_at(), id), Arc::new(change))),
+                );
+            }
+            self.temporary = Some(by_end.into_values().collect());
+        }
+        let all = self.temporary.iter().flatten();
+        Ok(all
+            .filter(|unsettled| providers.contains(&&unsettled.change.namespace))
+            .cloned()
+            .collect())
+    }
+
+    pub(super) fn new_violations(
+        &mut self,
+        schemas: &SchemaSet,
+        comparison: &Comparison<'_>,
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        self.validator.defer_if(true)?;
+        check_deadline(self.started)?;
+        let after = self.document(comparison, &comparison.after, comparison.edit)?;
+        // Most views are valid, and then the earlier one need not be built.
+        if schemas.violations(&after).is_empty() {
+            return Ok(Vec::new());
+        }
+        let before = self.document(comparison, &comparison.before, &Unpublished::default())?;
+        Ok(schemas.validate_changes(&before, &after, []))
+    }
+
+    /// Builds `view` from the published one, by resolving again each key that can differ.
+    fn document(
+        &mut self,
+        comparison: &Comparison<'_>,
+        view: &View<'_>,
+        edit: &Unpublished<'_>,
+    ) -> Result<NamespaceDocument, ValidationError<V::Error>> {
+        let omitted_keys = view.omitted.iter().flat_map(|change| change.keys());
+        let keys: BTreeSet<_> = omitted_keys.chain(comparison.keys.iter().copied()).collect();
+        let mut resolved = Vec::new();
+        for key in keys {
+            let origin = self
+                .history
+                .effective_value(view, key, |namespace, stored| edit.apply(namespace, key, stored))?;
+            let Some(origin) = origin else {
+                resolved.push((key, None));
+                continue;
+            };
+            let stored = self
+                .state
+                .version(&origin.namespace, key, origin.version)?
+                .and_then(|version| version.value);
+            let written = edit.values.get(key).and_then(Option::as_ref).map(|(value, _)| *value);
+            let value = if origin.is_new() { written } else { stored.as_ref() };
+            let parsed = value.map(|value| {
+                self.validator
+                    .schema_value(&origin.namespace, key, value, &mut self.object.meter)
+            });
+            resolved.push((key, parsed.transpose()?));
+        }
+        Ok(self
+            .object
+            .load(comparison.after.providers.iter().copied())?
+            .with_parsed(resolved))
+    }
+}

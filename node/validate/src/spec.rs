@@ -1,0 +1,216 @@
+//! Validates publish requests: a single key, or the combined result of a change set.
+
+use confman_core::effect::Edit;
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::outcome::Rejection;
+use confman_core::principal::Actor;
+use confman_core::proposal::{ActivateStandby, Review};
+use confman_core::publish_request::{KeyChangeRef, Operation, RequestSpec, RequestState, Terms};
+use confman_core::rollout::HeldChange;
+use confman_core::snapshot::Snapshot;
+use confman_core::unsettled::{History, Withheld};
+use confman_core::value::{ConfigValue, ValueType};
+use confman_core::verdict::Verdict;
+use confman_schema::SchemaSet;
+
+use super::relations::{Delivery, Intent};
+use super::verdict::validates_effective_views;
+use super::violations::ValidationPurpose;
+use super::{MAX_INLINE_KEYS, ValidationError, Validator, can_read_namespace};
+
+impl Validator {
+    pub(super) fn validate_submission<V: Snapshot>(
+        &self,
+        view: &V,
+        namespace: &NamespacePath,
+        spec: &RequestSpec,
+        actor: Option<&Actor>,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        self.defer_if(spec.change_refs().filter(|change| change.value.is_none()).count() > MAX_INLINE_KEYS)?;
+        let stored = spec
+            .change_refs()
+            .map(|change| load_stored_value(view, namespace, &change));
+        let stored = stored.collect::<Result<Vec<_>, _>>()?;
+        let values = spec.change_refs().zip(&stored).map(|(change, stored)| {
+            let given = change.value.filter(|_| change.operation == Operation::Put);
+            (change.key, given.or(stored.as_ref()))
+        });
+        let values: Vec<_> = values.collect();
+        // Only the change set of a Kubernetes object leaves temporary values alone.
+        let listed = if spec.is_change_set() && actor.is_none() {
+            values.as_slice()
+        } else {
+            &[]
+        };
+        let intent = Intent {
+            delivery: delivery_of(spec.terms),
+            unchanged: &keys_beneath_temporary_values(view, namespace, listed)?,
+        };
+        self.validate_edit(view, namespace, &Edit::Values(values), intent, actor)
+    }
+
+    pub(super) fn validate_request<V: Snapshot>(
+        &self,
+        view: &V,
+        id: &RequestId,
+        actor: Option<&Actor>,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        let Some(request) = view.request(id)? else {
+            return Ok(None);
+        };
+        let is_validated = request.spec().is_some() || validates_effective_views(view)?;
+        let namespace = view.namespace(&request.namespace)?.filter(|_| is_validated);
+        let unchanged: Vec<_> = request
+            .changes()
+            .filter(|change| change.is_unchanged)
+            .map(|change| change.key)
+            .collect();
+        let is_activation = request.is_standby() && request.state == RequestState::Approved;
+        let intent = Intent {
+            delivery: if is_activation {
+                Delivery::Activation
+            } else {
+                delivery_of(request.terms)
+            },
+            unchanged: &unchanged,
+        };
+        match namespace.and_then(|namespace| request.to_edit(&namespace)) {
+            Some(edit) => self.validate_edit(view, &request.namespace, &edit, intent, actor),
+            None => Ok(None),
+        }
+    }
+
+    /// Returns the verdict on what the leader does next with request `id`: take it back, or publish it.
+    pub(super) fn validate_timed_step<V: Snapshot>(
+        &self,
+        view: &V,
+        id: &RequestId,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        if view.request(id)?.is_some_and(|request| request.awaits_expiry()) {
+            self.validate_undo(view, id, None)
+        } else {
+            self.validate_request(view, id, None)
+        }
+    }
+
+    pub(super) fn validate_activation<V: Snapshot>(
+        &self,
+        view: &V,
+        command: &ActivateStandby,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        if !command.is_end {
+            return self.validate_request(view, &command.request_id, Some(&command.actor));
+        }
+        let standby = view.request(&command.request_id)?;
+        let activation = standby.as_ref().and_then(|it| it.last_activation());
+        self.validate_undo(view, activation.unwrap_or(&command.request_id), Some(&command.actor))
+    }
+
+    /// Returns the verdict on restoring the values that request `id` replaced.
+    pub(super) fn validate_undo<V: Snapshot>(
+        &self,
+        view: &V,
+        id: &RequestId,
+        actor: Option<&Actor>,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        let Some(request) = view.request(id)?.filter(|request| request.terms.allows_undo()) else {
+            return Ok(None);
+        };
+        self.defer_if(request.effective_changes().count() > MAX_INLINE_KEYS)?;
+        let replaced = request.replaced_values(view)?;
+        let edit = Edit::Values(replaced.iter().map(|(key, value)| (*key, value.as_ref())).collect());
+        let may_read = |path: &NamespacePath| can_read_namespace(view, actor, path);
+        let ended = HeldChange::for_request(&request);
+        let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
+        let mut verdict = self.build_verdict(
+            view,
+            &request.namespace,
+            &edit,
+            ValidationPurpose::Undo,
+            intent,
+            &may_read,
+        )?;
+        if let Some(verdict) = verdict.as_mut().filter(|verdict| verdict.views.is_none()) {
+            // The live version need not be checked, because an undo is void once one of its keys has changed. Before
+            // cluster version 3, an undo may also change immutable keys.
+            verdict.live_version = None;
+            verdict.violations.retain(|it| !SchemaSet::is_transition_violation(it));
+        }
+        Ok(verdict)
+    }
+}
+
+const fn delivery_of(terms: Terms) -> Delivery<'static> {
+    if terms.urgent {
+        Delivery::Urgent
+    } else {
+        Delivery::Ordinary
+    }
+}
+
+/// Lists the keys for which a change set has the permanent value beneath a temporary one, and which it is therefore
+/// expected to leave alone. Publishing validates what it really writes.
+fn keys_beneath_temporary_values<'k, V: Snapshot>(
+    view: &V,
+    namespace: &NamespacePath,
+    values: &[(&'k ConfigKey, Option<&ConfigValue>)],
+) -> Result<Vec<&'k ConfigKey>, V::Error> {
+    let mut keys = Vec::new();
+    if values.is_empty() || view.list_expiring_request_ids()?.is_empty() {
+        return Ok(keys);
+    }
+    let mut history = History::new(view);
+    for &(key, value) in values {
+        let stack = history.stack(namespace, key, &Withheld::default())?;
+        keys.extend(
+            stack
+                .filter(|stack| stack.settled.digest == value.map(ConfigValue::digest))
+                .map(|_| key),
+        );
+    }
+    Ok(keys)
+}
+
+/// Returns the reviewer of a review sent over HTTP, or `None` for a stamped review from a Kubernetes object.
+pub(super) const fn http_reviewer(review: &Review) -> Option<&Actor> {
+    match review {
+        Review::Authenticated(review) => Some(&review.actor),
+        Review::Stamped(_) => None,
+    }
+}
+
+/// Loads the draft or earlier version that a change would publish. Returns `None` if the change refers to neither, or
+/// if that draft or version no longer exists.
+fn load_stored_value<V: Snapshot>(
+    view: &V,
+    namespace: &NamespacePath,
+    change: &KeyChangeRef<'_>,
+) -> Result<Option<ConfigValue>, V::Error> {
+    match change.operation {
+        Operation::Put => {
+            let Some(digest) = change.draft else { return Ok(None) };
+            let draft = view.draft(namespace, change.key)?;
+            Ok(draft.map(|draft| draft.value).filter(|value| value.digest() == digest))
+        }
+        Operation::Rollback => {
+            let version = view.version(namespace, change.key, change.to_version.unwrap_or(0))?;
+            Ok(version.and_then(|version| version.value))
+        }
+        Operation::Delete | Operation::Govern | Operation::Unknown => Ok(None),
+    }
+}
+
+/// Rejects a plain-text secret from a Kubernetes object. It is already exposed in etcd and Git, and must not reach the
+/// log too.
+pub(super) fn reject_plain_secrets(spec: &RequestSpec, verdict: Option<&Verdict>) -> Result<(), Rejection> {
+    let is_plain = |value: &ConfigValue| value.value_type() != ValueType::SecretRef && value.protection().is_none();
+    let is_exposed = |change: &KeyChangeRef<'_>| {
+        verdict.is_some_and(|verdict| verdict.rules_for(change.key).is_masked()) && change.value.is_some_and(is_plain)
+    };
+    match spec.change_refs().find(is_exposed) {
+        Some(change) => Err(Rejection::PlainSecretInObject {
+            key: change.key.clone(),
+        }),
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,192 @@
+//! Builds the `Verdict` on an edit: the schema violations in every affected view, and the state that they were computed
+//! from.
+
+use std::sync::Arc;
+
+use confman_core::cluster_version::Feature;
+use confman_core::effect::{self, Edit, Effect, MAX_DESCENDANTS, inheriting_descendants, spring_may_merge};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::schema::KeyRules;
+use confman_core::snapshot::{Snapshot, lineage};
+use confman_core::validation_error::TakesLong;
+use confman_core::verdict::{OverrideImpact, ReadSet, ValidatedViews, Verdict};
+use confman_schema::{NamespaceDocument, PinnedValidators, SchemaSet, Stopwatch};
+
+use super::relations::Intent;
+use super::view_schemas::ViewSchemas;
+use super::violations::{ValidationPurpose, ViolationFinder};
+use super::{MAX_INLINE_KEYS, MayRead, ValidationError, Validator};
+use crate::large_work::InputMeter;
+
+/// Maximum descendants that inline validation handles.
+const MAX_INLINE_DESCENDANTS: usize = 8;
+
+/// Returns `true` if the cluster version validates effective views, rather than only a namespace's own values.
+pub(super) fn validates_effective_views<V: Snapshot>(state: &V) -> Result<bool, ValidationError<V::Error>> {
+    Ok(state.has(Feature::EffectiveViews)?)
+}
+
+impl Validator {
+    /// Returns the verdict on `edit` in `namespace`, or `None` if no schema or final key is involved.
+    pub(super) fn build_verdict<V: Snapshot>(
+        &self,
+        state: &V,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        purpose: ValidationPurpose,
+        intent: Intent<'_>,
+        may_read: MayRead<'_>,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        let is_effective = validates_effective_views(state)?;
+        let descendants = if is_effective {
+            inheriting_descendants(state, namespace)?
+        } else {
+            Vec::new()
+        };
+        if descendants.len() > MAX_DESCENDANTS {
+            Err(effect::too_many_descendants(namespace))?;
+        }
+        let active = self.active_schemas(state, namespace)?;
+        let mut verdict = Verdict {
+            namespaces: active.revisions.clone(),
+            ..Verdict::default()
+        };
+        if let Edit::Values(values) = edit
+            && !self.depends_on_descendants(state, namespace, edit, &descendants)?
+            && !self.may_match_rules_inside(state, namespace, edit, &descendants)?
+        {
+            let schema_set = &active.schema_set;
+            if schema_set.is_empty() {
+                return Ok(None);
+            }
+            if self.is_valid_from_any_state(schema_set, namespace, edit)? {
+                let rules = values.iter().map(|(key, _)| (*key, schema_set.key_rules(key.as_str())));
+                set_key_rules(&mut verdict, rules.collect());
+                return Ok(Some(verdict));
+            }
+        }
+        let is_small = matches!(edit, Edit::Values(values) if values.len() <= MAX_INLINE_KEYS);
+        self.defer_if(!is_small || descendants.len() > MAX_INLINE_DESCENDANTS)?;
+        let lineage = lineage(state.namespaces(), namespace);
+        let effect = match lineage.first().filter(|nearest| nearest.path == *namespace) {
+            Some(_) if is_effective => Effect::compute(state, &lineage, edit)?,
+            Some(_) => Effect::compute_own_view(state, &lineage, edit, false)?,
+            None => None,
+        };
+        let Some(effect) = effect else {
+            // The namespace does not exist in this node's state yet. If it exists at apply time, the state machine
+            // treats a verdict without its schemas as outdated.
+            return Ok(None);
+        };
+        let schemas = ViewSchemas::new(self, state, &effect)?;
+        if let Edit::Values(values) = edit {
+            let rules = schemas.key_rules(values.iter().map(|(key, _)| *key));
+            set_key_rules(&mut verdict, rules.collect());
+        }
+        let started = Stopwatch::start();
+        let mut finder = ViolationFinder::new(self, state, edit, purpose);
+        if state.has(Feature::UnsettledChanges)? {
+            finder.include_unsettled(effect.own_view(), edit, intent);
+        }
+        let report = finder.run(&schemas, may_read)?;
+        verdict.violations = report.violations;
+        if is_effective {
+            let overridden = self.overridden_descendants(state, &effect, edit, started)?;
+            let patterns = self.patterns_matched_inside(state, &effect, edit, started)?;
+            let read_set = ReadSet {
+                cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
+                all_descendants: overridden.is_some(),
+                approver_rules: patterns.is_some(),
+                rollouts: report.rollouts.read,
+            };
+            verdict.views = Some(Box::new(ValidatedViews {
+                fingerprint: effect.fingerprint(state, &read_set)?,
+                read: read_set,
+                reach: OverrideImpact {
+                    overridden: overridden.unwrap_or_default(),
+                    merged: self.merged_descendants(state, &effect, edit, started)?,
+                    patterns: patterns.unwrap_or_default(),
+                },
+                forbids_undo: report.forbids_undo,
+                conflicts: report.rollouts.conflicts,
+            }));
+        } else {
+            // Only a single-key edit records the live version. A change set whose keys have changed is superseded
+            // before its verdict is used.
+            let keys: Vec<_> = effect.own_view().keys().collect();
+            if let [only] = keys.as_slice() {
+                verdict.live_version = Some(only.before().map_or(0, |origin| origin.version));
+            }
+            if !active.schema_set.is_property_only() {
+                verdict.content_revision = Some(state.content_revision(namespace)?);
+            }
+        }
+        Ok(Some(verdict))
+    }
+
+    /// Returns `true` if a descendant binds a schema, or if a descendant's values may be overridden by a final key or
+    /// merged with a changed value.
+    fn depends_on_descendants<V: Snapshot>(
+        &self,
+        state: &V,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        descendants: &[Arc<ConfigNamespace>],
+    ) -> Result<bool, ValidationError<V::Error>> {
+        if descendants.is_empty() {
+            return Ok(false);
+        }
+        if descendants.iter().any(|it| it.settings.governance.schema.is_some()) {
+            return Ok(true);
+        }
+        let Edit::Values(values) = edit else { return Ok(true) };
+        self.defer_if(values.len() > MAX_INLINE_KEYS)?;
+        for &(key, new) in values {
+            let old = state.get_live_version(namespace, key)?.and_then(|live| live.value);
+            if old.iter().chain(new).any(|value| spring_may_merge(key, value))
+                || state
+                    .described_entry(namespace, key)?
+                    .is_some_and(|it| it.meta.is_final)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns `true` if `edit` writes one value that is valid whatever it replaces. Concurrent writers of that key
+    /// then do not invalidate each other's verdicts.
+    fn is_valid_from_any_state(
+        &self,
+        schema_set: &SchemaSet,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+    ) -> Result<bool, TakesLong> {
+        // Edits without a value do not qualify: besides a deletion, that may be a rollback to a version that this node
+        // has not applied yet.
+        let Edit::Values(values) = edit else { return Ok(false) };
+        let ([(key, Some(value))], true) = (values.as_slice(), schema_set.is_property_only()) else {
+            return Ok(false);
+        };
+        let mut meter = InputMeter::default();
+        let mut after = NamespaceDocument::default();
+        after.replace(key, Some(self.schema_value(namespace, key, value, &mut meter)?));
+        let mut pinned = PinnedValidators::new(self.limits.pinned_schema_bytes);
+        if self.is_inline {
+            // Otherwise each validator is used only once, and may be evicted for the next.
+            self.pin_validators(&mut pinned, schema_set)?;
+        }
+        self.defer_if_slow(schema_set, &after)?;
+        Ok(schema_set.is_valid_for_any_previous(&after, key))
+    }
+}
+
+fn set_key_rules(verdict: &mut Verdict, mut rules: Vec<(&ConfigKey, KeyRules)>) {
+    if rules.len() == 1 {
+        verdict.rules = rules.pop().map(|(_, rules)| rules).unwrap_or_default();
+        return;
+    }
+    let marked = rules.into_iter().filter(|(_, rules)| *rules != KeyRules::default());
+    verdict.key_rules = marked.map(|(key, rules)| (key.clone(), rules)).collect();
+}

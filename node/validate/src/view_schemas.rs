@@ -1,0 +1,115 @@
+//! Resolves the compiled schemas for each effective view that an edit affects. Many namespaces usually share few
+//! schemas, so each distinct set is built once.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+use confman_core::effect::{Effect, ViewEffect};
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::{ConfigNamespace, SchemaBinding, SchemaReference};
+use confman_core::schema::KeyRules;
+use confman_core::snapshot::Snapshot;
+use confman_schema::{CompiledSchema, SchemaSet};
+
+use super::{ValidationError, Validator, own_schema_text};
+
+/// A borrowed schema binding, usable as a map key without hashing its text.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Binding<'e> {
+    Inline(&'e str),
+    Stored(&'e SchemaReference),
+}
+
+/// The schema set of each effective view that an edit affects.
+pub(super) struct ViewSchemas<'e> {
+    /// The distinct schema sets. The first belongs to the edited namespace.
+    sets: Vec<SchemaSet>,
+    /// Each view that the edit affects, paired with the index of its schema set in `sets`.
+    set_by_view: Vec<(&'e ViewEffect, usize)>,
+    /// The namespaces that bind a schema with constraints across keys.
+    pub(super) cross_key_owners: Vec<&'e NamespacePath>,
+}
+
+impl<'e> ViewSchemas<'e> {
+    pub(super) fn new<V: Snapshot>(
+        validator: &Validator,
+        state: &V,
+        effect: &'e Effect,
+    ) -> Result<Self, ValidationError<V::Error>> {
+        let mut schemas = Self {
+            sets: Vec::new(),
+            set_by_view: Vec::new(),
+            cross_key_owners: Vec::new(),
+        };
+        let mut compiled = Vec::<Arc<CompiledSchema>>::new();
+        let (mut by_binding, mut by_owner, mut by_members) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        for view in effect.views() {
+            let mut members = Vec::new();
+            for owner in view.schema_owners() {
+                if let Some(index) = by_owner.get(&owner.path) {
+                    members.push(*index);
+                    continue;
+                }
+                let index = match by_binding.entry(schema_binding(owner)) {
+                    Entry::Occupied(occupied) => *occupied.get(),
+                    Entry::Vacant(vacant) => {
+                        let Some(text) = own_schema_text(state, owner)? else {
+                            continue;
+                        };
+                        compiled.push(validator.compile_supported(state, &text)?);
+                        *vacant.insert(compiled.len() - 1)
+                    }
+                };
+                if compiled.get(index).is_some_and(|schema| !schema.is_property_only()) {
+                    schemas.cross_key_owners.push(&owner.path);
+                }
+                by_owner.insert(&owner.path, index);
+                members.push(index);
+            }
+            let set = *by_members.entry(members).or_insert_with_key(|members: &Vec<usize>| {
+                let members = members.iter().filter_map(|index| compiled.get(*index).cloned());
+                schemas.sets.push(SchemaSet::new(members.collect()));
+                schemas.sets.len() - 1
+            });
+            schemas.set_by_view.push((view, set));
+        }
+        Ok(schemas)
+    }
+
+    /// Yields each view with its schema set and that set's index. Views with the same schemas get the same index.
+    pub(super) fn views(&self) -> impl Iterator<Item = (&'e ViewEffect, &SchemaSet, usize)> {
+        let views = self.set_by_view.iter();
+        views.filter_map(|(view, set)| Some((*view, self.sets.get(*set)?, *set)))
+    }
+
+    /// Returns the rules for `key` under the edited namespace's own schemas, ignoring those of descendants.
+    pub(super) fn own_rules(&self, key: &ConfigKey) -> KeyRules {
+        let own = self.sets.first().map(|own| own.key_rules(key.as_str()));
+        own.unwrap_or_default()
+    }
+
+    /// Returns the rules for each of `keys`. A key is secret if any descendant's schema says so, even one that
+    /// overrides the key, because the override may be deleted.
+    pub(super) fn key_rules<'k>(
+        &self,
+        keys: impl Iterator<Item = &'k ConfigKey>,
+    ) -> impl Iterator<Item = (&'k ConfigKey, KeyRules)> {
+        let descendant_sets: Vec<_> = self.sets.iter().skip(1).filter(|set| set.has_secrets()).collect();
+        keys.map(move |key| {
+            let mut rules = self.own_rules(key);
+            for other in descendant_sets.iter().map(|set| set.key_rules(key.as_str())) {
+                rules.encrypted |= other.encrypted;
+                rules.sensitive |= other.sensitive;
+            }
+            (key, rules)
+        })
+    }
+}
+
+fn schema_binding(owner: &ConfigNamespace) -> Option<Binding<'_>> {
+    owner.settings.governance.schema.as_ref().map(|binding| match binding {
+        SchemaBinding::Inline(text) => Binding::Inline(text),
+        SchemaBinding::Stored(reference) => Binding::Stored(reference),
+    })
+}

@@ -1,0 +1,328 @@
+//! Computes the warnings about a change. They are shown with its request, and added to the verdict if
+//! `workflow.warnings` is `deny`.
+
+mod advisory;
+mod cost;
+mod lists;
+mod rendering;
+mod unsettled;
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect};
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::effective_workflow;
+use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
+use confman_core::snapshot::{Snapshot, lineage};
+use confman_core::value::{ConfigValue, ValueType};
+use confman_core::verdict::Verdict;
+use confman_core::warning::Warning;
+use confman_formats::check_syntax;
+
+pub use self::advisory::may_warn_about_write;
+pub use self::rendering::projection_layout;
+use super::baseline::Baseline;
+use super::verdict::validates_effective_views;
+use super::{Gate, MayRead, ValidationError, Validator};
+use crate::large_work;
+
+/// Maximum namespaces or outputs that a message names; the rest are counted.
+const MAX_LISTED_NAMES: usize = 3;
+
+struct WrittenValue<'a> {
+    key: &'a ConfigKey,
+    /// Decrypted, if this node has the encryption key.
+    value: Cow<'a, ConfigValue>,
+    /// Whether the value is a secret, which messages must not quote and projections omit.
+    is_hidden: bool,
+}
+
+impl Validator {
+    /// Returns the warnings about `request`, computed from the state in `view`. A request in a final state has none.
+    pub fn request_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        request: &PublishRequest,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, V::Error> {
+        if request.state.is_final() {
+            return Ok(Vec::new());
+        }
+        let effect = request.compute_effect(view, &lineage(view.namespaces(), &request.namespace))?;
+        self.warnings_for_effect(view, request, effect.as_ref(), may_read)
+    }
+
+    /// Like [`Self::request_warnings`], for an open request whose `effect` is already computed.
+    pub fn warnings_for_effect<V: Snapshot>(
+        &self,
+        view: &V,
+        request: &PublishRequest,
+        effect: Option<&Effect>,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, V::Error> {
+        let mut warnings = Vec::new();
+        if let Some(effect) = effect {
+            let warning = advisory::unprotected_descendant_warning(
+                view,
+                effect,
+                request.required_approvals,
+                self.host.now(),
+                may_read,
+            )?;
+            warnings.extend(warning);
+        }
+        let advisory = match (&request.subject, effect) {
+            (Subject::Key(_), Some(effect)) => {
+                let edit = request.to_value_edit();
+                // These come first, so that a long list does not cut them off.
+                warnings.extend(unsettled::request_warnings(
+                    &Gate::new(view, self),
+                    request,
+                    effect,
+                    may_read,
+                )?);
+                warnings.extend(self.blocking_warnings(view, &edit, effect, may_read)?);
+                self.advisory_warnings(view, request, &edit, effect, may_read)
+            }
+            (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
+                let schema = change.settings.governance.schema.as_ref();
+                self.plain_secret_warnings(view, &request.namespace, schema)
+            }
+            (Subject::Key(_) | Subject::Governance(_), _) => Ok(Vec::new()),
+        };
+        match advisory {
+            Ok(advisory) => warnings.extend(advisory),
+            Err(ValidationError::State(error)) => return Err(error),
+            // Validation could not be completed, so omit the advisory warnings. Approving or publishing will report the
+            // error.
+            Err(ValidationError::Refused(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => {}
+        }
+        Ok(truncate_warnings(warnings))
+    }
+
+    /// Adds the warnings about `edit` to `verdict`, if `workflow.warnings` is `deny`.
+    pub(super) fn add_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        namespace: &NamespacePath,
+        edit: &Edit<'_>,
+        may_read: MayRead<'_>,
+        verdict: &mut Option<Verdict>,
+    ) -> Result<(), ValidationError<V::Error>> {
+        let (Edit::Values(values), true) = (edit, denies_warnings(view, namespace)) else {
+            return Ok(());
+        };
+        if self.is_inline {
+            return Err(ValidationError::TakesLong);
+        }
+        let Some(effect) = Effect::compute(view, &lineage(view.namespaces(), namespace), edit)? else {
+            return Ok(());
+        };
+        let verdict = verdict.get_or_insert_default();
+        let mut warnings = self.blocking_warnings(view, edit, &effect, may_read)?;
+        if !validates_effective_views(view)? {
+            // Before cluster version 3, a deletion is not compared with the inherited value that it reveals.
+            let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
+            warnings.retain(|warning| written.contains(&warning.key));
+        }
+        verdict.warnings = Some(truncate_warnings(warnings));
+        // Record what the warnings depend on: a new key was compared with the other keys' names, an existing one with
+        // its live value.
+        for (key, _) in edit.new_values() {
+            match (view.live_head(namespace, key)?, values.as_slice()) {
+                (None, _) => verdict.content_revision = Some(view.content_revision(namespace)?),
+                (Some(live), [_]) => verdict.live_version = Some(live.number),
+                (Some(_), _) => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the warnings that block a change under `workflow.warnings: deny`.
+    fn blocking_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        edit: &Edit<'_>,
+        effect: &Effect,
+        may_read: MayRead<'_>,
+    ) -> Result<Vec<Warning>, V::Error> {
+        let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
+            return Ok(Vec::new());
+        };
+        let (active, gate) = (self.active_schemas(view, namespace).ok(), Gate::new(view, self));
+        let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+        let mut baseline = Baseline::new(&gate, namespace)?;
+        for &(key, value) in values {
+            if self.is_last_good_value(&mut baseline, namespace, key, value)? {
+                deleted.extend(value.is_none().then_some(key));
+                continue;
+            }
+            let stored = |origin: Option<&Origin>| match origin {
+                Some(origin) => view.version(&origin.namespace, key, origin.version),
+                None => Ok(None),
+            };
+            let change = effect.own_view().key(key);
+            let stacks = baseline.stacks(key)?;
+            let before = if stacks.is_empty() {
+                stored(change.and_then(KeyEffect::before))?
+            } else {
+                stored(baseline.lasting_value(key, &stacks)?.as_ref())?
+            };
+            let is_secret = gate.is_secret_key(namespace, key) || gate.has_secrets(&before);
+            let old = before
+                .as_ref()
+                .and_then(|it| ComparedValue::from_version(it, namespace));
+            let Some(value) = value else {
+                let after = stored(change.and_then(KeyEffect::after))?;
+                let is_hidden = is_secret || gate.has_secrets(&after);
+                let sides = old.zip(after.as_ref().and_then(|it| ComparedValue::from_version(it, namespace)));
+                warnings.extend(sides.and_then(|(old, new)| type_change_warning(key, old, new, is_hidden)));
+                deleted.push(key);
+                continue;
+            };
+            let rules = active.as_ref().map(|found| found.schema_set.key_rules(key.as_str()));
+            let put = WrittenValue {
+                key,
+                value: self.host.decrypt_or_original(namespace, key, value),
+                is_hidden: value.protection().is_some() || rules.is_none_or(|rules| rules.is_masked()),
+            };
+            if let Some(old) = old {
+                if old.origin.is_none()
+                    && has_same_content(&self.host.decrypt_or_original(namespace, key, old.value), &put.value)
+                {
+                    continue;
+                }
+                let new = ComparedValue {
+                    value: &put.value,
+                    origin: None,
+                };
+                warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
+            }
+            warnings.extend(invalid_syntax_warning(&put, is_secret || put.is_hidden));
+            puts.push(put);
+        }
+        warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
+        Ok(warnings)
+    }
+
+    /// Returns whether `value` is the one beneath all unsettled changes of `key`. Returning to it is always allowed.
+    fn is_last_good_value<V: Snapshot>(
+        &self,
+        baseline: &mut Baseline<'_, V>,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        value: Option<&ConfigValue>,
+    ) -> Result<bool, V::Error> {
+        let Some(stack) = baseline.own_stack(key)? else {
+            return Ok(false);
+        };
+        let settled = baseline.gate.view.version(namespace, key, stack.settled.number)?;
+        let settled = settled.and_then(|version| version.value);
+        let (Some(old), Some(new)) = (&settled, value) else {
+            return Ok(settled.is_none() && value.is_none());
+        };
+        let old = self.host.decrypt_or_original(namespace, key, old);
+        let new = self.host.decrypt_or_original(namespace, key, new);
+        Ok(has_same_content(&old, &new))
+    }
+}
+
+fn denies_warnings<V: Snapshot>(view: &V, namespace: &NamespacePath) -> bool {
+    let namespaces = view.namespaces();
+    let lineage = namespace
+        .self_and_ancestor_strs()
+        .filter_map(|path| namespaces.get(path));
+    effective_workflow(lineage.map(AsRef::as_ref)).denies_warnings()
+}
+
+/// Joins the first few distinct `names`, followed by a count of the rest.
+fn summarise_names(names: impl IntoIterator<Item = String>) -> String {
+    let mut seen = BTreeSet::new();
+    let mut distinct = names.into_iter().filter(|name| seen.insert(name.clone()));
+    let first = distinct.by_ref().take(MAX_LISTED_NAMES).collect::<Vec<_>>().join(", ");
+    match distinct.count() {
+        0 => first,
+        more => format!("{first} and {more} more"),
+    }
+}
+
+fn display_name(view: &ViewEffect, effect: &Effect, may_read: MayRead<'_>) -> String {
+    if view.path() == effect.own_view().path() || may_read(view.path()) {
+        view.path().to_string()
+    } else {
+        "a namespace below".to_owned()
+    }
+}
+
+fn common_prefix<'k>(one: &'k str, other: &'k str) -> &'k str {
+    let same = one.bytes().zip(other.bytes()).take_while(|(one, other)| one == other);
+    &one[..one.floor_char_boundary(same.count())]
+}
+
+/// Compares type and content. Unlike comparing digests, this ignores how the values are protected.
+fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
+    one.value_type() == other.value_type() && one.canonical_bytes() == other.canonical_bytes()
+}
+
+fn invalid_syntax_warning(put: &WrittenValue<'_>, is_secret: bool) -> Option<Warning> {
+    let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
+    let text = std::str::from_utf8(put.value.canonical_bytes()).ok();
+    let text = text.filter(|_| is_file && !put.value.is_encrypted())?;
+    let (_, extension) = put.key.as_str().rsplit_once('.')?;
+    let error = large_work::run(text.len(), || check_syntax(put.key.as_str(), text)).err()?;
+    let format = extension.to_ascii_uppercase().replace("YML", "YAML");
+    let message = if is_secret {
+        format!("the value is not valid {format}")
+    } else {
+        format!("the value is not valid {format}: {error}")
+    };
+    Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
+}
+
+/// The old or new value of a key, when checking for a change of type.
+#[derive(Clone, Copy)]
+struct ComparedValue<'a> {
+    value: &'a ConfigValue,
+    /// The ancestor that the value is inherited from, if any.
+    origin: Option<&'a NamespacePath>,
+}
+
+impl<'a> ComparedValue<'a> {
+    fn from_version(version: &'a Version, seen_from: &NamespacePath) -> Option<Self> {
+        Some(Self {
+            value: version.value.as_ref()?,
+            origin: Some(&version.namespace).filter(|origin| *origin != seen_from),
+        })
+    }
+}
+
+fn type_change_warning(
+    key: &ConfigKey,
+    old: ComparedValue<'_>,
+    new: ComparedValue<'_>,
+    is_hidden: bool,
+) -> Option<Warning> {
+    let name = |ComparedValue { value, .. }: ComparedValue<'_>| match value.canonical_bytes().first() {
+        _ if is_hidden || value.value_type() != ValueType::Json => value.value_type().to_string(),
+        Some(b'[') => "array".to_owned(),
+        Some(_) | None => "object".to_owned(),
+    };
+    let inherited = |side: ComparedValue<'_>| side.origin.map(|origin| format!(" (inherited from {origin})"));
+    let [old_origin, new_origin] = [old, new].map(|side| inherited(side).unwrap_or_default());
+    let (was, becomes) = (name(old), name(new));
+    let message = format!("the type changes from {was}{old_origin} to {becomes}{new_origin}");
+    (was != becomes).then(|| Warning::new(Warning::TYPE_CHANGED, key, message))
+}
+
+/// Truncates the list to `Warning::MAX_LISTED`, with a last entry that counts the rest.
+fn truncate_warnings(mut warnings: Vec<Warning>) -> Vec<Warning> {
+    if warnings.len() > Warning::MAX_LISTED {
+        let rest = warnings.split_off(Warning::MAX_LISTED - 1);
+        let (count, key) = (rest.len(), rest.first().map(|first| &first.key));
+        let message = format!("{count} more warnings are not listed; the first is about this key");
+        warnings.extend(key.map(|key| Warning::new(Warning::TOO_MANY, key, message)));
+    }
+    warnings
+}

@@ -1,0 +1,166 @@
+//! Advisory warnings about what a change does to the temporary and failed values of its keys.
+
+use confman_core::effect::{Effect, ViewEffect};
+use confman_core::ids::ConfigKey;
+use confman_core::principal::Principal;
+use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::snapshot::Snapshot;
+use confman_core::unsettled::{Cause, Stack};
+use confman_core::value::ConfigValue;
+use confman_core::warning::Warning;
+
+use super::super::baseline::Baseline;
+use super::super::{Gate, MayRead};
+
+pub(super) fn request_warnings<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    request: &PublishRequest,
+    effect: &Effect,
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, V::Error> {
+    let mut baseline = Baseline::new(gate, &request.namespace)?;
+    let mut stacks = Vec::new();
+    for change in request.effective_changes() {
+        stacks.push((change, baseline.own_stack(change.key)?));
+    }
+    let is_staged = effect.views().any(has_rollout) && !repeats_one_change(&stacks);
+    let mut warnings = Vec::new();
+    for (change, stack) in &stacks {
+        if let Some(stack) = stack {
+            warnings.extend(replacement_warnings(&baseline, request, change, stack, is_staged)?);
+            warnings.extend(failure_warnings(&baseline, change.key, stack, change.value, may_read)?);
+        }
+        warnings.extend(undone_warning(gate.view, request, change)?);
+        warnings.extend(was_temporary_warning(gate.view, request, change)?);
+    }
+    Ok(warnings)
+}
+
+/// Returns whether a rollout can withhold a change from `view`. That of an ancestor's `ConfigMap`s cannot.
+fn has_rollout(view: &ViewEffect) -> bool {
+    view.layers().any(|layer| {
+        let rollout = layer.active_rollout();
+        rollout.is_some_and(|rollout| rollout.scope.has_readers() || layer.path == *view.path())
+    })
+}
+
+/// Returns whether one temporary change has all the requested values. The request then takes its place in a rollout.
+fn repeats_one_change(stacks: &[(RequestedChange<'_>, Option<Stack>)]) -> bool {
+    let mut repeated = stacks.iter().map(|(change, stack)| {
+        let top = stack.as_ref()?.layers().next()?;
+        let is_repeated = top.temporary.is_some() && top.digest == change.value.map(ConfigValue::digest);
+        is_repeated.then_some(top.index)
+    });
+    let first = repeated.next().flatten();
+    first.is_some() && repeated.all(|index| index == first)
+}
+
+/// Warns about each failed change in `stack` that `value` carries.
+pub(super) fn failure_warnings<V: Snapshot>(
+    baseline: &Baseline<'_, V>,
+    key: &ConfigKey,
+    stack: &Stack,
+    value: Option<&ConfigValue>,
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, V::Error> {
+    let problem = if baseline.has_secrets(key, stack)? {
+        "secrets are not compared, so check that this does not repeat a failed change"
+    } else {
+        "this repeats all or part of a failed change"
+    };
+    let mut warnings = Vec::new();
+    for carried in baseline.carried_changes(key, stack, value)? {
+        if carried.change.has_failed() {
+            let message = format!("{problem}: {}", baseline.describe(carried, may_read));
+            warnings.push(Warning::new(Warning::FAILED_BEFORE, key, message));
+        }
+    }
+    Ok(warnings)
+}
+
+/// Warns about each temporary value on top of `stack`. `is_staged` tells whether the request must pass a rollout.
+fn replacement_warnings<V: Snapshot>(
+    baseline: &Baseline<'_, V>,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+    stack: &Stack,
+    is_staged: bool,
+) -> Result<Vec<Warning>, V::Error> {
+    let mut warnings = Vec::new();
+    // Approving a standby change publishes nothing.
+    if request.terms.standby.is_some() {
+        return Ok(warnings);
+    }
+    let is_secret = baseline.has_secrets(change.key, stack)?;
+    let carried = baseline.carried_changes(change.key, stack, change.value)?;
+    for layer in stack.layers() {
+        let Some(temporary) = &layer.temporary else { break };
+        if matches!(temporary.cause, Cause::Temporary(end) if request.terms.publish_at > Some(end)) {
+            continue;
+        }
+        let is_carried = carried.iter().any(|other| other.change.index == layer.index);
+        let consequence = if request.terms.expires_after.is_some() {
+            "covers a temporary value for as long as it lasts"
+        } else if is_secret {
+            "replaces a temporary value for good"
+        } else if layer.digest == change.value.map(ConfigValue::digest) {
+            "makes a temporary value permanent"
+        } else if is_carried {
+            "makes lines or members of a temporary value permanent"
+        } else {
+            "ends a temporary value"
+        };
+        let gap = if is_carried && is_staged {
+            ". If it expires before this request has finished its rollout, readers lose the value in between. To keep \
+             it, first submit exactly the temporary values"
+        } else {
+            ""
+        };
+        let code = if temporary.change.is_activation() {
+            Warning::REPLACES_ACTIVATION
+        } else {
+            Warning::REPLACES_TEMPORARY
+        };
+        warnings.push(Warning::new(
+            code,
+            change.key,
+            format!("this {consequence}: {temporary}{gap}"),
+        ));
+    }
+    Ok(warnings)
+}
+
+/// Warns about a value that the operator has just undone, as when a manifest in Git still has it. That change has ended,
+/// so it is in no stack.
+fn undone_warning<V: Snapshot>(
+    state: &V,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<Option<Warning>, V::Error> {
+    if change.base_version < 2 || change.is_masked() {
+        return Ok(None);
+    }
+    let undo = state.version(&request.namespace, change.key, change.base_version)?;
+    let Some(undo) = undo.filter(|undo| undo.published_by == Principal::operator()) else {
+        return Ok(None);
+    };
+    let (number, at) = (undo.number - 1, undo.published_at);
+    let failed = state.version(&request.namespace, change.key, number)?;
+    let digest = change.value.map(ConfigValue::digest);
+    let is_repeated = failed.is_some_and(|failed| !failed.is_secret() && failed.digest == digest);
+    let message = format!("this value failed in pods as version {number}, and was undone automatically at {at}");
+    Ok(is_repeated.then(|| Warning::new(Warning::FAILED_BEFORE, change.key, message)))
+}
+
+fn was_temporary_warning<V: Snapshot>(
+    state: &V,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<Option<Warning>, V::Error> {
+    let Some(number) = change.to_version.filter(|_| request.terms.expires_after.is_none()) else {
+        return Ok(None);
+    };
+    let target = state.temporary_version(&request.namespace, change.key, number)?;
+    let message = format!("version {number} was temporary, and this publishes it for good");
+    Ok(target.map(|_| Warning::new(Warning::WAS_TEMPORARY, change.key, message)))
+}
