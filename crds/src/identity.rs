@@ -229,6 +229,6 @@ pub enum IssuerSubjects {
     People,
     /// Kubernetes service accounts.
     ServiceAccounts,
-    /// Machines, such as CI jobs: they can submit but never approve.
+    /// Machines, such as CI jobs: they can submit, and approve only for a rule with `machines`.
     Machines,
 }

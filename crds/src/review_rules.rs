@@ -5,19 +5,24 @@ use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Requires approvals from given users or groups for changes of given keys.
+/// Requires approvals from given people or machines for changes of given keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct ApproverRule {
     /// 1 to 16 key patterns, such as `db.*`; `*` matches any text.
     #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
     pub keys: Vec<String>,
-    /// 1 to 32 users and groups, such as `group:dba`. A rule grants no role, so they must also be publishers.
+    /// 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
     #[garde(length(min = 1, max = 32), inner(length(chars, min = 1, max = 320)))]
     pub subjects: Vec<String>,
     /// How many of the change's approvers must be among `subjects`. Default: 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(range(min = 1, max = 16))]
     pub count: Option<i32>,
+    /// Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
+    /// role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[garde(skip)]
+    pub machines: bool,
 }
 
 /// The files in Git that define a namespace's values.

@@ -141,7 +141,7 @@ pub struct OwnApprovalView {
     /// True if approving now would bring the request closer to publication. That may also hold after an earlier
     /// approval, such as when a rule was added since.
     pub would_count: bool,
-    /// The fewest further people who would still have to approve afterwards.
+    /// The fewest further people and machines who would still have to approve afterwards.
     pub missing_after: usize,
 }
 
@@ -163,11 +163,14 @@ pub struct EffectiveRuleView {
     pub namespace: NamespacePath,
     /// The rule's key patterns.
     pub keys: Vec<String>,
-    /// The users and groups whose approvals count towards the rule.
+    /// The subjects whose approvals count towards the rule.
     #[schema(value_type = Vec<String>)]
     pub subjects: BTreeSet<Principal>,
     /// The number of approvals that the rule requires.
     pub count: u8,
+    /// True if machines meet the rule instead of people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machines: bool,
 }
 
 impl EffectiveRuleView {
@@ -177,6 +180,7 @@ impl EffectiveRuleView {
             keys: rule.keys.clone(),
             subjects: rule.subjects.clone(),
             count: rule.count,
+            machines: rule.machines,
         }
     }
 }
@@ -190,11 +194,14 @@ pub struct UnmetRuleView {
     pub namespace: Option<NamespacePath>,
     /// The rule's key patterns.
     pub keys: Vec<String>,
-    /// The users and groups whose approvals count towards the rule.
+    /// The subjects whose approvals count towards the rule.
     #[schema(value_type = Vec<String>)]
     pub subjects: BTreeSet<Principal>,
     /// The number of approvals that the rule requires.
     pub count: u8,
+    /// True if machines meet the rule instead of people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machines: bool,
     /// The approvers who count towards the rule so far.
     #[schema(value_type = Vec<String>)]
     pub approvers: Vec<Principal>,
@@ -217,6 +224,7 @@ impl UnmetRuleView {
             keys: rule.keys,
             subjects: rule.subjects,
             count,
+            machines: rule.machines,
             approvers: unmet.approvers,
             unmeetable: false,
         }
@@ -226,8 +234,13 @@ impl UnmetRuleView {
     #[must_use]
     pub fn unmeetable(mut self) -> Self {
         self.unmeetable = true;
-        self.message += ", which nobody can give: an admin must grant them the role publisher or change the rule, or \
-                         someone else must submit the change";
+        self.message += if self.machines {
+            ", which no machine can give: it needs the role viewer, and neither it nor the issuer of its key may have \
+             contributed; an admin must grant the role or change the rule"
+        } else {
+            ", which nobody can give: an admin must grant them the role publisher or change the rule, or \
+             someone else must submit the change"
+        };
         self
     }
 }

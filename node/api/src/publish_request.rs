@@ -712,6 +712,9 @@ pub struct StepView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub dismissed_at: Option<Timestamp>,
+    /// True if a machine gave this review for an approver rule. It does not count as a person's.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machine: bool,
 }
 
 /// Leaves out what released clients would reject: an erasure, and the scope of a settings change.
@@ -894,6 +897,8 @@ impl StepView {
             position,
             comment,
             dismissed_at,
+            is_by_machine,
+            key_issuers: _,
         } = step;
         Self {
             kind,
@@ -902,6 +907,7 @@ impl StepView {
             position,
             comment,
             dismissed_at,
+            machine: is_by_machine,
         }
     }
 }

@@ -50,10 +50,14 @@ pub enum Feature {
     SpiffeMachines,
     /// A stored schema can belong to a team under `/teams`, and can be deleted.
     TeamSchemas,
+    /// A schema binding records its [`BindingVersion`], and the schema sees inside text through its content keywords.
+    SchemaContent,
     /// A publication by the last approval records the approver's IP address.
     PublisherAddress,
     /// A rollout that begins to wait for a publisher records an audit event and sends a webhook.
     RolloutWaits,
+    /// An approver rule can be for machines, and a machine that is a publisher can reject.
+    MachineReviews,
 }
 
 impl Feature {
@@ -77,14 +81,33 @@ impl Feature {
             | Self::UnsettledChanges
             | Self::OneRollout
             | Self::RolloutWaits
+            | Self::MachineReviews
             | Self::SpiffeMachines
             | Self::TeamSchemas
+            | Self::SchemaContent
             | Self::PublisherAddress => 5,
         }
     }
 
     pub(crate) const fn is_in(self, cluster_version: u16) -> bool {
         cluster_version >= self.version()
+    }
+}
+
+/// The cluster version at which a namespace bound its schema, or `None` before version 5. A schema keeps the meaning
+/// that it had then, so that an upgrade does not change which values are valid.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct BindingVersion(pub Option<u16>);
+
+impl BindingVersion {
+    /// The version of a binding that takes effect at `cluster_version`.
+    pub(crate) fn at(cluster_version: u16) -> Self {
+        Self(Feature::SchemaContent.is_in(cluster_version).then_some(cluster_version))
+    }
+
+    /// Returns whether the schema is read with `feature`, which must be of version 5 or later.
+    pub fn has(self, feature: Feature) -> bool {
+        self.0.is_some_and(|version| feature.is_in(version))
     }
 }
 

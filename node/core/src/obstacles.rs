@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::access::{Action, Role};
-use crate::identity::Identity;
+use crate::identity::{CERTIFICATE_REALM, Identity};
 use crate::namespace::{ConfigNamespace, approver_rules, effective_workflow, is_authorized, iter_lineage};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::review_rules::ApproverRule;
@@ -29,30 +29,47 @@ pub(crate) fn count_people<'a>(subjects: impl IntoIterator<Item = &'a Principal>
     people.len()
 }
 
-/// The subjects whose role lets them review in the first namespace of `lineage`.
-pub(crate) fn reviewer_subjects(lineage: &[Arc<ConfigNamespace>]) -> BTreeSet<&Principal> {
+/// The most machines that `subjects` may stand for.
+fn count_machines<'a>(subjects: impl IntoIterator<Item = &'a Principal>, identity: &Identity) -> usize {
+    let mut count = 0;
+    for subject in subjects {
+        if subject.kind == PrincipalKind::Group {
+            return usize::MAX;
+        }
+        // Any certificate may turn out to have a SPIFFE ID.
+        count += usize::from(subject.realm == CERTIFICATE_REALM || !identity.is_human(subject));
+    }
+    count
+}
+
+/// The subjects whose role allows `action` in the first namespace of `lineage`.
+pub(crate) fn authorized_subjects(lineage: &[Arc<ConfigNamespace>], action: Action) -> BTreeSet<&Principal> {
     let assigned = lineage
         .iter()
         .flat_map(|it| it.settings.governance.roles.values().flatten());
-    let may_review = |it: &&Principal| is_authorized(iter_lineage(lineage), &Actor::new((*it).clone()), Action::Review);
-    assigned.filter(may_review).collect()
+    let is_allowed = |it: &&Principal| is_authorized(iter_lineage(lineage), &Actor::new((*it).clone()), action);
+    assigned.filter(is_allowed).collect()
 }
 
-/// The most people who are among the subjects of `rule` and among `reviewers`.
+/// The most people, or machines if the rule is for them, who are among the subjects of `rule` and among `reviewers`.
 pub(crate) fn count_named(rule: &ApproverRule, reviewers: &BTreeSet<&Principal>, identity: &Identity) -> usize {
-    let is_group = |subject: &Principal| subject.kind == PrincipalKind::Group;
     let named = rule.subjects.iter();
-    if reviewers.iter().any(|it| is_group(it)) {
-        count_people(named, identity)
-    } else if rule.subjects.iter().any(is_group) {
-        count_people(reviewers.iter().copied(), identity)
+    let possible: Vec<&Principal> = if reviewers.iter().any(|subject| rule.treats_as_group(subject)) {
+        named.collect()
+    } else if rule.subjects.iter().any(|subject| rule.treats_as_group(subject)) {
+        reviewers.iter().copied().collect()
     } else {
-        count_people(named.filter(|it| reviewers.contains(it)), identity)
+        named.filter(|subject| reviewers.contains(subject)).collect()
+    };
+    if rule.machines {
+        count_machines(possible, identity)
+    } else {
+        count_people(possible, identity)
     }
 }
 
 pub(crate) fn can_be_met(rule: &ApproverRule, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> bool {
-    count_named(rule, &reviewer_subjects(lineage), identity) >= usize::from(rule.count)
+    count_named(rule, &authorized_subjects(lineage, rule.required_action()), identity) >= usize::from(rule.count)
 }
 
 /// A setting that keeps changes from being published.
@@ -69,7 +86,7 @@ pub fn find_obstacles(lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> 
     let Some(own) = lineage.first() else {
         return Vec::new();
     };
-    let (path, reviewers) = (&own.path, reviewer_subjects(lineage));
+    let (path, reviewers) = (&own.path, authorized_subjects(lineage, Action::Review));
     let mut obstacles = Vec::new();
     let mut add = |field, message| obstacles.push(Obstacle { field, message });
     let workflow = effective_workflow(iter_lineage(lineage));
@@ -85,10 +102,10 @@ pub fn find_obstacles(lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> 
         add("workflow.minApprovers", message);
     }
     for (owner, rule) in approver_rules(lineage) {
-        if count_named(rule, &reviewers, identity) < usize::from(rule.count) {
-            let message = format!(
-                "nobody in {path} can give {rule}; grant them the role publisher, or change the rule of {owner}"
-            );
+        if !can_be_met(rule, lineage, identity) {
+            let role = rule.required_action().minimum_role();
+            let message =
+                format!("nobody in {path} can give {rule}; grant them the role {role}, or change the rule of {owner}");
             add("workflow.approvers", message);
         }
     }

@@ -186,6 +186,13 @@ pub struct Step {
     /// When this approval was dismissed. It no longer counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dismissed_at: Option<Timestamp>,
+    /// Whether a machine gave this review for an approver rule. Such an approval never counts as a person's, whatever the
+    /// identity settings say later.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_by_machine: bool,
+    /// For such a review with an API key, those who have seen the key because they issued it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub key_issuers: BTreeSet<Principal>,
 }
 
 impl Step {
@@ -304,10 +311,10 @@ pub struct PublishRequest {
 }
 
 impl PublishRequest {
-    /// Every recorded approval that was not dismissed, in order, whether or not it still counts.
+    /// Every recorded approval by a person that was not dismissed, in order, whether or not it still counts.
     pub fn approvals(&self) -> impl Iterator<Item = &Step> {
         let steps = self.steps.iter();
-        steps.filter(|step| step.kind == StepKind::Approved && step.dismissed_at.is_none())
+        steps.filter(|step| step.kind == StepKind::Approved && !step.is_by_machine && step.dismissed_at.is_none())
     }
 
     pub fn approvers(&self) -> impl Iterator<Item = &Principal> {

@@ -8,9 +8,10 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::Action;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
-use crate::identity::{Forge, glob_matches};
+use crate::identity::{Forge, glob_matches, is_spiffe_subject};
 use crate::ids::ConfigKey;
 use crate::loosening::Loosening;
 use crate::principal::{Principal, PrincipalKind};
@@ -39,10 +40,13 @@ pub struct ReviewRules {
 pub struct ApproverRule {
     /// Patterns in which `*` matches any text.
     pub keys: Vec<String>,
-    /// Users and groups. A rule grants no role, so they must also be publishers.
+    /// A rule grants no role, so people must also be publishers, and machines viewers.
     pub subjects: BTreeSet<Principal>,
     #[serde(default = "default_count")]
     pub count: u8,
+    /// Whether machines meet this rule instead of people. Their approvals count for nothing else.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub machines: bool,
 }
 
 const fn default_count() -> u8 {
@@ -106,7 +110,9 @@ impl ReviewRules {
     }
 
     pub(crate) fn min_cluster_version(&self) -> u16 {
-        if self
+        if self.approvers.iter().any(|rule| rule.machines) {
+            Feature::MachineReviews.version()
+        } else if self
             .pull_requests
             .as_ref()
             .is_some_and(|it| it.values_path.is_some() || it.repository_id == 0)
@@ -182,11 +188,28 @@ impl ApproverRule {
         self.matches(key) || (any_spelling && matches_spelling())
     }
 
+    /// The action that a subject must be authorized for to meet this rule.
+    pub(crate) const fn required_action(&self) -> Action {
+        if self.machines {
+            Action::ReadPublished
+        } else {
+            Action::Review
+        }
+    }
+
+    /// Returns whether `subject` can stand for logins with other names, as a group or a machine's SPIFFE ID does.
+    pub(crate) fn treats_as_group(&self, subject: &Principal) -> bool {
+        subject.kind == PrincipalKind::Group || (self.machines && is_spiffe_subject(subject))
+    }
+
     /// Returns whether every change that meets this rule also meets `other`.
     fn implies(&self, other: &Self) -> bool {
         // A pattern that matches another pattern as text matches all of that one's keys, since only `*` matches `*`.
         let is_covered = |pattern: &String| self.keys.iter().any(|own| glob_matches(own, pattern));
-        other.keys.iter().all(is_covered) && self.subjects.is_subset(&other.subjects) && self.count >= other.count
+        self.machines == other.machines
+            && other.keys.iter().all(is_covered)
+            && self.subjects.is_subset(&other.subjects)
+            && self.count >= other.count
     }
 
     fn validate(&self, path: &str) -> Result<(), InvalidRule> {
@@ -198,18 +221,27 @@ impl ApproverRule {
             format!("1 to {} key patterns without a slash, such as db.*", Self::MAX_PATTERNS),
         )?;
         let is_group = |subject: &Principal| subject.kind == PrincipalKind::Group;
-        let can_approve = |subject: &Principal| is_group(subject) || subject.kind == PrincipalKind::User;
+        let can_approve =
+            |subject: &Principal| self.machines || is_group(subject) || subject.kind == PrincipalKind::User;
+        let (allowed, counted) = if self.machines {
+            ("machines or groups", "machines")
+        } else {
+            (
+                "users or groups; machines cannot approve unless the rule has machines: true",
+                "users",
+            )
+        };
         require(
             (1..=Self::MAX_SUBJECTS).contains(&self.subjects.len()) && self.subjects.iter().all(can_approve),
             &field("subjects"),
-            format!("1 to {} users or groups; machines cannot approve", Self::MAX_SUBJECTS),
+            format!("1 to {} {allowed}", Self::MAX_SUBJECTS),
         )?;
         let constraint = format!("1 to {MAX_COUNT}");
         require((1..=MAX_COUNT).contains(&self.count), &field("count"), constraint)?;
         require(
             self.subjects.iter().any(is_group) || usize::from(self.count) <= self.subjects.len(),
             &field("count"),
-            "at most the number of users in subjects",
+            format!("at most the number of {counted} in subjects"),
         )
     }
 }
@@ -219,7 +251,8 @@ impl std::fmt::Display for ApproverRule {
         let subjects: Vec<String> = self.subjects.iter().map(ToString::to_string).collect();
         let noun = if self.count == 1 { "approval" } else { "approvals" };
         let (count, subjects, keys) = (self.count, subjects.join(" or "), self.keys.join(", "));
-        write!(formatter, "{count} {noun} from {subjects} for {keys}")
+        let kind = if self.machines { "machine " } else { "" };
+        write!(formatter, "{count} {kind}{noun} from {subjects} for {keys}")
     }
 }
 

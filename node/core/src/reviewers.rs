@@ -10,7 +10,7 @@ pub use crate::compat::reviewers::*;
 use crate::identity::Identity;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, effective_workflow, is_authorized, iter_lineage};
-use crate::obstacles::count_named;
+use crate::obstacles::{authorized_subjects, count_named};
 use crate::principal::{Actor, Principal, PrincipalKind};
 use crate::publish_request::{
     CoveringPullRequest, Evidence, Operation, PublishRequest, RequestState, RequiredRule, Step, Subject,
@@ -18,10 +18,12 @@ use crate::publish_request::{
 use crate::review_rules::ApproverRule;
 
 mod counting;
+pub(crate) mod machines;
 mod own_approval;
 mod writers;
 
 use counting::{Approval, Candidates};
+pub use machines::{is_key_of_contributor, rules_for_machine};
 pub use own_approval::{OwnApproval, assess_approval, is_waiting_for};
 
 /// The approvals of a request that currently count, and how many it needs.
@@ -54,18 +56,25 @@ impl Approvals {
         self.missing() == 0
     }
 
-    /// The fewest further people who could complete the approvals.
+    /// The fewest further people and machines who could complete the approvals.
     pub fn missing(&self) -> usize {
-        self.shortfalls().max().unwrap_or(0)
+        self.shortfalls().max().unwrap_or(0) + self.rule_shortfalls(true).max().unwrap_or(0)
     }
 
-    /// How many approvals each requirement lacks.
+    /// How many approvals each rule for machines, or each rule for people, lacks.
+    fn rule_shortfalls(&self, machines: bool) -> impl Iterator<Item = usize> {
+        let rules = self
+            .unmet_rules
+            .iter()
+            .filter(move |unmet| unmet.required.rule.machines == machines);
+        rules.map(|unmet| usize::from(unmet.required.rule.count).saturating_sub(unmet.approvers.len()))
+    }
+
+    /// How many approvals by people each requirement lacks.
     fn shortfalls(&self) -> impl Iterator<Item = usize> {
-        let lacks = |count: u8, approvers: &[Principal]| usize::from(count).saturating_sub(approvers.len());
-        let rules = self.unmet_rules.iter();
-        let rules = rules.map(move |unmet| lacks(unmet.required.rule.count, &unmet.approvers));
+        let people = usize::from(self.required).saturating_sub(self.approvers.len());
         let admins = usize::from(!self.has_all_sides);
-        rules.chain([lacks(self.required, &self.approvers), admins, self.missing_native])
+        self.rule_shortfalls(false).chain([people, admins, self.missing_native])
     }
 }
 
@@ -125,7 +134,7 @@ pub fn current_evidence<'a>(
 ///
 /// The approvals given in Confman may be enough by themselves. Otherwise, each pull request behind the request must
 /// have enough together with them. Pull requests are counted separately because none approves another's changes, and
-/// because the author of one may well approve the next.
+/// because the author of one may well approve the next. Machines approve the request as a whole, in Confman.
 pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> Approvals {
     let native = count_native_approvals(request, lineage, identity);
     let counts = count_each_pull_request(request, lineage, identity, &native);
@@ -142,7 +151,11 @@ pub fn count_approvals(request: &PublishRequest, lineage: &[Arc<ConfigNamespace>
         weaker.missing_native = weaker.missing_native.max(stronger.missing_native);
         weaker
     });
-    weakest.unwrap_or(native)
+    let mut approvals = weakest.unwrap_or(native);
+    approvals
+        .unmet_rules
+        .extend(machines::awaited_rules(request, lineage, identity));
+    approvals
 }
 
 /// Empty if the `native` approvals are enough.
@@ -304,7 +317,7 @@ fn unmet_rules<'a>(
     candidates: &Candidates<'_>,
     may_review: &dyn Fn(&Actor) -> bool,
 ) -> Vec<UnmetRule> {
-    let unmet = rules.filter_map(|required| {
+    let unmet = rules.filter(|required| !required.rule.machines).filter_map(|required| {
         let (approvers, _) = candidates.count(&|actor| {
             (actor.is_among(&required.rule.subjects) && may_review(actor)) || required.is_met_from_below_by(actor)
         });
@@ -454,6 +467,7 @@ pub fn eligible_subjects(
         .requirements
         .rules
         .iter()
+        .filter(|required| !required.rule.machines)
         .flat_map(|it| &it.reviewers & &it.rule.subjects);
     subjects
         .into_iter()
@@ -464,14 +478,19 @@ pub fn eligible_subjects(
         .collect()
 }
 
-/// Returns whether enough people could still meet `required`, leaving out the contributors of `request`.
+/// Returns whether enough reviewers could still meet `required`, leaving out the contributors of `request`.
 pub fn can_rule_be_met(
     request: &PublishRequest,
     lineage: &[Arc<ConfigNamespace>],
     identity: &Identity,
     required: &RequiredRule,
 ) -> bool {
-    let eligible = eligible_subjects(request, lineage, identity);
+    let eligible: BTreeSet<Principal> = if required.rule.machines {
+        let viewers = authorized_subjects(lineage, required.rule.required_action());
+        viewers.into_iter().cloned().collect()
+    } else {
+        eligible_subjects(request, lineage, identity)
+    };
     let is_free = |subject: &&Principal| find_contributor_name(request, identity, subject).is_none();
     let rule = ApproverRule {
         subjects: required.rule.subjects.iter().filter(is_free).cloned().collect(),
@@ -491,7 +510,11 @@ pub fn is_asked_from_below(
     actor: &Actor,
     mut may_review_in: impl FnMut(&NamespacePath) -> bool,
 ) -> bool {
-    let rules = request.requirements.rules.iter();
+    let rules = request
+        .requirements
+        .rules
+        .iter()
+        .filter(|required| !required.rule.machines);
     let mut named = rules.filter(|it| request.requirements.any_spelling && actor.is_among(&it.rule.subjects));
     named.any(|it| it.namespace.is_below(&request.namespace) && may_review_in(&it.namespace))
 }

@@ -6,9 +6,12 @@ use std::sync::Arc;
 
 use confman_core::access::{Action, Role, allows};
 use confman_core::ids::NamespacePath;
-use confman_core::namespace::{ConfigNamespace, inheritance_chain};
+use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
-use confman_core::reviewers::is_asked_from_below;
+use confman_core::reviewers::{is_asked_from_below, rules_for_machine};
+pub(crate) use confman_core::snapshot::iter_ancestry;
+pub use confman_core::snapshot::{inheritance_layers, lineage};
+use confman_core::state::StateView as _;
 use confman_store::SnapshotView;
 
 use super::caller::AuthenticatedCaller;
@@ -39,12 +42,26 @@ pub(crate) fn may_read_request(
 ) -> bool {
     let namespaces = view.namespaces();
     let may_review_in = |path: &NamespacePath| is_allowed(namespaces, caller, Action::Review, path);
-    is_allowed(namespaces, caller, Action::ReadPublished, &request.namespace)
-        || is_asked_from_below(&with_rules_naming(view, caller, request), &caller.person, may_review_in)
+    let may_read = |path: &NamespacePath| is_allowed(namespaces, caller, Action::ReadPublished, path);
+    if may_read(&request.namespace) {
+        return true;
+    }
+    let current = with_rules_naming(view, caller, request);
+    if is_asked_from_below(&current, &caller.person, may_review_in) {
+        return true;
+    }
+    let Ok(Some(cluster)) = view.cluster() else {
+        return false;
+    };
+    let lineage = lineage(namespaces, &request.namespace);
+    let rules = rules_for_machine(&current, &lineage, &cluster.identity, &caller.login);
+    rules
+        .iter()
+        .any(|required| required.namespace.is_below(&request.namespace) && may_read(&required.namespace))
 }
 
-/// Returns `request` with today's approver rules if a descendant's rule names the caller, since that rule may be newer
-/// than the request. If they cannot be read, the stored ones apply.
+/// Returns `request` with today's approver rules if a descendant's rule or one for machines names the caller, since that
+/// rule may be newer than the request. If they cannot be read, the stored ones apply.
 pub(crate) fn with_rules_naming<'r>(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
@@ -52,7 +69,12 @@ pub(crate) fn with_rules_naming<'r>(
 ) -> Cow<'r, PublishRequest> {
     let names_caller = |namespace: &Arc<ConfigNamespace>| {
         let mut rules = namespace.settings.governance.review_rules.approvers.iter();
-        rules.any(|rule| caller.person.is_among(&rule.subjects)) && namespace.path.is_below(&request.namespace)
+        let path = &namespace.path;
+        let is_in_lineage = || *path == request.namespace || request.namespace.is_below(path);
+        rules.any(|rule| {
+            caller.person.is_among(&rule.subjects)
+                && (path.is_below(&request.namespace) || (rule.machines && is_in_lineage()))
+        })
     };
     let is_named = !request.state.is_final() && view.namespaces().values().any(names_caller);
     let current = is_named.then(|| request.with_current_rules(view, &lineage(view.namespaces(), &request.namespace)));
@@ -68,15 +90,6 @@ pub fn strongest_role(namespaces: &Namespaces, caller: &AuthenticatedCaller, pat
     confman_core::namespace::strongest_role(iter_ancestry(namespaces, path), &caller.person)
 }
 
-/// Like [`lineage`], without allocating.
-pub(crate) fn iter_ancestry<'n>(
-    namespaces: &'n Namespaces,
-    path: &'n NamespacePath,
-) -> impl Iterator<Item = &'n ConfigNamespace> {
-    let paths = path.self_and_ancestor_strs();
-    paths.filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref))
-}
-
 fn is_read_only(action: Action) -> bool {
     match action {
         Action::ReadPublished | Action::ReadDrafts => true,
@@ -88,22 +101,6 @@ fn is_read_only(action: Action) -> bool {
         | Action::Govern
         | Action::DeleteNamespace => false,
     }
-}
-
-/// Returns the namespace at `path`, if it exists, and its existing ancestors, nearest first.
-pub fn lineage(namespaces: &Namespaces, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-    let found = path
-        .self_and_ancestor_strs()
-        .filter_map(|ancestor| namespaces.get(ancestor).cloned());
-    found.collect()
-}
-
-/// Returns the namespaces that contribute to the effective view of `path`, nearest first.
-pub fn inheritance_layers(namespaces: &Namespaces, path: &NamespacePath) -> Vec<NamespacePath> {
-    let lineage = path
-        .self_and_ancestor_strs()
-        .filter_map(|ancestor| namespaces.get(ancestor).map(Arc::as_ref));
-    inheritance_chain(lineage).map(|layer| layer.path.clone()).collect()
 }
 
 #[cfg(test)]

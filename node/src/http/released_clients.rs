@@ -16,7 +16,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::outcome::Rejection;
 use http::header::USER_AGENT;
 use http::{HeaderMap, Response};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::App;
 use super::extract::context::RequestContext;
@@ -40,6 +40,10 @@ enum Object {
     Identity,
 }
 
+/// Ends the path of a member that changes the meaning of an approver rule. Such a rule is hidden and restored whole, since
+/// it would otherwise turn into a rule for people.
+const MACHINE_RULES: &str = "approvers[machines]";
+
 /// The first release that knows a member, its object, and its path in that object. `*` stands for each item of a list.
 const MEMBERS: &[(Release, Object, &[&str])] = &[
     (Release::V4, Object::Governance, &["workflow", "autoUndo"]),
@@ -51,6 +55,7 @@ const MEMBERS: &[(Release, Object, &[&str])] = &[
     (Release::V4, Object::Governance, &["historyRetention", "allCopies"]),
     (Release::V4, Object::Identity, &["forges", "*", "bots"]),
     (Release::V4, Object::Identity, &["forges", "*", "teams"]),
+    (Release::Current, Object::Governance, &["workflow", MACHINE_RULES]),
     (Release::Current, Object::Settings, &["rollout"]),
     (Release::Current, Object::Settings, &["rollouts"]),
     (Release::Current, Object::Settings, &["watch"]),
@@ -275,6 +280,7 @@ fn remove(json: &mut Value, path: &[&str]) {
                 remove(item, rest);
             }
         }
+        (Value::Object(workflow), [MACHINE_RULES]) => remove_machine_rules(workflow),
         (Value::Object(members), [name]) => {
             members.remove(*name);
         }
@@ -298,6 +304,7 @@ fn restore(json: &mut Value, stored: &Value, path: &[&str]) {
                 }
             }
         }
+        (Value::Object(workflow), [MACHINE_RULES]) => restore_machine_rules(workflow, stored),
         (Value::Object(members), [name]) => {
             if let Some(value) = stored.get(*name) {
                 members.entry(*name).or_insert_with(|| value.clone());
@@ -309,6 +316,34 @@ fn restore(json: &mut Value, stored: &Value, path: &[&str]) {
             }
         }
         _ => {}
+    }
+}
+
+fn remove_machine_rules(workflow: &mut Map<String, Value>) {
+    if let Some(Value::Array(rules)) = workflow.get_mut("approvers") {
+        rules.retain(|rule| rule["machines"] != true);
+        if rules.is_empty() {
+            workflow.remove("approvers");
+        }
+    }
+}
+
+/// Puts each rule back at its position, so that writing back what was read changes nothing.
+fn restore_machine_rules(workflow: &mut Map<String, Value>, stored: &Value) {
+    let mut sent = workflow
+        .get("approvers")
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    // A program without a `User-Agent` may well know these rules.
+    if sent.any(|rule| rule.get("machines").is_some()) {
+        return;
+    }
+    let stored = stored["approvers"].as_array().into_iter().flatten();
+    for (position, rule) in stored.enumerate().filter(|(_, rule)| rule["machines"] == true) {
+        if let Value::Array(rules) = workflow.entry("approvers").or_insert_with(|| json!([])) {
+            rules.insert(position.min(rules.len()), rule.clone());
+        }
     }
 }
 

@@ -215,3 +215,58 @@ async fn invalid_review_rules_are_rejected_with_their_field() {
         rejected.assert_field(&format!("workflow.{field}"));
     }
 }
+
+/// Gives `/shop/web` a rule for its own API key, ahead of a rule for people, and returns a client with that key.
+async fn add_linter(shop: &Shop) -> ApiClient {
+    let ada = shop.user("ada");
+    let lint = json!({"keys": ["*.conf"], "subjects": ["key:shop/web/lint"], "machines": true});
+    let governance = json!({"roles": {"viewer": ["key:shop/web/lint"]}, "workflow": {"approvers": [lint, rule()]}});
+    ada.put_namespace("/shop/web", governance).await;
+    let key = json!({"name": "shop/web/lint", "environment": "test", "scope": {"namespace": "/shop/web"}});
+    let issued = ada.post("/keys", key).await.json();
+    shop.cluster.api(0).with_key(issued["key"].as_str().expect("a key"))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn machine_finds_and_approves_own_and_inherited_changes() {
+    const INBOX: &str = "/publish-requests?waiting-for=me";
+    let shop = Shop::start(json!({})).await;
+    let linter = add_linter(&shop).await;
+    let unrelated = shop.submit("", "/shop", "port").await.json();
+    linter.get(&request_path(&unrelated)).await.assert_status(404);
+    let body = json!({"namespace": "/shop/web", "key": "own.conf", "value": 1});
+    let by_issuer = shop.user("ada").post("/publish-requests", body).await;
+    assert_eq!(unmet_rules(&by_issuer)[0]["unmeetable"], true);
+
+    for (namespace, key) in [("/shop/web", "site.conf"), ("/shop", "base.conf")] {
+        let request = shop.submit("", namespace, key).await.json();
+        assert_eq!(request["review"]["unmetRules"][0]["machines"], true);
+        assert_eq!(linter.get(INBOX).await.item_fields("id"), vec![request["id"].clone()]);
+        let approved = linter.decide(&request, "approve").await.json();
+        assert_eq!(approved["state"], "PendingReview");
+        assert!(linter.get(INBOX).await.item_fields("id").is_empty());
+        let published = shop.user("pat").decide(&request, "approve").await.json();
+        assert_eq!(published["state"], "Published");
+        assert_eq!(published["approvers"], json!(["user:corp/pat"]));
+        assert_eq!(published["steps"][1]["machine"], true);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn released_client_neither_sees_nor_erases_rule_for_machines() {
+    const AGENT: &str = "confman-client/0.4.0";
+    const PART: &str = "/namespaces/shop/web:workflow";
+    const WHOLE: &str = "/namespaces/shop/web";
+    let shop = Shop::start(json!({})).await;
+    add_linter(&shop).await;
+    let ada = shop.user("ada");
+    let before = ada.get(PART).await.json();
+    let part = ada.get(PART).header("user-agent", AGENT).await.json();
+    assert_eq!(part["workflow"]["approvers"], json!([rule()]));
+    let whole = ada.get(WHOLE).header("user-agent", AGENT).await.json()["settings"].take();
+    assert_eq!(whole["governance"]["workflow"]["approvers"], json!([rule()]));
+    for (path, body) in [(PART, part), (WHOLE, whole)] {
+        ada.put(path, body).header("user-agent", AGENT).await.assert_status(200);
+        assert_eq!(ada.get(PART).await.json(), before, "{path}");
+    }
+}

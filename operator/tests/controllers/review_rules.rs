@@ -80,3 +80,30 @@ async fn pull_requests_need_second_admin_and_undeclared_forge_leaves_ordinary_re
     world.decide("change", "bob", Decision::Approve).await;
     world.wait_reason("change", "Published").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_waits_for_service_account_that_is_a_viewer() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let rule = json!({"keys": ["api-*"], "subjects": ["serviceaccount:ci/lint"], "machines": true});
+    let spec =
+        json!({"roles": {"viewer": ["key:reader", "serviceaccount:ci/lint"]}, "workflow": {"approvers": [rule]}});
+    world.declare_payments(spec).await;
+    world.submit_pending("change", "v2").await;
+    world.decide("change", "bob", Decision::Approve).await;
+    let has_person = |object: &PublishRequest| {
+        let status = object.status.as_ref();
+        status.is_some_and(|status| status.counted_approvals == Some(1))
+    };
+    let api = world.api::<PublishRequest>();
+    let waiting = api.wait_until("change", "the approval of a person", has_person).await;
+    assert_condition(
+        &waiting,
+        "WaitingForReviews",
+        "1 machine approval from serviceaccount:ci/lint",
+    );
+
+    world
+        .decide("change", "system:serviceaccount:ci:lint", Decision::Approve)
+        .await;
+    assert!(has_person(&world.wait_state("change", "Published").await));
+}

@@ -19,12 +19,19 @@ pub(super) fn convert_review_rules(field: &str, given: &Workflow) -> Result<Revi
     Ok(rules)
 }
 
-fn convert_rule(field: &str, RuleSpec { keys, subjects, count }: &RuleSpec) -> Result<ApproverRule, FieldError> {
+fn convert_rule(field: &str, given: &RuleSpec) -> Result<ApproverRule, FieldError> {
+    let RuleSpec {
+        keys,
+        subjects,
+        count,
+        machines,
+    } = given;
     let subjects = parse_subjects(&format!("{field}.subjects"), subjects)?;
     Ok(ApproverRule {
         keys: keys.clone(),
         subjects: subjects.into_iter().collect(),
         count: count.map_or(1, to_count),
+        machines: *machines,
     })
 }
 
@@ -64,7 +71,8 @@ mod tests {
 
     fn workflow() -> Value {
         json!({
-            "approvers": [{"keys": ["db.*"], "subjects": ["group:dba"]}, {"keys": ["*"], "subjects": ["user:ada", "user:corp/bob"], "count": 2}],
+            "approvers": [{"keys": ["db.*"], "subjects": ["group:dba"]}, {"keys": ["*"], "subjects": ["user:ada", "user:corp/bob"], "count": 2},
+                {"keys": ["*.conf"], "subjects": ["key:lint", "serviceaccount:ci/lint"], "machines": true}],
             "pullRequests": {"forge": "github", "repository": "acme/config", "repositoryId": 7, "branch": "main",
                 "files": ["base.yaml", "prod.yaml"], "configSet": "checkout", "minNativeApprovals": 1},
         })

@@ -147,7 +147,7 @@ pub struct WorkflowSchema {
     pull_requests: Option<PullRequestSourceSchema>,
 }
 
-/// Requires approvals from certain people for certain keys.
+/// Requires approvals from certain people or machines for certain keys.
 #[derive(ToSchema)]
 #[schema(as = ApproverRule)]
 #[expect(dead_code, reason = "only its schema is used")]
@@ -155,11 +155,15 @@ pub(crate) struct ApproverRuleSchema {
     /// 1 to 16 key patterns, such as `db.*`; `*` matches any text. They also match other spellings, and
     /// the settings inside objects and Spring files.
     keys: Vec<String>,
-    /// 1 to 32 users and groups, such as `group:dba`. They also need the role `publisher`.
+    /// 1 to 32 subjects, such as `group:dba`. People also need the role `publisher`.
     subjects: Vec<String>,
     /// How many of the approvers must be among `subjects`.
     #[schema(required = false, default = 1, minimum = 1, maximum = 16)]
     count: u8,
+    /// Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
+    /// role `viewer`, and never count towards `minApprovers`. Needs cluster version 5.
+    #[schema(required = false, default = false)]
+    machines: bool,
 }
 
 /// The files in Git that define the namespace's values.

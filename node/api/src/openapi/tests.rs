@@ -32,7 +32,7 @@ fn full_safeguards() -> Value {
 fn full_settings(schema: SchemaBinding) -> NamespaceSettings {
     let webhook = json!({"name": "deploy", "url": "https://hooks.example.org", "secret": "deploy", "headers": {"url": "x"}, "values": true});
     let review_rules = json!({
-        "approvers": [{"keys": ["db.*"], "subjects": ["group:dba"]}],
+        "approvers": [{"keys": ["db.*"], "subjects": ["group:dba"], "machines": true}],
         "pullRequests": {"forge": "git", "repository": "acme/config", "repositoryId": 1, "branch": "main",
             "files": ["shop.yaml"], "configSet": "shop", "valuesPath": "config"},
     });

@@ -9,6 +9,7 @@ use crate::entry::Version;
 use crate::namespace::{Channel, approver_rules, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
+use crate::review_rules::ApproverRule;
 use crate::state::StateView;
 use crate::verdict::Verdict;
 
@@ -129,13 +130,31 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     effect: Option<&Effect>,
     caller: &Caller,
 ) -> Result<(), Rejection> {
+    check_needs_no_approval(context, effect, caller, |_| true)
+}
+
+/// Rejects the undo of a direct write if its `effect` needs the approval of people. An undo never waits for a program.
+pub(crate) fn check_undo_needs_no_approval<V: StateView>(
+    context: &Context<'_, V>,
+    effect: Option<&Effect>,
+    caller: &Caller,
+) -> Result<(), Rejection> {
+    check_needs_no_approval(context, effect, caller, |rule| !rule.machines)
+}
+
+fn check_needs_no_approval<V: StateView>(
+    context: &Context<'_, V>,
+    effect: Option<&Effect>,
+    caller: &Caller,
+    applies: fn(&ApproverRule) -> bool,
+) -> Result<(), Rejection> {
     let Some(effect) = effect else {
         return Ok(());
     };
     let cluster = context.cluster()?;
     let own_rule = effect
         .own_rules(effect.own_view().keys().map(KeyEffect::key), cluster)
-        .next();
+        .find(|matched| applies(matched.rule));
     let cause = own_rule.map(|own| format!("workflow.approvers requires {}", own.rule));
     let cause = cause
         .or_else(|| final_override_reason(effect, Some(caller)))
@@ -143,7 +162,14 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
             let view = effect
                 .protected_views(cluster)
                 .find(|view| view.required_approvals() > 0);
-            let view = view.or_else(|| Some(effect.protected_rules(cluster).next()?.view))?;
+            let view = view.or_else(|| {
+                Some(
+                    effect
+                        .protected_rules(cluster)
+                        .find(|matched| applies(matched.rule))?
+                        .view,
+                )
+            })?;
             let name = path_or_placeholder(view, Some(caller));
             Some(format!("{name} inherits it and has workflow.protectInherited"))
         });

@@ -30,6 +30,8 @@ pub(crate) fn new_step<V: StateView>(
         position: context.position,
         comment: comment.map(str::to_owned),
         dismissed_at: None,
+        is_by_machine: false,
+        key_issuers: BTreeSet::new(),
     }
 }
 

@@ -4,6 +4,7 @@ pub(super) mod activation;
 pub(super) mod approval;
 mod composition;
 pub(super) mod decide;
+mod machine_review;
 pub(super) mod opening;
 pub(super) mod publication;
 pub(super) mod publish;

@@ -7,7 +7,9 @@
 use serde::{Deserialize, Serialize};
 
 use super::kind::AuditKind;
-use super::wording::{DISMISSAL, ENDED_EARLY, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name};
+use super::wording::{
+    DISMISSAL, ENDED_EARLY, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name,
+};
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::erasure::Erasure;
 use crate::ids::{RequestId, Timestamp};
@@ -15,7 +17,8 @@ use crate::principal::Principal;
 use crate::publish_request::{Operation, PublishRequest, Step, StepKind};
 
 /// How the nodes begin their remarks on a request. Whatever follows the separator is a cause.
-const REMARKS: [(&str, AuditKind); 6] = [
+const REMARKS: [(&str, AuditKind); 7] = [
+    (MACHINES_PASSED, AuditKind::MachineBypassed),
     ("returned to review", AuditKind::RequestReopened),
     ("people wrote this change in Git", AuditKind::PullRequestWritersFound),
     ("expired at ", AuditKind::RequestExpired),
@@ -228,6 +231,12 @@ fn withdrawal(comment: &str) -> Option<AuditDetail> {
 fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
     if let Some(text) = comment.strip_prefix(QUOTE) {
         return Some(AuditDetail::with_text(AuditKind::RequestCommented, Some(text)));
+    }
+    if own_words(comment) == MACHINE_APPROVAL {
+        return Some(AuditDetail::with_text(
+            AuditKind::MachineApproved,
+            after_own_words(comment),
+        ));
     }
     if !is_system(&event.actor.principal) {
         return dismissal(comment);

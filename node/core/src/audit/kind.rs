@@ -81,6 +81,11 @@ pub enum AuditKind {
     PullRequestWritersFound,
     #[strum(serialize = "approval.dismissed")]
     ApprovalDismissed,
+    #[strum(serialize = "machine.approved")]
+    MachineApproved,
+    /// An urgent request went ahead without the approvals that a rule for machines requires.
+    #[strum(serialize = "machine.bypassed")]
+    MachineBypassed,
     #[strum(serialize = "request.reopened")]
     RequestReopened,
     /// A request was withdrawn because an amendment or newer settings replace it.

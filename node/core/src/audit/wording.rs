@@ -8,6 +8,8 @@ use crate::principal::Principal;
 pub(super) const SEPARATOR: &str = ": ";
 pub(super) const QUOTE: &str = "commented: ";
 pub(crate) const DISMISSAL: &str = "dismissed the approval of ";
+pub(super) const MACHINE_APPROVAL: &str = "approved as a machine";
+pub(crate) const MACHINES_PASSED: &str = "urgent, and passed without";
 /// Starts the nodes' remark on a temporary change that someone has ended while later changes covered all of its keys.
 pub(crate) const ENDED_EARLY: &str = "ended early by ";
 /// The nodes withdraw a request with these words, in the name of the person who replaces it.
@@ -19,11 +21,18 @@ pub(super) fn is_system(principal: &Principal) -> bool {
 
 /// Returns the form in which a comment, or the reason for a withdrawal, cannot pass for the nodes' words.
 pub(crate) fn quote_if_ambiguous(author: &Principal, text: &str) -> String {
-    let mut reserved = [QUOTE, DISMISSAL].into_iter().chain(REPLACEMENTS);
+    let mut reserved = [QUOTE, DISMISSAL, MACHINE_APPROVAL].into_iter().chain(REPLACEMENTS);
     if is_system(author) || reserved.any(|start| text.starts_with(start)) {
         format!("{QUOTE}{text}")
     } else {
         text.to_owned()
+    }
+}
+
+pub(crate) fn machine_approval(reason: Option<&str>) -> String {
+    match reason {
+        Some(reason) => format!("{MACHINE_APPROVAL}{SEPARATOR}{reason}"),
+        None => MACHINE_APPROVAL.to_owned(),
     }
 }
 

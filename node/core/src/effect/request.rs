@@ -11,9 +11,9 @@ use crate::entry::Origin;
 use crate::hold::{Hold, frozen_lineages};
 use crate::ids::{ConfigKey, Timestamp};
 use crate::namespace::{ConfigNamespace, SettingsField};
-use crate::obstacles::reviewer_subjects;
+use crate::obstacles::authorized_subjects;
 use crate::publish_request::{GovernanceChange, Inheritance, PublishRequest, RequiredRule, Subject};
-use crate::reviewers::is_submitted_by_machine;
+use crate::reviewers::{could_lift_freeze, is_submitted_by_machine};
 use crate::state::StateView;
 
 impl PublishRequest {
@@ -151,8 +151,13 @@ impl PublishRequest {
             let lineage = matched.view.lineage();
             let owner = lineage.iter().position(|it| it.path == *matched.namespace);
             let owner = owner.filter(|_| is_current && matched.namespace.is_below(&self.namespace));
-            let reviewers = reviewer_subjects(owner.and_then(|it| lineage.get(it..)).unwrap_or_default());
-            requirements.add(RequiredRule::new(matched.namespace, matched.rule, reviewers));
+            let below = owner.and_then(|position| lineage.get(position..)).unwrap_or_default();
+            let reviewers = authorized_subjects(below, matched.rule.required_action());
+            let may_be_passed = matched.rule.machines && self.terms.urgent && !below.is_empty();
+            requirements.add(RequiredRule {
+                is_passed_below: may_be_passed && could_lift_freeze(self, below, &cluster.identity),
+                ..RequiredRule::new(matched.namespace, matched.rule, reviewers)
+            });
         }
         requirements.any_spelling = is_current && !requirements.rules.is_empty();
         if self.spec().is_some() {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::NamespacePath;
-use crate::principal::{Actor, Principal, PrincipalKind};
+use crate::principal::{Actor, Principal};
 use crate::review_rules::ApproverRule;
 
 /// Collected at submission and at each decision, from the request's lineage and the protected namespaces that it
@@ -33,23 +33,27 @@ pub struct RequiredRule {
     /// rule without a role in the request's namespace.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub reviewers: BTreeSet<Principal>,
+    /// For a descendant's rule for machines: whether the request is urgent, and would pass a freeze of that descendant.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_passed_below: bool,
 }
 
 impl RequiredRule {
     pub(crate) fn new(namespace: &NamespacePath, rule: &ApproverRule, reviewers: BTreeSet<&Principal>) -> Self {
-        let is_group = |subject: &Principal| subject.kind == PrincipalKind::Group;
+        let is_group = |subject: &Principal| rule.treats_as_group(subject);
         let subjects = &rule.subjects;
         let may_be_named = |it: &&Principal| is_group(it) || subjects.contains(it) || subjects.iter().any(is_group);
         Self {
             namespace: namespace.clone(),
             rule: rule.clone(),
             reviewers: reviewers.into_iter().filter(may_be_named).cloned().collect(),
+            is_passed_below: false,
         }
     }
 
-    /// Returns whether `actor` can meet this rule through a role in the descendant that sets it.
+    /// Returns whether the person `actor` can meet this rule through a role in the descendant that sets it.
     pub(crate) fn is_met_from_below_by(&self, actor: &Actor) -> bool {
-        actor.is_among(&self.rule.subjects) && actor.is_among(&self.reviewers)
+        !self.rule.machines && actor.is_among(&self.rule.subjects) && actor.is_among(&self.reviewers)
     }
 }
 
@@ -66,7 +70,14 @@ impl Requirements {
 
     /// Adds `required` unless there are too many rules, or the same people can meet an equal one.
     pub(crate) fn add(&mut self, required: RequiredRule) {
-        let is_same = |other: &RequiredRule| other.rule == required.rule && other.reviewers == required.reviewers;
+        // Who can pass a silent machine depends on the rule's namespace, so a copy must not hide an ancestor's rule.
+        let depends_on_namespace = required.rule.machines && required.reviewers.is_empty();
+        let is_same = |other: &RequiredRule| {
+            other.rule == required.rule
+                && other.reviewers == required.reviewers
+                && other.is_passed_below == required.is_passed_below
+                && (!depends_on_namespace || other.namespace == required.namespace)
+        };
         if self.rules.len() <= Self::MAX_RULES && !self.rules.iter().any(is_same) {
             self.rules.push(required);
         }

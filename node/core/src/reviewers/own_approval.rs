@@ -1,10 +1,11 @@
-//! What one person's approval would do to a request. Clients show this answer instead of counting for themselves.
+//! What one reviewer's approval would do to a request. Clients show this answer instead of counting for themselves.
 
 use std::sync::Arc;
 
+use super::machines::admins_missing_to_pass;
 use super::{
-    Approvals, admins_missing_to_lift_freeze, can_review, check_distinguishable, count_approvals,
-    find_contributor_name, missing_in_pull_requests, parent_lineage, resolve_step_authors,
+    Approvals, UnmetRule, admins_missing_to_lift_freeze, can_review, check_distinguishable, count_approvals,
+    find_contributor_name, missing_in_pull_requests, parent_lineage, resolve_step_authors, rules_for_machine,
 };
 use crate::access::Action;
 use crate::identity::Identity;
@@ -14,11 +15,11 @@ use crate::publish_request::{PublishRequest, RequestState, Step, StepKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct OwnApproval {
-    /// The person has approved in Confman, and the approval was not dismissed.
+    /// The reviewer has approved in Confman, and the approval was not dismissed.
     pub is_given: bool,
     /// Approving now would bring the request closer to publication.
     pub would_count: bool,
-    /// The fewest further people who would be needed afterwards.
+    /// The fewest further reviewers who would be needed afterwards.
     pub missing_after: usize,
 }
 
@@ -40,7 +41,10 @@ pub fn assess_approval(
     let admins_before = missing_admins(request);
     let actor = identity.resolve_actor(login);
     let before = count_approvals(request, lineage, identity);
-    let mut approvals = request.approvals();
+    let mut approvals = request
+        .steps
+        .iter()
+        .filter(|step| step.kind == StepKind::Approved && step.dismissed_at.is_none());
     let unchanged = OwnApproval {
         is_given: approvals.any(|step| resolve_step_authors(identity, step).contains(&actor.principal)),
         would_count: false,
@@ -56,10 +60,11 @@ pub fn assess_approval(
         && identity.check_person(&login.principal, &login.groups).is_ok()
         && find_contributor_name(request, identity, &login.principal).is_none()
         && check_distinguishable(request, identity, &login.principal).is_ok();
+    let is_by_machine = !rules_for_machine(request, lineage, identity, login).is_empty();
     let Some(first) = request
         .steps
         .first()
-        .filter(|_| is_eligible && !request.state.is_final())
+        .filter(|_| (is_eligible || is_by_machine) && !request.state.is_final())
     else {
         return unchanged;
     };
@@ -69,9 +74,21 @@ pub fn assess_approval(
         actor: actor.principal.clone(),
         login: Some(login.principal.clone()),
         groups: actor.groups.clone(),
+        is_by_machine,
         ..first.clone()
     });
     let after = count_approvals(&approved, lineage, identity);
+    if is_by_machine {
+        return OwnApproval {
+            would_count: after.unmet_rules != before.unmet_rules,
+            missing_after: admins_before.into_iter().fold(after.missing(), usize::max),
+            ..unchanged
+        };
+    }
+    let helps_pass_machine = |unmet: &UnmetRule| {
+        admins_missing_to_pass(&approved, lineage, identity, &unmet.required)
+            < admins_missing_to_pass(request, lineage, identity, &unmet.required)
+    };
     let shortfall = |approvals: &Approvals| approvals.shortfalls().sum::<usize>();
     // An admin of the namespace and one of its parent may both be missing, and the first changes no count.
     let is_admin_of = |lineage| is_authorized(iter_lineage(lineage), &actor, Action::Govern);
@@ -89,6 +106,7 @@ pub fn assess_approval(
             || helps_one
             || is_new_admin
             || completes
+            || before.unmet_rules.iter().any(helps_pass_machine)
             || helps_pass_freeze,
         missing_after: admins_after.into_iter().fold(after.missing(), usize::max),
         ..unchanged

@@ -144,6 +144,7 @@ impl GitWorld {
                     keys: vec!["db.*".to_owned()],
                     subjects: [subject("carol")].into(),
                     count: 1,
+                    machines: false,
                 }];
             }),
             GitAction::ToggleRole => self.change_settings(|governance| {

@@ -16,6 +16,7 @@ mod invariants;
 mod limits;
 mod liveness;
 mod loosening_authors;
+mod machine_rules;
 mod model;
 mod names;
 mod notifications;

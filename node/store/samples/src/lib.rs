@@ -11,6 +11,7 @@ use confman_core::access::Role;
 use confman_core::api_key::{ApiKeyRecord, KeyScope};
 use confman_core::audit::{AuditAction, AuditActor, AuditChange, AuditEvent, AuditResource, AuditWorkflow};
 use confman_core::cluster::{ClusterRecord, FIRST_VERSION, StampKey};
+use confman_core::cluster_version::BindingVersion;
 use confman_core::comment::Comment;
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
@@ -178,6 +179,7 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         governance_request: Some(request_id("pr-11")),
         pull_requests_merged_after: None,
         pull_request_ledger: None,
+        schema_bound_at: BindingVersion::default(),
         rollout: None,
     }
 }
@@ -322,6 +324,8 @@ pub fn request(id: &str, state: RequestState, submitted: u64) -> PublishRequest 
         position: position(index),
         comment: Some("looks right".to_owned()),
         dismissed_at: None,
+        is_by_machine: false,
+        key_issuers: BTreeSet::new(),
     };
     PublishRequest {
         id: request_id(id),

@@ -37,6 +37,7 @@ fn rule() -> ApproverRule {
         keys: vec!["MAX_*".to_owned()],
         subjects: [Principal::group("dba")].into(),
         count: 2,
+        machines: false,
     }
 }
 
@@ -97,6 +98,7 @@ pub fn request() -> PublishRequest {
                 namespace: path("/teams"),
                 rule: rule(),
                 reviewers: std::collections::BTreeSet::new(),
+                is_passed_below: false,
             }],
             min_native_approvals: 1,
             any_spelling: false,

@@ -198,6 +198,8 @@ impl From<&Step> for StepBody {
             position,
             comment,
             dismissed_at,
+            is_by_machine,
+            key_issuers,
         } = step;
         Self {
             kind: kind.tag(),
@@ -208,6 +210,8 @@ impl From<&Step> for StepBody {
             groups: groups.iter().map(Into::into).collect(),
             login: login.as_ref().map(Into::into),
             dismissed_at: dismissed_at.map(Timestamp::as_millis),
+            is_by_machine: *is_by_machine,
+            key_issuers: key_issuers.iter().map(Into::into).collect(),
         }
     }
 }
@@ -224,6 +228,8 @@ impl TryFrom<StepBody> for Step {
             position: required(body.position, "step.position")?.into(),
             comment: body.comment,
             dismissed_at: body.dismissed_at.map(decode_time),
+            is_by_machine: body.is_by_machine,
+            key_issuers: decode_repeated(body.key_issuers)?,
         })
     }
 }

@@ -74,12 +74,14 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_default_window = workflow_has(|it| it.default_undo_window.is_some());
     let has_key_limit = workflow_has(|it| it.max_keys_per_request.is_some());
     let has_approvers = workflow_has(|it| !it.approvers.is_empty());
+    let has_machines = workflow_has(|workflow| workflow.approvers.iter().any(|rule| rule.machines));
     let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
     let has_values_path = workflow_has(|it| it.pull_requests.as_ref().is_some_and(|it| it.values_path.is_some()));
     let has_all_copies = spec.history_retention.as_ref().is_some_and(|it| it.all_copies);
     let stage_has =
         |is_set: fn(&ReaderStage) -> bool| spec.rollout.iter().flat_map(|rollout| &rollout.stages).any(is_set);
     let newest_first = [
+        (5, "spec.workflow.approvers[].machines", has_machines),
         (5, "spec.rollout.stages[].restart", stage_has(|stage| stage.restart)),
         (
             5,
@@ -127,6 +129,10 @@ mod tests {
         let api = json!([{"kind": "Deployment", "name": "api"}]);
         let staged = |flag: &str| json!({"rollout": {"stages": [{"name": "canary", "workloads": api, flag: true}]}});
         for (mut spec, field) in [
+            (
+                json!({"workflow": {"approvers": [{"keys": ["*"], "subjects": ["key:lint"], "machines": true}]}}),
+                Some("spec.workflow.approvers[].machines"),
+            ),
             (staged("restart"), Some("spec.rollout.stages[].restart")),
             (staged("perWorkload"), Some("spec.rollout.stages[].perWorkload")),
             (

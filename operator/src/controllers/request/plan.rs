@@ -89,9 +89,13 @@ fn plan_reviews(observed: &Observed, view: &PublishRequestView) -> Vec<ReviewAct
 fn is_known_repetition(observed: &Observed, view: &PublishRequestView, review: &Review) -> bool {
     let cache_key = review_cache_key(review, observed.namespace_revision);
     let reviewer = Principal::from_kubernetes_username(&review.reviewer);
+    let mut by_machines = view
+        .steps
+        .iter()
+        .filter(|step| step.machine && step.dismissed_at.is_none());
     matches!(translate::parse_decision(&review.decision), Ok(Decision::Approve))
         && observed.cached_results.get(cache_key) == Some(&CommandResult::Accepted(()))
-        && view.approvers.contains(&reviewer)
+        && (view.approvers.contains(&reviewer) || by_machines.any(|step| step.actor == reviewer))
 }
 
 /// Whether `refused` records the rejection of `review`. A rejected undo, or a rejection because of a freeze, matches

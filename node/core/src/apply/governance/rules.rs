@@ -630,8 +630,10 @@ pub(crate) fn check_new_approver_rules<V: StateView>(
             is_met_below |= can_be_met(rule, &[&below, lineage].concat(), &cluster.identity);
         }
         if !is_met_below {
+            let who = if rule.machines { "machines" } else { "people" };
+            let role = rule.required_action().minimum_role();
             let detail = format!(
-                "nobody can give {rule}: too few of them are people with the role publisher in {}; correct the \
+                "nobody can give {rule}: too few of them are {who} with the role {role} in {}; correct the \
                  subjects, or grant the role",
                 own.path
             );

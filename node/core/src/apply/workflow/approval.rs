@@ -1,4 +1,4 @@
-//! Advances a request that has gained approvals, from a person or from pull requests. With enough of them it is
+//! Advances a request that has gained approvals, from a reviewer or from pull requests. With enough of them it is
 //! published, unless it waits for a publisher, a schedule or a freeze.
 
 use crate::apply::StateUpdate;
@@ -12,6 +12,7 @@ use crate::state::{Change, StateView};
 use crate::verdict::Verdict;
 
 use super::decide::{ApprovalTally, supersede_approved, tally_approvals};
+use super::machine_review::record_passed_rules;
 use super::publication::{Publication, Publisher, publish_request};
 use super::teams::age_of_reading;
 
@@ -56,7 +57,8 @@ pub(crate) fn advance_request<V: StateView>(
     let hold = request.current_hold(lineage, &context.cluster()?.identity, context.time);
     let awaits_teams = age_of_reading(context, &request, lineage)?.is_some_and(|age| age > 0);
     request.is_held = is_ready && (hold.is_some() || awaits_teams || is_frozen(context, &request, effect)?);
-    if tally.approvals.are_enough() && request.is_standby() {
+    if request.state == RequestState::Approved && request.is_standby() {
+        record_passed_rules(&mut journal, &request, lineage, &context.cluster()?.identity);
         replace_namesakes(context, &mut journal, &request, lineage)?;
     }
     if is_ready && !request.is_held {

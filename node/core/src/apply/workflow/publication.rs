@@ -28,6 +28,7 @@ use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
 use super::composition::{bases_for_audit, check_replaces_nothing_unseen};
+use super::machine_review::record_passed_rules;
 use super::opening::applied_spec_row;
 use super::publish::{Lifetime, NewVersion, check_not_final, publish_version};
 use super::spec::check_key_count;
@@ -119,6 +120,7 @@ fn publish_keys<V: StateView>(
     } = publication;
     check_replaces_nothing_unseen(context, request)?;
     check_urgent_carries_no_new_failure(context, request)?;
+    record_passed_rules(journal, request, lineage, &context.cluster()?.identity);
     let reviewed_bases = bases_for_audit(context, request)?;
     rebase(context, request)?;
     let namespace = &request.namespace;

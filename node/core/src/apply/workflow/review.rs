@@ -12,6 +12,7 @@ use crate::apply::context::{
 };
 use crate::apply::governance::identity::check_remains_person;
 use crate::apply::steps::new_step;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::ids::Timestamp;
@@ -27,6 +28,7 @@ use crate::reviewers::{
 use crate::stamp::{ReviewStatement, Signed};
 use crate::state::StateView;
 
+use super::machine_review::{MachineReview, reviewed_namespace};
 use super::terms::reject_hold;
 
 /// A review and the request that it refers to, loaded and matched by `Review::load`.
@@ -41,6 +43,10 @@ pub(crate) struct Review<'a> {
     /// The reviewer has no role to review here, but a descendant's rule asks for their approval. This holds the groups
     /// that let them review in that descendant.
     asked_from_below: Option<BTreeSet<Principal>>,
+    /// Whether the reviewer is a machine, and the cluster version lets machines make this decision at all.
+    is_admitted_machine: bool,
+    /// Set if a rule for machines asks the reviewer.
+    machine: Option<MachineReview>,
 }
 
 type ReviewCheck = fn(&Review<'_>) -> Result<(), Rejection>;
@@ -61,7 +67,7 @@ const APPROVAL_CHECKS: &[ReviewCheck] = &[
 /// an unmapped identity, and for a contributor (since others can name anyone as one).
 const REJECTION_CHECKS: &[ReviewCheck] = &[
     check_request_is_open,
-    check_reviewer_is_human,
+    check_reviewer_may_object,
     check_reviewer_is_not_requester,
     check_reviewed_digest,
     check_reviewer_has_role,
@@ -76,6 +82,8 @@ impl<'a> Review<'a> {
     ) -> ApplyResult<Self, V> {
         let identity = &context.cluster()?.identity;
         let request = context.load_request(&command.request_id)?;
+        let admits_machines =
+            context.has(Feature::MachineReviews) && matches!(decision, Decision::Approve | Decision::Reject);
         let (reviewer, digest, comment) = match &command.review {
             ProposedReview::Stamped(signed) => {
                 verify_review_stamp(context, signed, &request, decision)?;
@@ -85,7 +93,12 @@ impl<'a> Review<'a> {
             }
             ProposedReview::Authenticated(AuthenticatedReview { actor, digest, comment }) => {
                 check_length("comment", comment.as_deref(), ReviewStatement::MAX_COMMENT_BYTES)?;
-                let reviewer = context.authenticated_caller(actor, &request.namespace)?;
+                let namespace = if admits_machines {
+                    reviewed_namespace(context, &request, actor)?
+                } else {
+                    request.namespace.clone()
+                };
+                let reviewer = context.authenticated_caller(actor, &namespace)?;
                 (reviewer, *digest, comment.as_deref())
             }
         };
@@ -94,6 +107,12 @@ impl<'a> Review<'a> {
         if !can_review(&request, &lineage, &reviewer.actor) {
             asked_from_below = groups_if_asked_from_below(context, &request, &reviewer.actor)?;
         }
+        let is_admitted_machine = admits_machines && !reviewer.is_person(identity);
+        let machine = if is_admitted_machine {
+            MachineReview::load(context, &request, &lineage, &reviewer)?
+        } else {
+            None
+        };
         Ok(Self {
             request,
             reviewer,
@@ -102,10 +121,19 @@ impl<'a> Review<'a> {
             lineage,
             identity,
             asked_from_below,
+            is_admitted_machine,
+            machine,
         })
     }
 
     pub(crate) fn check_approver(&self) -> Result<(), Rejection> {
+        if let Some(machine) = &self.machine {
+            check_request_is_open(self)?;
+            machine.conflict.clone().map_or(Ok(()), Err)?;
+            check_reviewed_digest(self)?;
+            // An API key or a certificate has no way through Kubernetes, so only `workflow.channels` closes HTTP to it.
+            return check_channel(&self.lineage, &self.reviewer, true);
+        }
         APPROVAL_CHECKS.iter().try_for_each(|check| check(self))
     }
 
@@ -115,6 +143,11 @@ impl<'a> Review<'a> {
             return check_request_is_open(self).and_then(|()| check_reviewer_has_role(self));
         }
         REJECTION_CHECKS.iter().try_for_each(|check| check(self))
+    }
+
+    /// Returns whether the reviewer is a machine that an approver rule asks.
+    pub(crate) const fn is_for_machine_rule(&self) -> bool {
+        self.machine.is_some()
     }
 
     pub(crate) fn check_digest(&self) -> Result<(), Rejection> {
@@ -169,6 +202,9 @@ impl<'a> Review<'a> {
 
     /// The reviewer's groups that grant the right to review.
     pub(crate) fn authorizing_groups(&self) -> BTreeSet<Principal> {
+        if let Some(machine) = &self.machine {
+            return machine.approval.groups.clone();
+        }
         let own = || granting_groups(&self.reviewer.actor, self.required_action(), &self.lineage);
         self.asked_from_below.clone().unwrap_or_else(own)
     }
@@ -176,6 +212,13 @@ impl<'a> Review<'a> {
     /// Builds the history step for this review. The step records the reviewer's groups that grant the right to review,
     /// those that count as people, and those that an approver rule names.
     pub(crate) fn to_step<V: StateView>(&self, context: &Context<'_, V>, kind: StepKind) -> RequestStep {
+        if let Some(machine) = &self.machine {
+            return RequestStep {
+                kind,
+                comment: self.comment.map(str::to_owned),
+                ..machine.approval.clone()
+            };
+        }
         let reviewer = self.reviewer.principal();
         let login = &self.reviewer.login;
         let mut groups = self.authorizing_groups();
@@ -194,6 +237,9 @@ impl<'a> Review<'a> {
     pub(crate) fn is_duplicate_approval(&self) -> bool {
         if self.request.state.is_final() {
             return self.has_step_by_reviewer(StepKind::Approved);
+        }
+        if let Some(machine) = &self.machine {
+            return machine.is_duplicate;
         }
         let person = self.reviewer.principal();
         if self.asked_from_below.is_some() {
@@ -296,10 +342,27 @@ fn check_request_is_open(review: &Review<'_>) -> Result<(), Rejection> {
 fn check_reviewer_is_human(review: &Review<'_>) -> Result<(), Rejection> {
     let Caller { login, actor, .. } = &review.reviewer;
     let checked = review.identity.check_person(login, &actor.groups);
+    let mut rules = review.request.requirements.rules.iter();
+    let hint = if rules.any(|required| required.rule.machines) {
+        ". To meet a rule for machines, it must be among the rule's subjects and have the role viewer"
+    } else {
+        ""
+    };
     checked.map_err(|reason| Rejection::NotHuman {
         principal: login.clone(),
-        detail: reason.to_string(),
+        detail: format!("{reason}{hint}"),
     })
+}
+
+/// Besides people, a machine may reject for its rule, and a change of values if it is a publisher.
+fn check_reviewer_may_object(review: &Review<'_>) -> Result<(), Rejection> {
+    let is_publisher = review.is_admitted_machine
+        && review.request.spec().is_some()
+        && can_review(&review.request, &review.lineage, &review.reviewer.actor);
+    if is_publisher || review.machine.is_some() {
+        return Ok(());
+    }
+    check_reviewer_is_human(review)
 }
 
 /// Checks that under the proposed identity settings the reviewer is still a person, distinct from everyone else
@@ -353,7 +416,8 @@ fn check_reviewed_digest(review: &Review<'_>) -> Result<(), Rejection> {
 }
 
 fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
-    if review.asked_from_below.is_some() || can_review(&review.request, &review.lineage, &review.reviewer.actor) {
+    let is_asked = review.machine.is_some() || review.asked_from_below.is_some();
+    if is_asked || can_review(&review.request, &review.lineage, &review.reviewer.actor) {
         return Ok(());
     }
     Err(Rejection::Forbidden {

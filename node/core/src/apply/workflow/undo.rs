@@ -217,7 +217,10 @@ pub(crate) fn check_undo_effect<V: StateView>(
     let new_rule = if cluster.has(Feature::CurrentRules) {
         let is_met =
             |rule| request.requirements.contains(rule) || meets_rule(request, lineage, &cluster.identity, rule);
-        effect.all_rules(cluster).find(|it| !is_met(it.rule))
+        // An undo never waits for a program.
+        effect
+            .all_rules(cluster)
+            .find(|matched| !matched.rule.machines && !is_met(matched.rule))
     } else {
         let is_own = |path: &NamespacePath| lineage.iter().any(|namespace| namespace.path == *path);
         let mut rules = effect.protected_rules(cluster);

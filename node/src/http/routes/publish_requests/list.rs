@@ -16,7 +16,7 @@ use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::reviewers::{Approvals, assess_approval, count_approvals, is_waiting_for};
+use confman_core::reviewers::{Approvals, assess_approval, count_approvals, is_key_of_contributor, is_waiting_for};
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
@@ -218,6 +218,11 @@ impl RequestListQuery {
         let lineage = lineage(view.namespaces(), &request.namespace);
         let current = with_rules_naming(view, &self.actor, request);
         let (identity, login) = (&cluster.identity, &self.actor.login);
+        if request.state == RequestState::PendingReview
+            && is_key_of_contributor(view, request, identity, &login.principal)?
+        {
+            return Ok(None);
+        }
         if request.terms.urgent {
             let effect = request.compute_effect(view, &lineage)?;
             let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), cluster, now());

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 
 use confman_api::approval_status::UnmetRuleView;
-use confman_api::diff::{DiffEntryView, DiffView};
+use confman_api::diff::DiffView;
 use confman_api::limits;
 use confman_api::publish_request::{ReviewView, WaitingView};
 use confman_api::watch::ChangeKind;
@@ -14,17 +14,16 @@ use confman_core::effect::{Effect, FROZEN_DESCENDANT_MESSAGE};
 use confman_core::hold::Hold;
 use confman_core::identity::Identity;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::json::pointer_token;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, Subject};
-use confman_core::reviewers::{UnmetRule, can_rule_be_met, count_approvals, eligible_subjects};
+use confman_core::reviewers::{UnmetRule, can_rule_be_met, count_approvals, eligible_subjects, is_key_of_contributor};
 use confman_core::state::StateView as _;
 use confman_core::value::ConfigValue;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+use confman_validate::changes;
 use serde::Serialize;
 
 use crate::auth::access::lineage;
 use crate::budget::large_work::diff;
-use crate::changes::{self, KeyDiff};
 use crate::time::now;
 use crate::validate::baseline::{Baseline, superseding_version};
 use crate::validate::{Gate, MayRead};
@@ -89,22 +88,18 @@ pub(super) fn review_view(
         .iter()
         .filter(|key_diff| key_diff.involves_inheritance(&request.namespace));
     let diff = match &request.subject {
-        Subject::Key(_) => diff_keys(request, &key_diffs),
+        Subject::Key(_) => changes::diff_keys(request, &key_diffs),
         Subject::Governance(change) => diff_governance(view, request, change, cluster.as_deref())?,
     };
     let is_open = !request.state.is_final();
     let may_name = |path: &NamespacePath| !path.is_below(&request.namespace) || may_read(path);
     let approvals_missing = is_open.then(|| counted.missing());
     let unmet_rules = counted.unmet_rules.into_iter().filter(|_| is_open);
-    let to_view = |unmet: UnmetRule| {
-        let can_be_met = can_rule_be_met(request, &lineage, identity, &unmet.required);
-        let view = UnmetRuleView::new(unmet, may_name);
-        if can_be_met { view } else { view.unmeetable() }
-    };
+    let to_view = |unmet| unmet_rule_view(view, request, identity, unmet, may_name);
     Ok(ReviewView {
         approvals_missing,
         own_approval: None,
-        unmet_rules: unmet_rules.map(to_view).collect(),
+        unmet_rules: unmet_rules.map(to_view).collect::<Result<_, _>>()?,
         native_approvals_missing: Some(counted.missing_native).filter(|missing| is_open && *missing > 0),
         diff,
         settings: super::settings::find(view, request)?,
@@ -122,6 +117,25 @@ pub(super) fn review_view(
         waiting: waiting_view(view, request, effect, may_read)?,
         refusals: None,
     })
+}
+
+fn unmet_rule_view(
+    view: &SnapshotView<'_>,
+    request: &PublishRequest,
+    identity: &Identity,
+    unmet: UnmetRule,
+    may_name: impl Fn(&NamespacePath) -> bool,
+) -> Result<UnmetRuleView, ReadError> {
+    let mut usable = unmet.required.clone();
+    for subject in &unmet.required.rule.subjects {
+        if is_key_of_contributor(view, request, identity, subject)? {
+            usable.rule.subjects.remove(subject);
+        }
+    }
+    let lineage = lineage(view.namespaces(), &request.namespace);
+    let can_be_met = can_rule_be_met(request, &lineage, identity, &usable);
+    let shown = UnmetRuleView::new(unmet, may_name);
+    Ok(if can_be_met { shown } else { shown.unmeetable() })
 }
 
 /// Returns the schedule or freeze that holds back an open request. Finding a descendant's freeze needs `effect`.
@@ -216,35 +230,6 @@ fn blocking_freeze(
             ..waiting
         }
     })
-}
-
-/// Diffs each key's effective value before and after the request. Returns `None` if history retention has dropped one
-/// of the values. A change set is diffed as one object with a member per key.
-fn diff_keys(request: &PublishRequest, key_diffs: &[KeyDiff<'_>]) -> Option<DiffView> {
-    let mut combined = DiffView {
-        entries: Vec::new(),
-        truncated: false,
-        masked: false,
-    };
-    for change in key_diffs {
-        if !change.is_complete() {
-            return None;
-        }
-        let [before, after] = [&change.before, &change.after].map(|side| side.as_ref()?.value.as_ref());
-        let key_diff = DiffView::from_diff(diff(before, after, change.is_secret()), change.is_secret());
-        if !request.is_change_set() {
-            return Some(key_diff);
-        }
-        combined.truncated |= key_diff.truncated;
-        let token = pointer_token(change.key.as_str());
-        combined
-            .entries
-            .extend(key_diff.entries.into_iter().map(|entry| DiffEntryView {
-                pointer: format!("{token}{}", entry.pointer),
-                ..entry
-            }));
-    }
-    Some(combined)
 }
 
 /// Diffs the requested governance against the current one. Returns `None` once the request is decided.

@@ -55,6 +55,8 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
         },
         comment: None,
         dismissed_at: None,
+        is_by_machine: false,
+        key_issuers: BTreeSet::new(),
     };
     let spec = serde_json::from_value(json!({"namespaceRef": "payments", "key": "api-version", "operation": "Put"}));
     let request = PublishRequestView::from_request(Recorded {

@@ -1,4 +1,4 @@
-//! Records one person's approval. The last required approval also publishes the request, unless it waits for a
+//! Records one approval. The last required approval also publishes the request, unless it waits for a
 //! publisher, a schedule or a freeze. A request whose base has changed is superseded instead.
 
 use crate::apply::StateUpdate;
@@ -10,9 +10,10 @@ use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_
 use crate::apply::workflow::decide::{stale_reason, supersede_request};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
+use crate::audit::wording::machine_approval;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
-use crate::publish_request::{Decision, StepKind};
+use crate::publish_request::{Decision, RequestState, StepKind};
 use crate::reviewers::helps_unmet_rule;
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
@@ -45,11 +46,28 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         lineage,
         ..
     } = review;
+    let is_by_machine = approval.is_by_machine;
+    // Audit verifiers accept an activation only if a person's approval made the standby change available.
+    let awaits_person = is_by_machine && request.is_standby() && request.state == RequestState::PendingReview;
     request.steps.push(approval);
     let tally = tally_and_set_state(context, &mut request, &lineage, effect)?;
+    if awaits_person {
+        request.state = RequestState::PendingReview;
+    }
     let mut journal = Journal::new(context);
-    let event = AuditEventBuilder::new(AuditAction::RequestApproved, reviewer.principal(), &request.namespace);
-    journal.record_event(event.caller(&reviewer, groups).for_request(&request).comment(comment));
+    // Audit verifiers take every `request.approved` for a person's.
+    let (action, comment) = if is_by_machine {
+        (AuditAction::RequestCommented, Some(machine_approval(comment)))
+    } else {
+        (AuditAction::RequestApproved, comment.map(str::to_owned))
+    };
+    let event = AuditEventBuilder::new(action, reviewer.principal(), &request.namespace);
+    journal.record_event(
+        event
+            .caller(&reviewer, groups)
+            .for_request(&request)
+            .comment(comment.as_deref()),
+    );
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::Approved)?;
     let approved = Approved {
         request,
@@ -68,7 +86,7 @@ fn helps_new_rule<V: StateView>(
     review: &Review<'_>,
     command: &ReviewRequest,
 ) -> ApplyResult<bool, V> {
-    if review.request.state.is_final() {
+    if review.request.state.is_final() || review.is_for_machine_rule() {
         return Ok(false);
     }
     let Some(effect) = effect_of_request(context, &review.request, &review.lineage, command.verdict.as_ref())? else {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::decide::supersede_approved;
 use crate::apply::workflow::review::Review;
@@ -25,6 +25,12 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_rejecter()?;
+    if review.is_for_machine_rule() && review.comment.is_none_or(|reason| reason.trim().is_empty()) {
+        Err(invalid_field(
+            "comment",
+            "a machine must say why it rejects; give the output of its check",
+        ))?;
+    }
     let rejection = review.to_step(context, StepKind::Rejected);
     let groups = rejection.groups.clone();
     let Review {

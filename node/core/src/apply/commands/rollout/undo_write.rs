@@ -7,7 +7,7 @@ use crate::apply::caller::Caller;
 use crate::apply::commands::entry::put_entry::written_outcome;
 use crate::apply::commands::request::undo_rollout::{check_is_monitored, check_restores_no_secret};
 use crate::apply::context::{ApplyResult, Context, check_key_is_not_namespace, check_length, load_retained_version};
-use crate::apply::inheritance::{check_effect_needs_no_approval, effect_of_write};
+use crate::apply::inheritance::{check_undo_needs_no_approval, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_schemas};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
@@ -67,7 +67,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         stamp_key_id: None,
     };
     let effect = effect_of_write(context, &lineage, &Edit::single_value(key, value.as_ref()), verdict)?;
-    check_effect_needs_no_approval(context, effect.as_ref(), &operator)?;
+    check_undo_needs_no_approval(context, effect.as_ref(), &operator)?;
     let live = context.live_head(namespace, key)?;
     let target = ValidationTarget {
         namespace,

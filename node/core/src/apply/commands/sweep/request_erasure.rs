@@ -210,8 +210,8 @@ impl<V: StateView> Resolver<'_, '_, V> {
             return Ok(legacy::without_own_words(comment).map(str::to_owned));
         }
         let detail = event.detail();
-        // A comment from an earlier cluster version may imitate a dismissal. The request then has the same comment.
-        if detail.kind == AuditKind::ApprovalDismissed
+        // A comment from an earlier cluster version may imitate these kinds. The request then has the same comment.
+        if matches!(detail.kind, AuditKind::ApprovalDismissed | AuditKind::MachineApproved)
             && let Some(workflow) = &event.workflow
         {
             let comments = self
