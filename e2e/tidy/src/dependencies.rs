@@ -14,7 +14,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
     ("confman-core", &[]),
     ("confman-api", &["confman-core"]),
     ("confman-console", &[]),
-    ("confman-schema", &["confman-api", "confman-core"]),
+    ("confman-schema", &["confman-api", "confman-core", "confman-formats"]),
     ("confman-formats", &["confman-api", "confman-core"]),
     (
         "confman-validate",

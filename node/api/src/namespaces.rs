@@ -89,7 +89,8 @@ pub struct EffectiveSettingsView {
     /// How many namespaces below this one the caller may not read. Counted only when a single namespace is read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hidden_descendants: Option<usize>,
-    /// The rules that the people with roles here cannot meet. Each warning's key names the setting.
+    /// The rules that the people with roles here cannot meet and, when a single namespace is read, the keywords of its
+    /// schema that do not apply. Each warning's key names the setting.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
@@ -181,6 +182,7 @@ impl NamespaceView {
             pull_requests_merged_after: _,
             pull_request_ledger: _,
             rollout: _,
+            schema_bound_at: _,
         } = namespace;
         Self {
             path: path.clone(),

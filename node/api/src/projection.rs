@@ -7,6 +7,7 @@ use confman_core::digest::Digest;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::schema::Violation;
+use confman_core::warning::Warning;
 use confman_core::webhook::TargetName;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
@@ -195,6 +196,9 @@ pub struct NamespaceStatus {
     pub rotation_due: Vec<ConfigKey>,
     /// The schema violations of the live values; `None` if no schema applies or there is too much to validate.
     pub violations: Option<Vec<Violation>>,
+    /// The keywords of the schemas that do not apply.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub schema_warnings: Vec<Warning>,
     /// A governance change that the namespace's object has requested, and that awaits approval.
     #[serde(default)]
     pub governance: Option<PendingGovernance>,

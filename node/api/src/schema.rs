@@ -4,9 +4,12 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::schema::Violation;
 use confman_core::state::StoredSchema;
+use confman_core::warning::Warning;
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
+
+use crate::warning_schema::WarningSchema;
 
 /// One revision of a stored schema.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -83,6 +86,10 @@ pub struct SchemaReport {
     pub live: Vec<Violation>,
     /// Open publish requests that violate the schema, and so could no longer be published.
     pub requests: Vec<BrokenRequestView>,
+    /// The keywords that would not apply.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<WarningSchema>)]
+    pub warnings: Vec<Warning>,
 }
 
 /// An open request that a schema would block.

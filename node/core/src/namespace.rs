@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::canonical_json::canonical_json;
-use crate::cluster_version::Feature;
+use crate::cluster_version::{BindingVersion, Feature};
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, Period, RequestId, Timestamp};
@@ -527,9 +527,22 @@ pub struct ConfigNamespace {
     /// The progress of the rollout to HTTP readers. It is not a setting, and released operators would reject it.
     #[serde(skip)]
     pub rollout: Option<Arc<Rollout>>,
+    /// When the schema was bound. It is not a setting, so no client can set or lose it.
+    #[serde(skip)]
+    pub schema_bound_at: BindingVersion,
 }
 
 impl ConfigNamespace {
+    /// Returns what `schema_bound_at` becomes if settings with `schema` take effect at `cluster_version`. Settings that
+    /// repeat the present schema do not bind it again.
+    pub fn binding_version(&self, schema: Option<&SchemaBinding>, cluster_version: u16) -> BindingVersion {
+        match schema {
+            None => BindingVersion::default(),
+            Some(_) if schema == self.settings.governance.schema.as_ref() => self.schema_bound_at,
+            Some(_) => BindingVersion::at(cluster_version),
+        }
+    }
+
     /// What this namespace's own workflow requires. `/` always has one, so that leaving it unset there does not remove
     /// the floor.
     pub fn own_workflow(&self) -> Option<Workflow> {

@@ -54,6 +54,10 @@ impl Warning {
     pub const REQUEST_WITHDRAWN: &str = "RequestWithdrawn";
     /// The identity settings do not say which client certificates are people.
     pub const CERTIFICATES_ARE_PEOPLE: &str = "CertificatesArePeople";
+    /// A keyword of a schema never applies, or does not apply to the type of a key's value.
+    pub const INEFFECTIVE_KEYWORD: &str = "IneffectiveKeyword";
+    /// A schema would check more if it were bound again.
+    pub const OLD_SCHEMA_BINDING: &str = "OldSchemaBinding";
     /// A placeholder for the warnings that were left out.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

@@ -172,7 +172,7 @@ pub(super) fn check_placement(graph: &SchemaGraph<'_>) -> Result<(), SchemaError
 }
 
 /// Returns the subschemas that the subschema at `index` applies unconditionally to the same value.
-fn unconditional_targets(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item = usize> {
+pub(super) fn unconditional_targets(graph: &SchemaGraph<'_>, index: usize) -> impl Iterator<Item = usize> {
     let edges = graph.subschemas[index].edges.iter();
     let always = edges.filter(|edge| edge.applies == AppliesTo::SameValue && !edge.is_ignored);
     always.map(|edge| edge.target)
@@ -194,6 +194,20 @@ pub(super) fn root_subschemas(graph: &SchemaGraph<'_>) -> BTreeSet<usize> {
     let mut pending = vec![0];
     while let Some(index) = pending.pop() {
         pending.extend(unconditional_targets(graph, index).filter(|target| seen.insert(*target)));
+    }
+    seen
+}
+
+/// Returns the subschemas that validation can reach from the root.
+pub(super) fn reachable_subschemas(graph: &SchemaGraph<'_>) -> BTreeSet<usize> {
+    let mut seen = BTreeSet::from([0]);
+    let mut pending = vec![0];
+    while let Some(index) = pending.pop() {
+        for edge in &graph.subschemas[index].edges {
+            if !edge.is_ignored && seen.insert(edge.target) {
+                pending.push(edge.target);
+            }
+        }
     }
     seen
 }

@@ -103,6 +103,6 @@ pub(super) fn check_stack() {
     }
 }
 
-fn abort_run() -> ! {
+pub(super) fn abort_run() -> ! {
     resume_unwind(Box::new(BudgetExhausted))
 }

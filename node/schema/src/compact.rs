@@ -18,6 +18,8 @@ pub(crate) struct CompactJson {
     slots: Vec<Slot>,
     /// All strings and member names.
     text: String,
+    /// Whether this is a binary value, whose root is a base64 string.
+    pub(crate) is_binary: bool,
 }
 
 /// A node of a [`CompactJson`]. Numbers are stored as bytes, because their alignment would make it a third larger.
@@ -63,6 +65,7 @@ impl CompactJson {
                 root: Slot::String(Span { start: 0, end }),
                 slots: Vec::new(),
                 text: text.to_owned(),
+                is_binary: false,
             },
         )
     }
@@ -135,6 +138,10 @@ impl<'a> JsonRef<'a> {
             return None;
         };
         Some(text)
+    }
+
+    pub(crate) fn is_binary(self) -> bool {
+        matches!(self, Self::Value(json, _) if json.is_binary)
     }
 
     /// An address that no other node of the document has.

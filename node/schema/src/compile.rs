@@ -13,14 +13,17 @@ use serde_json::{Value, json};
 
 use super::budget::{self, Budget, BudgetExhausted, charge};
 use super::compact::CompactJson;
+use super::content::{ContentIndex, ContentKeyword};
+use super::content_schemas::{build_index, content_id};
 use super::documents::{self, OfflineRetriever, ROOT_URI, SchemaDocument};
 use super::error::{SchemaError, SchemaErrorKind, truncate_for_error};
+use super::ineffective::IneffectiveKeywords;
 use super::instrument::{COMPILE_COST_KEYWORD, CompileCounter, NoOpKeyword, SubschemaCosts};
 use super::measure::regex_bytes;
 use super::metered::{MeteredJson, MeteredNode};
 use super::source::SchemaSource;
 use super::subschemas::{SchemaGraph, keyword_type_error};
-use super::vocabulary::{self, AppliesTo};
+use super::vocabulary::{self, AppliesTo, CONTENT_KEYWORD};
 use super::{analysis, confman, version_one};
 
 const MAX_DISTINCT_PATTERNS: usize = 500;
@@ -62,12 +65,26 @@ pub(super) struct SchemaSummary {
     pub(super) rule_tables: Vec<KeyRuleTable>,
     pub(super) is_property_only: bool,
     pub(super) cluster_version: u16,
+    /// Whether the schema has a content keyword that can be enforced.
+    pub(super) has_content: bool,
+    pub(super) content_error: Option<SchemaError>,
+    pub(super) ineffective: IneffectiveKeywords,
 }
 
 /// A validator with an estimate of its memory.
 pub(super) struct SizedValidator {
     pub(super) inner: Validator<MeteredJson>,
     pub(super) memory_bytes: u64,
+    /// The content keywords of `inner` hold this only weakly.
+    content_index: Arc<ContentIndex>,
+}
+
+impl SizedValidator {
+    fn set_content_index(&mut self, built: Result<Self, SchemaError>) {
+        let bytes = built.as_ref().map_or(0, |index| index.memory_bytes);
+        self.memory_bytes = self.memory_bytes.saturating_add(bytes);
+        drop(self.content_index.set(built.map(|index| index.inner)));
+    }
 }
 
 pub(super) type Compilation = Result<(SchemaSummary, Arc<SizedValidator>), SchemaError>;
@@ -162,30 +179,59 @@ pub(super) fn estimate_validator_bytes(source: &SchemaSource) -> u64 {
 /// parses its own and rewrites them in place.
 fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) -> Compilation {
     let texts = source.texts()?;
-    let (documents, digests) = parse_documents(&texts, keeps_ids)?;
+    let (mut documents, digests) = parse_documents(&texts, keeps_ids)?;
     let Analysis {
         summary,
         costs,
         patterns,
         upfront_steps,
+        content_index,
     } = Analysis::new(&texts[0].1, digests[0], &documents, mode)?;
     drop(texts);
-    let error = match build_validator(documents, &costs, upfront_steps, mode)? {
-        Ok(mut validator) => {
-            let sizes = patterns
-                .keys()
-                .map(|pattern| regex_bytes(pattern, mode.pattern_size_limit()));
-            validator.memory_bytes = sizes.fold(validator.memory_bytes, u64::saturating_add);
-            return Ok((summary?, Arc::new(validator)));
-        }
-        Err(error) => error,
-    };
-    let is_large = |pattern: &&String| compile_pattern(pattern, "", CompileMode::Strict).is_err();
-    if mode == CompileMode::Lenient || patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_some() {
-        return Err(to_schema_error(&error, &patterns, mode));
+    for document in &mut documents {
+        costs.instrument(&mut document.json, mode == CompileMode::Lenient);
     }
-    drop((summary, costs, error));
-    compile_in_mode(source, keeps_ids, CompileMode::Lenient)
+    let builder = ValidatorBuilder {
+        costs,
+        upfront_steps,
+        mode,
+        content_index: Arc::default(),
+    };
+    let mut validator = match builder.build(&documents[0], &documents[1..])? {
+        Ok(validator) => validator,
+        Err(error) if may_retry(mode, &patterns) => {
+            drop((summary, builder, documents, error));
+            return compile_in_mode(source, keeps_ids, CompileMode::Lenient);
+        }
+        Err(error) => return Err(to_schema_error(&error, &patterns, mode)),
+    };
+    let sizes = patterns
+        .keys()
+        .map(|pattern| regex_bytes(pattern, mode.pattern_size_limit()));
+    validator.memory_bytes = sizes.fold(validator.memory_bytes, u64::saturating_add);
+    let mut summary = summary?;
+    if let Some(index) = content_index {
+        let built = builder.build(&index, &documents);
+        let built = built.and_then(|built| built.map_err(|error| to_schema_error(&error, &patterns, mode)));
+        summary.content_error = built.as_ref().err().cloned();
+        validator.set_content_index(built);
+    }
+    drop((builder, documents));
+    if summary.content_error.is_some()
+        && may_retry(mode, &patterns)
+        && let Ok((mut lenient, validator)) = compile_in_mode(source, keeps_ids, CompileMode::Lenient)
+    {
+        // Earlier releases do not compile a `contentSchema`, so it does not raise the version that they need.
+        lenient.cluster_version = summary.cluster_version;
+        return Ok((lenient, validator));
+    }
+    Ok((summary, Arc::new(validator)))
+}
+
+/// Returns whether a schema that fails in `mode` may be compiled again in lenient mode.
+fn may_retry(mode: CompileMode, patterns: &Patterns) -> bool {
+    let is_large = |pattern: &&String| compile_pattern(pattern, "", CompileMode::Strict).is_err();
+    mode == CompileMode::Strict && patterns.keys().filter(is_large).nth(MAX_LARGE_PATTERNS).is_none()
 }
 
 /// Everything that is derived from the schema's graph, which is freed before the validator is built.
@@ -195,6 +241,7 @@ struct Analysis {
     costs: SubschemaCosts,
     patterns: Patterns,
     upfront_steps: u64,
+    content_index: Option<SchemaDocument>,
 }
 
 impl Analysis {
@@ -233,54 +280,73 @@ impl Analysis {
                     .any(|edge| edge.applies == AppliesTo::SameValueConditionally)
         };
         let rules = analysis::effective_rules(&graph, &order.leaves_first);
+        let reachable = analysis::reachable_subschemas(&graph);
+        let compile_name_pattern = |pattern: &str| compile_pattern(pattern, "", CompileMode::Strict).ok();
         let summary = build_rule_tables(&graph, &root_subschemas, &rules, mode).map(|rule_tables| SchemaSummary {
             digest,
             rule_tables,
             is_property_only: !root_subschemas.iter().any(relates_keys),
             cluster_version: if is_version_one { 1 } else { 2 },
+            has_content: reachable
+                .iter()
+                .any(|index| content_id(&graph.subschemas[*index]).is_some()),
+            content_error: None,
+            ineffective: IneffectiveKeywords::find(&graph, &order.leaves_first, &reachable, &compile_name_pattern),
         });
         Ok(Self {
             summary,
             costs,
             patterns,
             upfront_steps,
+            content_index: build_index(documents, &graph, &reachable),
         })
     }
 }
 
-/// Builds the validator for the first of `documents`, after charging `steps`. The inner error comes from `jsonschema`;
-/// the outer one reports an exceeded limit.
-fn build_validator(
-    mut documents: Vec<SchemaDocument>,
-    costs: &SubschemaCosts,
-    steps: u64,
+/// Builds the validators of one schema from its instrumented documents.
+struct ValidatorBuilder {
+    costs: SubschemaCosts,
+    upfront_steps: u64,
     mode: CompileMode,
-) -> Result<Result<SizedValidator, ValidationError<'static>>, SchemaError> {
-    for document in &mut documents {
-        costs.instrument(&mut document.json, mode == CompileMode::Lenient);
+    content_index: Arc<ContentIndex>,
+}
+
+impl ValidatorBuilder {
+    /// Builds the validator for `root`, which may refer to `others`. The inner error comes from `jsonschema`; the outer
+    /// one reports an exceeded limit.
+    fn build(
+        &self,
+        root: &SchemaDocument,
+        others: &[SchemaDocument],
+    ) -> Result<Result<SizedValidator, ValidationError<'static>>, SchemaError> {
+        let registry = documents::build_registry(others)?;
+        let index = Arc::downgrade(&self.content_index);
+        let compilations = CompileCounter::default();
+        let options = validator_options(self.mode).with_keyword(COMPILE_COST_KEYWORD, move |subschema, steps, _| {
+            compilations.charge(subschema, steps);
+            Ok(Box::new(NoOpKeyword))
+        });
+        let options = options.with_keyword(CONTENT_KEYWORD, move |subschema, id, _| {
+            Ok(Box::new(ContentKeyword::new(subschema, id, index.clone())))
+        });
+        let options = options
+            .with_draft(root.draft())
+            .with_base_uri(root.uri.clone())
+            .with_registry(&registry);
+        let built = Budget::Full.run(|| {
+            charge(self.upfront_steps);
+            let steps_before = budget::steps_left();
+            options.build(&root.json).map(|inner| {
+                let copies = BYTES_PER_COMPILE_STEP * (steps_before - budget::steps_left());
+                SizedValidator {
+                    inner,
+                    memory_bytes: self.costs.validator_bytes.saturating_add(copies),
+                    content_index: Arc::clone(&self.content_index),
+                }
+            })
+        });
+        built.map_err(|BudgetExhausted| too_complex_error())
     }
-    let (root, stored) = (&documents[0], documents::build_registry(&documents[1..])?);
-    let compilations = CompileCounter::default();
-    let options = validator_options(mode).with_keyword(COMPILE_COST_KEYWORD, move |subschema, steps, _| {
-        compilations.charge(subschema, steps);
-        Ok(Box::new(NoOpKeyword))
-    });
-    let options = options
-        .with_draft(root.draft())
-        .with_base_uri(ROOT_URI)
-        .with_registry(&stored);
-    let built = Budget::Full.run(|| {
-        charge(steps);
-        let steps_before = budget::steps_left();
-        options.build(&root.json).map(|inner| {
-            let copies = BYTES_PER_COMPILE_STEP * (steps_before - budget::steps_left());
-            SizedValidator {
-                inner,
-                memory_bytes: costs.validator_bytes.saturating_add(copies),
-            }
-        })
-    });
-    built.map_err(|BudgetExhausted| too_complex_error())
 }
 
 fn too_complex_error() -> SchemaError {
@@ -298,7 +364,7 @@ fn validator_options<'a>(mode: CompileMode) -> ValidationOptions<'a, Arc<dyn Ret
         .should_validate_formats(true)
         .with_pattern_options(patterns)
         .with_keyword(confman::ALLOWED_VALUES, confman::compile_allowed_values)
-        // These two keywords are optional assertions in drafts 6 and 7. Disable them, as other validators do.
+        // The validator would assert these in drafts 6 and 7. `ContentKeyword` does that, for newer bindings only.
         .with_keyword("contentEncoding", |_, _, _| Ok(Box::new(NoOpKeyword)))
         .with_keyword("contentMediaType", |_, _, _| Ok(Box::new(NoOpKeyword)))
 }

@@ -4,9 +4,12 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::digest::Digest;
+use confman_core::ids::ConfigKey;
 use confman_core::schema::KeyRules;
 use confman_core::schema_text::StoredSchemaTexts;
+use confman_core::warning::Warning;
 use serde_json::Value;
 
 use super::compile::{self, KeyRuleTable, SchemaSummary, SizedValidator};
@@ -98,6 +101,34 @@ impl CompiledSchema {
         self.summary.is_property_only
     }
 
+    /// Returns why a `contentSchema` does not compile. Such a schema must not be bound anew, but earlier releases
+    /// accepted it, so it is not an error of [`Self::compile`].
+    pub fn content_error(&self) -> Option<&SchemaError> {
+        self.summary.content_error.as_ref()
+    }
+
+    /// Warns about the keywords that cannot apply to any value, if this schema is bound at `bound_at`.
+    pub fn warnings(&self, bound_at: BindingVersion) -> Vec<Warning> {
+        let mut warnings = Vec::new();
+        if self.summary.has_content && !bound_at.has(Feature::SchemaContent) {
+            let message = "contentMediaType, contentEncoding and contentSchema are not enforced, because the schema was \
+                           bound before cluster version 5; from that version on, bind it again with any change, such as a \
+                           new \"$comment\"";
+            warnings.extend(schema_warning(Warning::OLD_SCHEMA_BINDING, message.to_owned()));
+        }
+        let broken = self
+            .content_error()
+            .map(|error| format!("a contentSchema does not compile: {error}"));
+        for message in broken.iter().chain(&self.summary.ineffective.messages) {
+            warnings.extend(schema_warning(Warning::INEFFECTIVE_KEYWORD, message.clone()));
+        }
+        warnings
+    }
+
+    pub(super) fn summary(&self) -> &SchemaSummary {
+        &self.summary
+    }
+
     /// Returns the validator, rebuilding it if it was evicted.
     pub(super) fn validator(&self) -> Result<Arc<SizedValidator>, SchemaError> {
         match &self.validator {
@@ -135,7 +166,7 @@ impl CompiledSchema {
     /// Approximate memory, excluding the validator.
     pub(super) fn memory_bytes(&self) -> usize {
         let tables = self.summary.rule_tables.iter().map(|table| table.memory_bytes);
-        size_of::<Self>() + self.source.memory_bytes() + tables.sum::<usize>()
+        size_of::<Self>() + self.source.memory_bytes() + self.summary.ineffective.memory_bytes + tables.sum::<usize>()
     }
 
     pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {
@@ -145,4 +176,9 @@ impl CompiledSchema {
             .flat_map(KeyRuleTable::rules)
             .any(predicate)
     }
+}
+
+/// Builds a warning about a schema as a whole. Its key names the setting.
+fn schema_warning(code: &str, message: String) -> Option<Warning> {
+    Some(Warning::new(code, &ConfigKey::parse("schema").ok()?, message))
 }

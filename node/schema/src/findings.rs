@@ -4,19 +4,18 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::canonical_json::canonical_json;
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_VIOLATION_TEXT_BYTES, Violation};
 use jsonschema::ValidationError;
-use jsonschema::error::{TypeKind, ValidationErrorKind};
+use jsonschema::error::ValidationErrorKind;
 
-use super::budget::{self, Budget, BudgetExhausted, charge};
-use super::compact::JsonRef;
+use super::budget::{self, Budget, BudgetExhausted};
 use super::compile::SizedValidator;
 use super::compiled::CompiledSchema;
-use super::metered::{ERROR_BYTES, MeteredNode};
+use super::fault::Fault;
+use super::metered::MeteredNode;
 use super::object::{NamespaceDocument, ValueForm};
-use super::pointer::join;
 
 /// The keyword reported when validation exceeds its budget.
 const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
@@ -43,6 +42,7 @@ type RuleLookup<'r> = &'r (dyn Fn(&str) -> KeyRules + Sync);
 /// that says so.
 pub(super) fn new_violations(
     schema: &CompiledSchema,
+    bound_at: BindingVersion,
     before: Option<&NamespaceDocument>,
     after: &NamespaceDocument,
     rules: RuleLookup<'_>,
@@ -54,6 +54,7 @@ pub(super) fn new_violations(
         schema,
         validator,
         rules,
+        bound_at,
     };
     let existing = LazyCell::new(|| {
         let found = before.and_then(|before| validation.find(before, u64::MAX).ok());
@@ -90,18 +91,25 @@ pub(super) fn fingerprints(
         schema,
         validator,
         rules,
+        bound_at: BindingVersion::default(),
     };
     let found = validation.find(object, u64::MAX).ok()?;
     Some(found.into_iter().map(|finding| finding.fingerprint).collect())
 }
 
 /// Returns true if `object` can be validated within the quick budget.
-pub(super) fn fits_quick_budget(schema: &CompiledSchema, object: &NamespaceDocument, rules: RuleLookup<'_>) -> bool {
+pub(super) fn fits_quick_budget(
+    schema: &CompiledSchema,
+    bound_at: BindingVersion,
+    object: &NamespaceDocument,
+    rules: RuleLookup<'_>,
+) -> bool {
     schema.cached_validator().as_deref().is_some_and(|validator| {
         let validation = Validation {
             schema,
             validator,
             rules,
+            bound_at,
         };
         validation.find_within(Budget::Quick, object, u64::MAX).is_ok()
     })
@@ -112,9 +120,18 @@ struct Validation<'a> {
     schema: &'a CompiledSchema,
     validator: &'a SizedValidator,
     rules: RuleLookup<'a>,
+    bound_at: BindingVersion,
 }
 
 impl Validation<'_> {
+    fn checks_content(&self) -> bool {
+        self.bound_at.has(Feature::SchemaContent) && self.schema.summary().has_content
+    }
+
+    fn root<'o>(&self, object: &'o NamespaceDocument) -> MeteredNode<'o> {
+        MeteredNode::at_content_depth(object.json(), self.checks_content().then_some(0))
+    }
+
     /// Lists all findings in `object` with the quick budget, and again with the full one if that is exceeded.
     fn find(&self, object: &NamespaceDocument, max_errors: u64) -> Result<Vec<Finding>, Exhausted> {
         self.find_within(Budget::Quick, object, max_errors)
@@ -127,8 +144,14 @@ impl Validation<'_> {
         object: &NamespaceDocument,
         max_errors: u64,
     ) -> Result<Vec<Finding>, Exhausted> {
-        let (validator, root) = (&self.validator.inner, MeteredNode::root(object.json()));
-        let is_valid = budget.run(|| validator.is_valid(root));
+        let (validator, root) = (&self.validator.inner, self.root(object));
+        let validate = || budget.run(|| validator.is_valid(root));
+        // A parsed file takes many times the memory of its text.
+        let is_valid = if budget == Budget::Full && self.checks_content() {
+            self.schema.run_exclusive(validate)
+        } else {
+            validate()
+        };
         if is_valid.map_err(|BudgetExhausted| Exhausted::Validating)? {
             return Ok(Vec::new());
         }
@@ -142,7 +165,7 @@ impl Validation<'_> {
         if existing.is_empty() && !object.forms().any(is_placeholder) {
             return true;
         }
-        let first_error = || self.validator.inner.validate(MeteredNode::root(object.json())).err();
+        let first_error = || self.validator.inner.validate(self.root(object)).err();
         let found = self.collect(Budget::Full, object, MAX_LISTED_ERRORS, first_error);
         found.is_ok_and(|found| found.iter().any(|it| !existing.contains(&it.fingerprint)))
     }
@@ -191,88 +214,38 @@ fn to_findings(
     rules: &KeyRules,
     error: &ValidationError<'_>,
 ) -> Vec<Finding> {
-    let pointer = error.instance_path().as_str();
     if let Some((_, form)) = key.and_then(|key| object.get(key)) {
         let is_about_value = !matches!(error.kind(), ValidationErrorKind::FalseSchema);
         if is_about_value && form.is_placeholder(rules) {
             return Vec::new();
         }
     }
-    let keyword = violated_keyword(error);
-    let value = fingerprint_includes_value(error).then(|| {
-        let text = canonical_json(&offending_value(object, error));
-        charge(text.len() as u64);
-        Digest::of(text.as_bytes())
-    });
-    let problems = match unexpected_properties(object, error) {
-        Some(names) => {
-            let text = "is not a property that the schema knows";
-            let to_problem = |name: &String| (join(pointer, name), text.to_owned());
-            names.iter().map(to_problem).collect()
-        }
-        None => vec![(pointer.to_owned(), describe_error(error))],
+    let to_finding = |fault: Fault| Finding {
+        fingerprint: fault.fingerprint,
+        violation: build_violation(fault, rules),
     };
-    let to_finding = |(pointer, message): (String, String)| {
-        let (rule, choices) = (error.schema_path().as_str(), allowed_values_from_error(error));
-        charge(ERROR_BYTES * (1 + choices.len() as u64) + (pointer.len() + rule.len() + message.len()) as u64);
-        let fingerprint = Digest::of_canonical(&(&pointer, rule, &message, value));
-        let violation = build_violation(&pointer, &keyword, message, choices, rules);
-        Finding { fingerprint, violation }
-    };
-    problems.into_iter().map(to_finding).collect()
-}
-
-/// Returns the value that `error` is about. If the schema allows no properties, returns the first property's value.
-fn offending_value<'o>(object: &'o NamespaceDocument, error: &ValidationError<'_>) -> Option<JsonRef<'o>> {
-    let value = object.json().pointer(error.instance_path().as_str())?;
-    let first = value.as_object().and_then(|mut members| Some(members.next()?.1));
-    first.filter(|_| is_no_properties_error(error)).or(Some(value))
-}
-
-/// Returns the properties that `error` reports as unexpected. If a schema allows no properties, the validator names
-/// none, so they are read from the object.
-fn unexpected_properties(object: &NamespaceDocument, error: &ValidationError<'_>) -> Option<Vec<String>> {
-    if let ValidationErrorKind::AdditionalProperties { unexpected }
-    | ValidationErrorKind::UnevaluatedProperties { unexpected } = error.kind()
-    {
-        return Some(unexpected.clone());
-    }
-    if !is_no_properties_error(error) {
-        return None;
-    }
-    let members = object.json().pointer(error.instance_path().as_str())?.as_object()?;
-    Some(members.map(|(name, _)| name.to_owned()).collect())
-}
-
-/// Returns true if `error` comes from `additionalProperties: false` with no other property keyword next to it.
-fn is_no_properties_error(error: &ValidationError<'_>) -> bool {
-    let parent = error.schema_path().as_str().strip_suffix("/additionalProperties");
-    // Exclude a property that is itself named `additionalProperties` and has the schema `false`.
-    let is_property = parent.is_some_and(|parent| parent.ends_with("/properties"))
-        && error.instance_path().as_str().ends_with("/additionalProperties");
-    matches!(error.kind(), ValidationErrorKind::FalseSchema) && parent.is_some() && !is_property
+    Fault::from_error(object.json(), error)
+        .into_iter()
+        .map(to_finding)
+        .collect()
 }
 
 /// Builds the user-facing violation: truncated, and with nothing that could reveal a hidden value.
-fn build_violation(
-    pointer: &str,
-    keyword: &str,
-    message: String,
-    choices: BTreeMap<String, String>,
-    rules: &KeyRules,
-) -> Violation {
-    let (pointer, message) = match pointer.get(1..).and_then(|rest| rest.split('/').next()) {
-        Some(key) if rules.is_masked() => (
-            format!("/{key}"),
-            format!("does not satisfy {keyword}; the value is hidden"),
-        ),
-        Some(_) | None => (pointer.to_owned(), message),
-    };
+fn build_violation(mut fault: Fault, rules: &KeyRules) -> Violation {
+    if rules.is_masked()
+        && let Some(key) = fault.pointer.split('/').nth(1)
+    {
+        fault.pointer = format!("/{key}");
+        fault.message = format!("does not satisfy {}; the value is hidden", fault.keyword);
+    }
+    if let Some(line) = fault.line {
+        fault.message = format!("line {line}: {}", fault.message);
+    }
     Violation {
-        pointer: truncate_text(pointer),
-        keyword: keyword.to_owned(),
-        message: truncate_text(message),
-        choices,
+        pointer: truncate_text(fault.pointer),
+        keyword: fault.keyword,
+        message: truncate_text(fault.message),
+        choices: fault.choices,
     }
 }
 
@@ -289,93 +262,4 @@ fn truncate_text(mut text: String) -> String {
 fn key_from_pointer(pointer: &str) -> Option<String> {
     let token = pointer.strip_prefix('/')?.split('/').next()?;
     Some(token.replace("~1", "/").replace("~0", "~"))
-}
-
-/// Returns true if a different value at the same location counts as a different violation. Returns false for the
-/// namespace root, whose value differs after every change, and for errors that name the exact fault, such as a missing
-/// or extra property.
-fn fingerprint_includes_value(error: &ValidationError<'_>) -> bool {
-    let names_fault = matches!(
-        error.kind(),
-        ValidationErrorKind::Required { .. }
-            | ValidationErrorKind::AdditionalProperties { .. }
-            | ValidationErrorKind::UnevaluatedProperties { .. }
-            | ValidationErrorKind::PropertyNames { .. }
-            | ValidationErrorKind::MinProperties { .. }
-            | ValidationErrorKind::MaxProperties { .. }
-            | ValidationErrorKind::MinItems { .. }
-            | ValidationErrorKind::MaxItems { .. }
-    );
-    !error.instance_path().as_str().is_empty() && !names_fault
-}
-
-fn violated_keyword(error: &ValidationError<'_>) -> String {
-    if is_no_properties_error(error) {
-        return "additionalProperties".to_owned();
-    }
-    if matches!(error.kind(), ValidationErrorKind::FalseSchema) {
-        return "false".to_owned();
-    }
-    // Some keywords share an error kind, so the schema path is needed to distinguish them.
-    let last = error.schema_path().as_str().rsplit('/').next();
-    let last = last.filter(|last| ["dependencies", "dependentRequired", "minContains", "maxContains"].contains(last));
-    last.unwrap_or(error.kind().keyword()).to_owned()
-}
-
-fn allowed_values_from_error(error: &ValidationError<'_>) -> BTreeMap<String, String> {
-    let ValidationErrorKind::Custom { message, .. } = error.kind() else {
-        return BTreeMap::new();
-    };
-    serde_json::from_str(message).unwrap_or_default()
-}
-
-/// Describes `error` from the schema and property names only. The message never contains the value.
-fn describe_error(error: &ValidationError<'_>) -> String {
-    match error.kind() {
-        ValidationErrorKind::Required { property } => format!("{property} is required"),
-        ValidationErrorKind::Type { kind } => match kind {
-            TypeKind::Single(expected) => format!("is not of type {expected}"),
-            TypeKind::Multiple(expected) => {
-                let expected: Vec<_> = expected.iter().map(|expected| expected.to_string()).collect();
-                format!("is not of type {}", expected.join(" or "))
-            }
-        },
-        ValidationErrorKind::Pattern { pattern } => format!("does not match {pattern:?}"),
-        ValidationErrorKind::Format { format } => format!("is not a valid {format}"),
-        ValidationErrorKind::Enum { options } => format!("is not one of {options}"),
-        ValidationErrorKind::Constant { expected_value } => format!("is not {expected_value}"),
-        ValidationErrorKind::Minimum { limit } => format!("is less than {limit}"),
-        ValidationErrorKind::Maximum { limit } => format!("is greater than {limit}"),
-        ValidationErrorKind::ExclusiveMinimum { limit } => format!("is not greater than {limit}"),
-        ValidationErrorKind::ExclusiveMaximum { limit } => format!("is not less than {limit}"),
-        ValidationErrorKind::MultipleOf { multiple_of } => format!("is not a multiple of {multiple_of}"),
-        ValidationErrorKind::MinLength { limit } => format!("has fewer than {limit} characters"),
-        ValidationErrorKind::MaxLength { limit } => format!("has more than {limit} characters"),
-        ValidationErrorKind::MinItems { limit } => format!("has fewer than {limit} items"),
-        ValidationErrorKind::MaxItems { limit } => format!("has more than {limit} items"),
-        ValidationErrorKind::MinProperties { limit } => format!("has fewer than {limit} properties"),
-        ValidationErrorKind::MaxProperties { limit } => format!("has more than {limit} properties"),
-        ValidationErrorKind::UniqueItems => "has an item twice".to_owned(),
-        ValidationErrorKind::Contains => "does not contain as many of the items as it must".to_owned(),
-        ValidationErrorKind::AnyOf { .. } => "satisfies none of the alternatives of anyOf".to_owned(),
-        ValidationErrorKind::OneOfNotValid { .. } => "satisfies none of the alternatives of oneOf".to_owned(),
-        ValidationErrorKind::OneOfMultipleValid { .. } => "satisfies several alternatives of oneOf".to_owned(),
-        ValidationErrorKind::Not { .. } => "satisfies what the schema excludes with not".to_owned(),
-        ValidationErrorKind::FalseSchema => "is not allowed here".to_owned(),
-        ValidationErrorKind::PropertyNames { error } => {
-            let name = error.instance().as_str().unwrap_or_default();
-            format!("the name {name:?} {}", describe_error(error))
-        }
-        ValidationErrorKind::Custom { .. } => "not one of the allowed values".to_owned(),
-        ValidationErrorKind::AdditionalItems { limit } => format!("has more than {limit} items"),
-        kind @ (ValidationErrorKind::AdditionalProperties { .. }
-        | ValidationErrorKind::BacktrackLimitExceeded { .. }
-        | ValidationErrorKind::RegexEngineFailure { .. }
-        | ValidationErrorKind::ContentEncoding { .. }
-        | ValidationErrorKind::ContentMediaType { .. }
-        | ValidationErrorKind::FromUtf8 { .. }
-        | ValidationErrorKind::UnevaluatedItems { .. }
-        | ValidationErrorKind::UnevaluatedProperties { .. }
-        | ValidationErrorKind::Referencing(_)) => format!("does not satisfy {}", kind.keyword()),
-    }
 }

@@ -9,11 +9,12 @@ use jsonschema::{Keyword, ValidationError};
 use serde_json::{Map, Value, json};
 
 use super::budget::charge;
+use super::content_schemas::content_id;
 use super::measure::{MAP_NODE_BYTES, memory_footprint, regex_steps_per_char};
 use super::metered::{MeteredJson, MeteredNode, SubschemaSurcharge};
 use super::pointer::encode_fragment;
 use super::subschemas::{SchemaGraph, Subschema};
-use super::vocabulary;
+use super::vocabulary::{self, CONTENT_KEYWORD};
 
 /// An internal keyword whose value is a number of steps, charged to the budget each time its subschema is compiled.
 pub(super) const COMPILE_COST_KEYWORD: &str = "\0x-confman-compile";
@@ -44,6 +45,7 @@ struct Instrumentation {
     compile_steps: u64,
     /// False if only a reference makes it a subschema. It may then also be data, such as the value of a `const`.
     is_nested: bool,
+    content_id: Option<String>,
 }
 
 /// The validation and compilation costs of each subschema.
@@ -99,6 +101,7 @@ impl SubschemaCosts {
                 surcharge: (!is_free).then_some(surcharge),
                 compile_steps,
                 is_nested: index < graph.nested_count,
+                content_id: content_id(subschema),
             };
             subschemas.insert(std::ptr::from_ref(subschema.json), costs);
         }
@@ -140,6 +143,9 @@ impl SubschemaCosts {
         }
         if let (Some(Value::String(reference)), true) = (members.get_mut("$ref"), encodes_references) {
             *reference = encode_fragment(reference);
+        }
+        if let Some(id) = &costs.content_id {
+            members.insert(CONTENT_KEYWORD.to_owned(), Value::from(id.as_str()));
         }
         if self.compiles_repeatedly {
             members.insert(COMPILE_COST_KEYWORD.to_owned(), Value::from(costs.compile_steps));

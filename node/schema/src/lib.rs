@@ -5,7 +5,7 @@
 //!
 //! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds
 //! the work: `subschemas` and `analysis` reject schemas that would loop or take too much time or memory to compile, and
-//! validation runs within a `budget`.
+//! validation runs within a `budget`. `content` applies schemas to the files that values hold.
 
 mod analysis;
 mod budget;
@@ -16,9 +16,13 @@ mod compat;
 mod compile;
 mod compiled;
 mod confman;
+mod content;
+mod content_schemas;
 mod documents;
 mod error;
+mod fault;
 mod findings;
+mod ineffective;
 mod instrument;
 mod measure;
 mod metered;

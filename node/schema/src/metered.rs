@@ -78,9 +78,11 @@ pub(super) struct MeteredJson;
 pub(super) struct Metered<T> {
     json: T,
     /// Length of the node's JSON pointer in bytes. Every error about the node stores that pointer.
-    path_bytes: usize,
+    pub(super) path_bytes: usize,
     /// True if the node is a property name, which has no pointer.
     is_name: bool,
+    /// How many parsed files enclose the node, or `None` if this validation does not look inside text.
+    pub(super) content_depth: Option<u8>,
 }
 
 pub(super) type MeteredNode<'a> = Metered<JsonRef<'a>>;
@@ -91,16 +93,22 @@ impl<T> Metered<T> {
             json,
             path_bytes: self.path_bytes + token_bytes,
             is_name: false,
+            content_depth: self.content_depth,
         }
     }
 }
 
 impl<'a> MeteredNode<'a> {
     pub(super) fn root(json: JsonRef<'a>) -> Self {
+        Self::at_content_depth(json, None)
+    }
+
+    pub(super) fn at_content_depth(json: JsonRef<'a>, content_depth: Option<u8>) -> Self {
         Self {
             json,
             path_bytes: 0,
             is_name: false,
+            content_depth,
         }
     }
 
@@ -132,6 +140,7 @@ impl Json for MeteredJson {
             json: CompactJson::string(name).root(),
             path_bytes: name.len(),
             is_name: true,
+            content_depth: None,
         })
     }
 }

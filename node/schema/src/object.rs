@@ -86,7 +86,8 @@ impl ParsedValue {
         SchemaValue::from_value(value).into()
     }
 
-    fn new(json: CompactJson, form: ValueForm) -> Self {
+    fn new(mut json: CompactJson, form: ValueForm) -> Self {
+        json.is_binary = form == ValueForm::Plain(ValueType::Binary);
         let json = Arc::new(json);
         Self { json, form }
     }

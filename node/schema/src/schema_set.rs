@@ -5,8 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use confman_core::cluster_version::BindingVersion;
 use confman_core::ids::{ConfigKey, RequestId};
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
+use confman_core::warning::Warning;
 
 use super::compiled::CompiledSchema;
 use super::confman;
@@ -17,6 +19,8 @@ use super::object::{NamespaceDocument, SchemaValue, ValueForm};
 #[derive(Clone, Default)]
 pub struct SchemaSet {
     schemas: Vec<Arc<CompiledSchema>>,
+    /// The version of each schema's binding, in the same order.
+    bound_at: Vec<BindingVersion>,
 }
 
 /// The change to one key in an unpublished request. In a list of these, the changes of one request must be adjacent.
@@ -45,8 +49,36 @@ pub struct RequestBreakage {
 }
 
 impl SchemaSet {
+    /// Creates a set in which each schema means what it did before cluster version 5.
     pub fn new(schemas: Vec<Arc<CompiledSchema>>) -> Self {
-        Self { schemas }
+        let bound_at = vec![BindingVersion::default(); schemas.len()];
+        Self { schemas, bound_at }
+    }
+
+    /// Creates a set in which each schema means what it did when it was bound.
+    pub fn from_bindings(bindings: impl IntoIterator<Item = (Arc<CompiledSchema>, BindingVersion)>) -> Self {
+        let (schemas, bound_at) = bindings.into_iter().unzip();
+        Self { schemas, bound_at }
+    }
+
+    fn bindings(&self) -> impl Iterator<Item = (&Arc<CompiledSchema>, BindingVersion)> {
+        self.schemas.iter().zip(self.bound_at.iter().copied())
+    }
+
+    /// Returns false if [`Self::value_warnings`] is empty whatever the values, so that they need not be loaded.
+    pub fn may_warn_about_values(&self) -> bool {
+        self.schemas
+            .iter()
+            .any(|schema| schema.summary().ineffective.depends_on_values())
+    }
+
+    /// Warns about each key in `object` whose value escapes a keyword, because that is for another type.
+    pub fn value_warnings(&self, object: &NamespaceDocument) -> Vec<Warning> {
+        let warnings = self
+            .schemas
+            .iter()
+            .flat_map(|schema| schema.summary().ineffective.value_warnings(object));
+        warnings.take(Warning::MAX_LISTED).collect()
     }
 
     pub fn is_empty(&self) -> bool {
@@ -96,9 +128,8 @@ impl SchemaSet {
     /// validator needs to be compiled again.
     pub fn fits_quick_budget(&self, object: &NamespaceDocument) -> bool {
         let rules = |key: &str| self.key_rules(key);
-        self.schemas
-            .iter()
-            .all(|schema| findings::fits_quick_budget(schema, object, &rules))
+        self.bindings()
+            .all(|(schema, bound_at)| findings::fits_quick_budget(schema, bound_at, object, &rules))
     }
 
     /// Returns true if changing `key` to its value in `after` is valid regardless of its previous value. False means
@@ -108,9 +139,10 @@ impl SchemaSet {
         let key_rules = rules(key.as_str());
         let is_unrestricted =
             !key_rules.immutable && key_rules.deprecated.is_none() && self.secret_ref_violations(after).is_empty();
-        let is_satisfied =
-            |schema: &Arc<CompiledSchema>| findings::new_violations(schema, None, after, &rules).is_empty();
-        is_unrestricted && self.schemas.iter().all(is_satisfied)
+        let mut violations = self
+            .bindings()
+            .flat_map(|(schema, bound_at)| findings::new_violations(schema, bound_at, None, after, &rules));
+        is_unrestricted && violations.next().is_none()
     }
 
     /// Returns the violations that a change of `key` introduces. If there are none, the change may be published.
@@ -137,8 +169,8 @@ impl SchemaSet {
         }
         let mut violations = self.transition_violations(before, after, keys);
         let rules = |key: &str| self.key_rules(key);
-        for schema in &self.schemas {
-            violations.extend(findings::new_violations(schema, Some(before), after, &rules));
+        for (schema, bound_at) in self.bindings() {
+            violations.extend(findings::new_violations(schema, bound_at, Some(before), after, &rules));
         }
         limit_violations(violations)
     }
@@ -170,8 +202,8 @@ impl SchemaSet {
         let references = self.secret_ref_violations(object).into_iter();
         let mut violations: Vec<_> = references.map(|(_, violation)| violation).collect();
         let rules = |key: &str| self.key_rules(key);
-        for schema in &self.schemas {
-            violations.extend(findings::new_violations(schema, None, object, &rules));
+        for (schema, bound_at) in self.bindings() {
+            violations.extend(findings::new_violations(schema, bound_at, None, object, &rules));
         }
         limit_violations(violations)
     }

@@ -32,7 +32,7 @@ pub(super) struct Subschema<'a> {
     /// The error for a reference that does not resolve. Reported only if validation can reach this subschema.
     pub(super) reference_error: Option<SchemaError>,
     pub(super) draft: Draft,
-    base_uri: Arc<Uri<String>>,
+    pub(super) base_uri: Arc<Uri<String>>,
 }
 
 /// A link from a subschema to one that it applies.

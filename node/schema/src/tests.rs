@@ -2,6 +2,7 @@
 
 mod cache;
 mod changes;
+mod content;
 mod drafts;
 mod hostile;
 mod keywords;

@@ -68,6 +68,9 @@ pub(super) fn lookup_applicator(keyword: &str, is_array: bool) -> Option<(Applic
     })
 }
 
+/// An internal keyword that enforces its subschema's `contentEncoding`, `contentMediaType` and `contentSchema`.
+pub(super) const CONTENT_KEYWORD: &str = "\0x-confman-content";
+
 /// Keywords whose values are plain data or names, so nothing inside them is a keyword.
 pub(super) const DATA_KEYWORDS: [&str; 5] = ["const", "default", "dependentRequired", "enum", "examples"];
 

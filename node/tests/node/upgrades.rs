@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, NODE_BINARY, Settings};
 use crate::http::ApiClient;
-use crate::identity::TokenIssuer;
+use crate::identity::{TokenIssuer, bootstrap_with_admins};
+use crate::inheritance::tree::{assert_violates, merged, request_path, schema, warnings};
 use crate::membership::{BackgroundWriter, assert_reads, status};
 use crate::metrics::metric;
 use crate::released::released_node;
@@ -263,4 +264,54 @@ async fn upgrade_can_roll_back_until_version_is_raised() {
     for node in 0..3 {
         assert_reads(&cluster, node, written).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binary, which `make upgrades` builds"]
+async fn previous_release_binding_keeps_its_meaning_until_bound_again() {
+    let (released, release) = released_node();
+    if release.cluster_version != 4 {
+        return;
+    }
+    let tokens = TokenIssuer::new();
+    let mut cluster = Cluster::prepare(Settings::nodes(1).direct_writes());
+    cluster.set_binary_and_env(&released, ROLLBACK_WINDOW_ENV_VAR, "0");
+    cluster.start_node(0);
+    let mut cluster = bootstrap_with_admins(&tokens, cluster).await;
+    let rate = json!({"contentMediaType": "application/json", "contentSchema": {"maximum": 100}});
+    let binding = |comment: &str| schema(json!({"$comment": comment, "properties": {"rate": rate}}));
+    let ada = tokens.api(&cluster, "ada");
+    for path in ["/namespaces/kept", "/namespaces/replaced"] {
+        ada.put(path, json!({"governance": binding("old")}))
+            .await
+            .assert_status(200);
+    }
+    let pending = ada.put("/namespaces/replaced:schema", binding("new")).await;
+    pending.assert_status(202);
+
+    assert!(cluster.process(0).stop("TERM").await.success());
+    cluster.set_binary_and_env(Path::new(NODE_BINARY), ROLLBACK_WINDOW_ENV_VAR, "0");
+    cluster.start_ready(0).await;
+    let ada = tokens.api(&cluster, "ada");
+    eventually("the cluster version rises", async || {
+        let report = ada.put("/namespaces/kept:schema?dryRun=true", binding("new")).await;
+        ensure(report.status == 200 && warnings(&report.json()).is_empty(), report.text)
+    })
+    .await;
+    let governance = merged(binding("old"), json!({"owner": "shop"}));
+    ada.put("/namespaces/kept", json!({"governance": governance}))
+        .await
+        .assert_status(200);
+    let kept = ada.get("/namespaces/kept").await.json();
+    assert_eq!(warnings(&kept["effective"]), ["OldSchemaBinding"]);
+    let written = ada.put("/config/kept/rate", json!("100000")).await;
+    assert!(written.status < 300, "{}", written.text);
+
+    let bob = tokens.api(&cluster, "bob");
+    let request = bob
+        .get(&request_path(&json!({"id": pending.json()["requestId"]})))
+        .await
+        .json();
+    bob.decide(&request, "approve").await.assert_status(200);
+    assert_violates(&ada.put("/config/replaced/rate", json!("100000")).await, "maximum");
 }

@@ -3,6 +3,7 @@
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
 use confman_core::cluster::StampKey;
+use confman_core::cluster_version::BindingVersion;
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
@@ -132,6 +133,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
         governance_request: None,
         pull_requests_merged_after: None,
         pull_request_ledger: None,
+        schema_bound_at: BindingVersion::default(),
         rollout: None,
     }
 }

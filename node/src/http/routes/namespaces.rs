@@ -4,6 +4,8 @@
 mod subresource;
 pub(super) mod warnings;
 
+use std::sync::Arc;
+
 use axum::body::Body;
 use confman_api::listing::Page;
 use confman_api::namespaces::{CreateNamespaceBody, NamespaceView, NamespaceWrittenView};
@@ -102,7 +104,15 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let namespaces = app.reader.state().namespaces();
     check(&namespaces)?;
     let namespace = namespaces.get(&path).ok_or_else(not_found)?;
-    let mut response = subresource::read(app, ctx, subresource, namespace)?;
+    let schema_warnings = if subresource == Subresource::Whole && namespace.settings.governance.schema.is_some() {
+        let validator = app.validator().clone();
+        let namespace = Arc::clone(namespace);
+        app.read_blocking(move |view| validator.schema_warnings(view, &namespace))
+            .await?
+    } else {
+        Vec::new()
+    };
+    let mut response = subresource::read(app, ctx, subresource, namespace, schema_warnings)?;
     schemas::set_revision_etag(&mut response, namespace.revision);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)

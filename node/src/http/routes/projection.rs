@@ -27,6 +27,7 @@ use http::Response;
 
 use super::collisions::sort_oldest_first;
 use super::effective::view_layers;
+use super::namespaces::warnings::binding_warnings;
 use crate::auth::access::lineage;
 pub use crate::compat::http_routes_projection::*;
 use crate::http::App;
@@ -142,6 +143,10 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         .iter()
         .filter_map(|ancestor| ancestor.settings.governance.freeze.as_ref()?.from);
     let next_freeze = freeze_starts.filter(|from| *from > now).min();
+    let schema_warnings = match state.namespace(&path) {
+        Some(namespace) => binding_warnings(app, &path, &namespace.settings).await?,
+        None => Vec::new(),
+    };
     let violations = crate::http::run_blocking(move || validator.find_violations(&path)).await?;
     reply::json(&NamespaceStatus {
         keys,
@@ -152,6 +157,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         failing_webhooks,
         freeze: FreezeView::active_at(&lineage, now),
         next_freeze,
+        schema_warnings,
         violations: match violations {
             Ok(violations) => violations,
             // Validating all values is too expensive, so the violations are unknown.

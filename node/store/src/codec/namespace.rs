@@ -1,6 +1,7 @@
 //! Protobuf conversions for config namespaces, their settings and their claims.
 
 use confman_core::access::Role;
+use confman_core::cluster_version::BindingVersion;
 use confman_core::ids::{NamespacePath, Period, Timestamp};
 use confman_core::namespace::{
     Channels, Claim, ConfigNamespace, Governance, HistoryRetention, NamespaceSettings, OmittedFields, PublishMode,
@@ -242,6 +243,7 @@ impl Record for ConfigNamespace {
             pull_requests_merged_after,
             pull_request_ledger,
             rollout,
+            schema_bound_at,
         } = self;
         ConfigNamespaceBody {
             path: path.to_string(),
@@ -256,6 +258,7 @@ impl Record for ConfigNamespace {
             governance_request: governance_request.as_ref().map(ToString::to_string),
             pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
             pull_request_ledger: pull_request_ledger.as_deref().map(DocumentBody::from_value),
+            schema_bound_at: schema_bound_at.0.map(u32::from),
             rollout: rollout.as_deref().map(DocumentBody::from_value),
         }
     }
@@ -278,6 +281,7 @@ impl Record for ConfigNamespace {
                 "namespace.pullRequestLedger",
             )?
             .map(std::sync::Arc::new),
+            schema_bound_at: BindingVersion(decode_optional_u16(body.schema_bound_at, "namespace.schemaBoundAt")?),
             rollout: decode_optional_json(body.rollout.as_ref(), "namespace.rollout")?.map(std::sync::Arc::new),
         })
     }

@@ -10,6 +10,7 @@ mod install;
 mod namespace;
 mod rbac;
 mod rollouts;
+mod schemas;
 mod storage;
 mod tls;
 mod workloads;
@@ -36,7 +37,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
     let user = KubernetesUser::current(connection).await?;
     let cluster = connection.select_cluster(None).await;
     let found = cluster.as_ref().ok();
-    let (install, rbac, admission, [identity, inheritance, storage, tls, rollouts], namespace) = tokio::join!(
+    let (install, rbac, admission, [identity, inheritance, storage, tls, rollouts, schemas], namespace) = tokio::join!(
         Box::pin(install::check(connection, &cluster)),
         Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
@@ -54,6 +55,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         ("Namespace", namespace),
         ("TLS", tls),
         ("Rollouts", rollouts),
+        ("Schemas", schemas),
     ]
     .map(|(name, checks)| Section { name, checks });
     let findings = sections.iter().flat_map(|section| &section.checks);
@@ -81,8 +83,8 @@ async fn check_admission(
     }
 }
 
-/// Returns the findings on identity, inheritance, storage, TLS and rollouts, which share one login to the nodes.
-async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 5] {
+/// Returns the findings on identity, inheritance, storage, TLS, rollouts and schemas, which share one login.
+async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanCluster>) -> [Vec<Finding>; 6] {
     let Some(cluster) = cluster else {
         return std::array::from_fn(|_| skipped_without_cluster());
     };
@@ -93,6 +95,7 @@ async fn check_with_nodes(connection: &Connection, cluster: Option<&ConfmanClust
         storage::check(nodes.as_ref().ok()).await,
         vec![tls::check(nodes.as_ref().ok(), cluster).await],
         Box::pin(rollouts::check(nodes.as_ref().ok())).await,
+        Box::pin(schemas::check(nodes.as_ref().ok())).await,
     ]
 }
 

@@ -4,6 +4,7 @@
 use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::warning::Warning;
 use confman_crds::{Connection, DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
@@ -215,13 +216,19 @@ impl SyncResult {
         let Some(live) = &self.live else {
             return Vec::new();
         };
+        let warnings = if live.schema_warnings.is_empty() {
+            String::new()
+        } else {
+            format!(". Warning: {}", Warning::summarize(&live.schema_warnings))
+        };
         let schema = live.violations.as_ref().map(|violations| match violations.first() {
             None => Reason::ValuesHold
-                .with("every published value matches the schemas")
+                .with(format!("every published value matches the schemas{warnings}"))
                 .condition(SCHEMA_VALID, "True"),
             Some(first) => {
                 let (count, pointer, message) = (violations.len(), &first.pointer, &first.message);
-                let message = format!("{count} violations by published values, the first: {pointer} {message}");
+                let message =
+                    format!("{count} violations by published values, the first: {pointer} {message}{warnings}");
                 Reason::ValuesBreakSchema.with(message).condition(SCHEMA_VALID, "False")
             }
         });
@@ -260,6 +267,26 @@ mod tests {
     use confman_api::ids::ConfigKey;
 
     use super::*;
+
+    #[test]
+    fn schema_warning_shows_in_a_true_condition() {
+        let key = ConfigKey::parse("rate").expect("a key");
+        let warning = Warning::new(Warning::INEFFECTIVE_KEYWORD, &key, "is text".to_owned());
+        let synced = SyncResult {
+            live: Some(NamespaceStatus {
+                violations: Some(Vec::new()),
+                schema_warnings: vec![warning],
+                ..NamespaceStatus::default()
+            }),
+            ..SyncResult::default()
+        };
+        let found = synced
+            .conditions()
+            .into_iter()
+            .find(|condition| condition.type_ == SCHEMA_VALID);
+        let found = found.expect("a schema applies");
+        assert!(found.status == "True" && found.message.ends_with("Warning: rate: is text"));
+    }
 
     #[test]
     fn rotation_due_condition_lists_overdue_keys() {

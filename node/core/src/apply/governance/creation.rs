@@ -8,7 +8,7 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::search;
 use crate::audit::AuditAction;
-use crate::cluster_version::Feature;
+use crate::cluster_version::{BindingVersion, Feature};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
 use crate::outcome::Rejection;
@@ -70,6 +70,7 @@ pub(crate) fn create_namespace<V: StateView>(
         rollout: None,
         pull_requests_merged_after: None,
         pull_request_ledger: None,
+        schema_bound_at: BindingVersion::default(),
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;
@@ -94,6 +95,9 @@ pub(crate) fn create_namespace<V: StateView>(
         let reason = partial.map(|partial| partial.reason);
         reason.or_else(|| source.map(|_| format!("{} is new", desired.path)))
     };
+    if namespace.settings.governance.schema.is_some() {
+        namespace.schema_bound_at = BindingVersion::at(context.cluster()?.version);
+    }
     final_folders::check_new_namespace(context, &namespace, ancestors)?;
     if reason.is_some() {
         // The claim and stamp take effect only with the approval, as they do when an object adopts an existing

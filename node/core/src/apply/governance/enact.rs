@@ -69,6 +69,7 @@ pub(crate) fn apply_settings<V: StateView>(
         ConfigNamespace {
             pull_requests_merged_after: namespace.pull_requests_merged_after.max(enabled_at),
             pull_request_ledger,
+            schema_bound_at: namespace.binding_version(governance.schema.as_ref(), context.cluster()?.version),
             claim,
             settings: NamespaceSettings::clone(&settings),
             governance_stamp,

@@ -66,6 +66,8 @@ pub(crate) fn update_namespace<V: StateView>(
     if !needs_approval || namespace.settings != current.settings {
         (namespace.updated_at, namespace.updated_by) = (context.time, caller.principal().clone());
         namespace.revision = context.position.index;
+        let schema = namespace.settings.governance.schema.as_ref();
+        namespace.schema_bound_at = current.binding_version(schema, context.cluster()?.version);
         write_namespace(&mut journal, namespace.clone());
         let event = AuditEventBuilder::new(AuditAction::NamespaceUpdated, caller.principal(), desired.path)
             .caller(caller, granting_groups(&caller.actor, Action::Govern, lineage))

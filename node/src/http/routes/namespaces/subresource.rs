@@ -10,8 +10,10 @@ use confman_core::access::Action;
 use confman_core::causes::with_causes;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, Freeze, NamespaceSettings, SettingsDocument};
+use confman_core::warning::Warning;
 use http::Response;
 
+use super::warnings::binding_warnings;
 use crate::auth::access::is_allowed;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
@@ -63,6 +65,7 @@ pub(super) fn read(
     ctx: &RequestContext,
     subresource: Subresource,
     namespace: &ConfigNamespace,
+    schema_warnings: Vec<Warning>,
 ) -> Result<Response<Body>, Problem> {
     let governance = &namespace.settings.governance;
     match subresource {
@@ -74,6 +77,7 @@ pub(super) fn read(
             let hidden = below.filter(|path| !is_allowed(&namespaces, caller, Action::ReadPublished, path));
             if let Some(effective) = &mut view.effective {
                 effective.hidden_descendants = Some(hidden.count()).filter(|count| *count > 0);
+                effective.warnings.extend(schema_warnings);
             }
             reply::json(&view)
         }
@@ -140,6 +144,7 @@ pub(super) async fn dry_run_schema(
     path: &NamespacePath,
     settings: &NamespaceSettings,
 ) -> Result<Response<Body>, Problem> {
+    let warnings = binding_warnings(app, path, settings).await?;
     let (validator, path) = (app.validator().clone(), path.clone());
     let schema = settings.governance.schema.clone();
     let impact = run_blocking(move || validator.schema_impact(&path, schema.as_ref())).await?;
@@ -155,6 +160,7 @@ pub(super) async fn dry_run_schema(
     reply::json(&SchemaReport {
         live: impact.live,
         requests: impact.requests.into_iter().map(to_view).collect(),
+        warnings,
     })
 }
 

@@ -3,11 +3,12 @@
 use std::ops::Bound;
 use std::sync::Arc;
 
+use confman_api::problem::Problem;
 use confman_core::access::Action;
 use confman_core::audit::AuditAction;
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::namespace::ConfigNamespace;
+use confman_core::namespace::{ConfigNamespace, NamespaceSettings, SchemaBinding};
 use confman_core::obstacles::find_obstacles;
 use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
@@ -15,6 +16,7 @@ use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrde
 
 use crate::auth::access::{is_allowed, lineage};
 use crate::auth::caller::AuthenticatedCaller;
+use crate::http::App;
 use crate::validate::Validator;
 
 fn warning(code: &str, field: &str, message: String) -> Option<Warning> {
@@ -31,6 +33,19 @@ pub(in crate::http::routes) fn unmeetable_rules(
     warnings.collect()
 }
 
+/// The keywords that do not apply in `path` under the schema of `settings`.
+pub(in crate::http::routes) async fn binding_warnings(
+    app: &App,
+    path: &NamespacePath,
+    settings: &NamespaceSettings,
+) -> Result<Vec<Warning>, Problem> {
+    let validator = app.validator().clone();
+    let path = path.clone();
+    let schema = settings.governance.schema.clone();
+    app.read_blocking(move |view| validator.binding_warnings(view, &path, schema.as_ref()))
+        .await
+}
+
 /// The warnings for `caller`, who changed the settings of `path` at log `index`.
 pub(super) fn after_write(
     view: &SnapshotView<'_>,
@@ -44,6 +59,8 @@ pub(super) fn after_write(
     };
     let schema = namespace.settings.governance.schema.as_ref();
     let mut warnings = validator.plain_secret_warnings(view, path, schema).unwrap_or_default();
+    let requested = requested_schema(view, &namespace)?;
+    warnings.extend(validator.binding_warnings(view, path, requested.as_ref())?);
     warnings.extend(withdrawn_requests(view, path, index)?);
     let descendants = view.namespaces_below(path)?;
     let readable = descendants.iter().map(|it| &it.path);
@@ -52,6 +69,18 @@ pub(super) fn after_write(
     let unmeetable = unmeetable.flat_map(|it| unmeetable_rules(&lineage(view.namespaces(), it), &cluster));
     warnings.extend(unmeetable.take(Warning::MAX_LISTED));
     Ok(warnings)
+}
+
+/// The schema that `namespace` has once its last governance request, if that is open, is approved.
+fn requested_schema(view: &SnapshotView<'_>, namespace: &ConfigNamespace) -> Result<Option<SchemaBinding>, ReadError> {
+    if let Some(id) = &namespace.governance_request
+        && let Some(request) = view.request(id)?
+        && !request.state.is_final()
+        && let Some(change) = request.settings_change()
+    {
+        return Ok(change.applied_to(&namespace.settings).into_owned().governance.schema);
+    }
+    Ok(namespace.settings.governance.schema.clone())
 }
 
 fn withdrawn_requests(view: &SnapshotView<'_>, path: &NamespacePath, index: u64) -> Result<Vec<Warning>, ReadError> {

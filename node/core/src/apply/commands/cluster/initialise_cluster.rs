@@ -11,6 +11,7 @@ use crate::apply::governance::stamp_key;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
+use crate::cluster_version::BindingVersion;
 use crate::ids::NamespacePath;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
@@ -99,6 +100,7 @@ fn root_namespace<V: StateView>(context: &Context<'_, V>, command: &InitialiseCl
         revision: context.position.index,
         pull_requests_merged_after: None,
         pull_request_ledger: None,
+        schema_bound_at: BindingVersion::default(),
         rollout: None,
         governance_request: None,
     }

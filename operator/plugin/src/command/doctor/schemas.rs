@@ -1,0 +1,72 @@
+//! Lists the schemas that check less than they say: those that keep an earlier meaning until they are bound again, and
+//! those with a keyword that never applies.
+
+use confman_api::namespace::SchemaBinding;
+use confman_api::namespaces::NamespaceView;
+use confman_api::warning::Warning;
+
+use super::finding::Finding;
+use crate::client::nodes::{NodeConnection, collect_pages};
+
+const CHECK_NAME: &str = "schemas";
+
+pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
+    let Some(nodes) = nodes else {
+        return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
+    };
+    let Ok(namespaces) = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await else {
+        return vec![Finding::skipped(
+            CHECK_NAME,
+            "the nodes do not list the config namespaces for you",
+        )];
+    };
+    let mut findings = Vec::new();
+    for listed in &namespaces {
+        if listed.settings.governance.schema.is_none() {
+            continue;
+        }
+        // A listing does not compile schemas, so it lacks their warnings.
+        match nodes.client.get_namespace(&listed.path).await {
+            Ok(namespace) => findings.extend(namespace.iter().flat_map(check_namespace)),
+            Err(_) => findings.push(Finding::skipped(CHECK_NAME, format!("{} cannot be read", listed.path))),
+        }
+    }
+    if findings.is_empty() {
+        findings.push(Finding::ok(
+            CHECK_NAME,
+            "the nodes report no schema that must be corrected or bound again",
+        ));
+    }
+    findings
+}
+
+fn check_namespace(namespace: &NamespaceView) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for warning in namespace.effective.iter().flat_map(|effective| &effective.warnings) {
+        let (problem, advice) = warning
+            .message
+            .rsplit_once("; ")
+            .unwrap_or((&warning.message, "correct the schema"));
+        let fix = match warning.code.as_str() {
+            Warning::OLD_SCHEMA_BINDING => format!("{advice}: {}. Another admin approves that", how_to_bind(namespace)),
+            Warning::INEFFECTIVE_KEYWORD => advice.to_owned(),
+            _ => continue,
+        };
+        findings.push(Finding::warning(CHECK_NAME, format!("{}: {problem}", namespace.path)).with_fix(fix));
+    }
+    findings
+}
+
+fn how_to_bind(namespace: &NamespaceView) -> String {
+    let bind = match &namespace.managed_by {
+        Some(claim) => format!("update spec.schema in the manifest of ConfigNamespace {claim}"),
+        None => format!("send it with PUT /api/v1/namespaces{}:schema", namespace.path),
+    };
+    match &namespace.settings.governance.schema {
+        Some(SchemaBinding::Stored(stored)) => format!(
+            "store a new revision with PUT /api/v1/schemas{}, then {bind}",
+            stored.path
+        ),
+        Some(SchemaBinding::Inline(_)) | None => bind,
+    }
+}
