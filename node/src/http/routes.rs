@@ -27,6 +27,7 @@ pub mod namespaces;
 pub(super) mod now;
 pub mod parse;
 pub mod poll;
+mod preview;
 pub mod projection;
 pub(super) mod publications;
 pub mod publish_requests;

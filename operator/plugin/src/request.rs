@@ -101,6 +101,16 @@ pub(crate) fn format_approvals(status: &PublishRequestStatus) -> String {
     format!("{counted} of {}", status.required_approvals.unwrap_or_default())
 }
 
+/// Fails if the caller has `reviewed` another digest than the one that request `name` has.
+pub(crate) fn check_reviewed_digest(name: &str, reviewed: Option<&str>, digest: &str) -> Result<(), Failure> {
+    match reviewed {
+        Some(reviewed) if reviewed != digest => Err(FailureKind::Rejected.with_message(format!(
+            "you have read {reviewed}, but {name} is {digest}.\nRead it again: {KUBECTL_CONFMAN} review {name}"
+        ))),
+        Some(_) | None => Ok(()),
+    }
+}
+
 pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
     let created = object.creation_timestamp();
     created.map(|created| format_age(now, created.0)).unwrap_or_default()

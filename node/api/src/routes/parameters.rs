@@ -120,6 +120,10 @@ pub(super) const READ_VIEW_PARAMS: &[Parameter] = &[
         "true: the published values without temporary changes, to prepare an edit",
     ),
     parameter(
+        "request",
+        "the ID of an open request here or in an ancestor: the permanent values as they would be after it",
+    ),
+    parameter(
         "dialect",
         "for text/x-dotenv: sh (default), docker (also for kustomize) or node",
     ),

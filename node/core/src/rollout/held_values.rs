@@ -35,6 +35,10 @@ impl HeldValues {
     pub fn set_version(&mut self, namespace: &NamespacePath, key: ConfigKey, number: u64) {
         self.versions.entry(namespace.clone()).or_default().insert(key, number);
     }
+
+    pub fn set_final(&mut self, namespace: &NamespacePath, key: ConfigKey, is_final: bool) {
+        self.finals.entry(namespace.clone()).or_default().insert(key, is_final);
+    }
 }
 
 impl Rollout {

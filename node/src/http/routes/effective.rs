@@ -1,5 +1,5 @@
 //! Serves a namespace's effective view: its own values on top of those it inherits. Read access to the namespace covers
-//! the inherited values too. Rendered views are shared through the `ViewCache`.
+//! the inherited values too. Rendered views are shared through the `ViewCache`, except for the previews of requests.
 
 use std::sync::Arc;
 
@@ -23,6 +23,7 @@ use http::{HeaderValue, Response};
 
 use super::collisions::sort_oldest_first;
 use super::config::value_response;
+use super::preview::{self, Preview};
 use super::view_index::{current_index, current_revision, view_revision};
 use crate::auth::access::{self, Namespaces};
 use crate::auth::caller::AuthenticatedCaller;
@@ -57,10 +58,17 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     if first_read::wait(app, ctx, resolved.namespace(), &served).await? {
         return Box::pin(read(app, ctx)).await;
     }
+    let preview = Preview::from_query(app, ctx, resolved.namespace()).await?;
+    let is_preview = preview.is_some();
     let mut response = match resolved {
-        ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, &served, read_point).await?,
-        ResolvedTarget::Key(key) => read_value(app, ctx, key, &served, read_point).await?,
+        ResolvedTarget::Namespace(namespace) => read_view(app, ctx, namespace, &served, preview, read_point).await?,
+        ResolvedTarget::Key(key) => read_value(app, ctx, key, &served, preview, read_point).await?,
     };
+    if is_preview {
+        // The caller is a reviewer, and does not count among the namespace's readers.
+        reply::set_no_store(&mut response);
+        return Ok(response);
+    }
     app.record_read(
         ctx,
         resolved.namespace(),
@@ -73,7 +81,7 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
 }
 
 fn select_view(app: &App, ctx: &RequestContext, namespace: &NamespacePath) -> Result<Served, Problem> {
-    if ctx.bool_parameter("permanent")? {
+    if ctx.bool_parameter("permanent")? || ctx.parameter(preview::PARAMETER).is_some() {
         return Ok(Served::permanent());
     }
     Ok(Served::find(app, ctx, namespace))
@@ -106,6 +114,7 @@ async fn read_value(
     ctx: &RequestContext,
     key: &KeyTarget,
     served: &Served,
+    preview: Option<Arc<Preview>>,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial"])?;
@@ -116,11 +125,14 @@ async fn read_value(
     )?;
     let (target, caller_view) = (key.clone(), served.clone());
     let found = app.read_values(move |gate| {
+        if let Some(preview) = preview {
+            return preview.read_value(gate, &target.key);
+        }
         let layers = view_layers(gate.view, &target.namespace);
         let version = caller_view.read(gate.view, || gate.view.effective_version(&layers, &target.key))?;
-        Ok(version.map(|version| gate.mask(version)))
+        Ok(Ok(version.map(|version| gate.mask(version))))
     });
-    let Some(version) = found.await? else {
+    let Some(version) = found.await?? else {
         // A canary that finds its key deleted has fetched the change too.
         if served.attempt > 0 {
             app.record_read(ctx, &key.namespace, ReadScope::Effective, served, read_point.index);
@@ -218,6 +230,7 @@ async fn read_view(
     ctx: &RequestContext,
     namespace: &NamespacePath,
     served: &Served,
+    preview: Option<Arc<Preview>>,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
     let representation = negotiate::select_view_representation(ctx.headers())?;
@@ -230,9 +243,11 @@ async fn read_view(
         }
     };
     let (after, first_page_index) = parse_cursor(ctx)?;
+    let is_shared = preview.is_none();
     let query = ViewQuery {
         namespace: namespace.clone(),
         served: served.clone(),
+        preview,
         format: ViewFormat::from_query(ctx, representation)?,
         after,
         budget: PageBudget { items: limit, bytes },
@@ -248,15 +263,19 @@ async fn read_view(
     };
     let is_current = |etag: &Digest| negotiate::is_not_modified(ctx.headers(), etag);
     // Only a first page can return 304 this early; a later page must first be checked against the first page.
-    if first_page_index.is_none()
+    if is_shared
+        && first_page_index.is_none()
         && ctx.headers().contains_key(IF_NONE_MATCH)
         && let Some(etag) = app.views.known_etag(&key).filter(is_current)
     {
         return Ok(with_view_headers(reply::not_modified(), &key, &etag, read_point));
     }
-    let rendered = app
-        .cached_view(ctx, &key, load_and_render(app, ctx, query, key.accepts_gzip))
-        .await?;
+    let rendered = if is_shared {
+        app.cached_view(ctx, &key, load_and_render(app, ctx, query, key.accepts_gzip))
+            .await?
+    } else {
+        Box::pin(load_and_render(app, ctx, query, key.accepts_gzip)).await?
+    };
     if let Some(first) = first_page_index
         && has_changed_since(app, ctx, namespace, first).await?
     {
@@ -290,6 +309,7 @@ async fn has_changed_since(
 struct ViewQuery {
     namespace: NamespacePath,
     served: Served,
+    preview: Option<Arc<Preview>>,
     format: ViewFormat,
     after: Option<ConfigKey>,
     budget: PageBudget,
@@ -310,11 +330,16 @@ async fn load_and_render(
         ViewRepresentation::Yaml | ViewRepresentation::Dotenv | ViewRepresentation::Properties => 0,
     };
     let loaded = app.read_values(move |gate| {
-        let (versions, next) = query.served.read(gate.view, || read_versions(gate.view, &query))?;
-        let versions: Vec<_> = versions.into_iter().map(|version| gate.mask(version)).collect();
-        Ok((versions, next, view_revision(gate.view, &query.namespace)?))
+        let page = if let Some(preview) = &query.preview {
+            preview.read_page(gate, query.after.as_ref(), query.budget)?
+        } else {
+            let (versions, next) = query.served.read(gate.view, || read_versions(gate.view, &query))?;
+            Ok((versions.into_iter().map(|version| gate.mask(version)).collect(), next))
+        };
+        Ok((page, view_revision(gate.view, &query.namespace)?))
     });
-    let (versions, next, revision) = loaded.await?;
+    let (page, revision) = loaded.await?;
+    let (versions, next) = page?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(app.reader.state(), changed);
     let next_cursor = next.map(|key| cursor::encode(ctx, &format!("{key}{suffix}")));

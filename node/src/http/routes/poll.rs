@@ -110,7 +110,7 @@ fn wait_after_index<'a>(
     let deadline = Instant::now() + wait;
     let position = parse_position(index).filter(|position| position.seq == u32::MAX);
     let after = position.ok_or_else(|| bad_parameter("index", "must be a log index"))?;
-    reject_parameters(ctx, &["version", "cursor"], "cannot be waited for")?;
+    reject_parameters(ctx, &["version", "cursor", "request"], "cannot be waited for")?;
     Ok(if matches!(ctx.route.id, RouteId::EffectiveRoot | RouteId::Effective) {
         wait_for_view_change(app, ctx, after, deadline).boxed()
     } else {

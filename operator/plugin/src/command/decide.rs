@@ -33,7 +33,8 @@ use crate::request::inbox::Inbox;
 use crate::request::outcome::{self, Decision, TimeoutArgs};
 use crate::request::view::{self, RequestView};
 use crate::request::{
-    DigestCheck, is_final, print_effective_changes, select, state_name, status_digest, unknown, verify_digest, waiting,
+    DigestCheck, check_reviewed_digest, is_final, print_effective_changes, select, state_name, status_digest, unknown,
+    verify_digest, waiting,
 };
 use crate::text::comma_separated;
 
@@ -114,12 +115,7 @@ impl DecisionInput<'_> {
 
     /// Fails if the caller has reviewed a digest other than the current one.
     fn check_digest(&self, name: &str, digest: &str) -> Result<(), Failure> {
-        match self.digest {
-            Some(reviewed) if reviewed != digest => Err(FailureKind::Rejected.with_message(format!(
-                "you have read {reviewed}, but {name} is {digest}.\nRead it again: {KUBECTL_CONFMAN} review {name}"
-            ))),
-            Some(_) | None => Ok(()),
-        }
+        check_reviewed_digest(name, self.digest, digest)
     }
 
     /// Prompts the caller to confirm the change just shown. Nobody may approve content they were not shown, so

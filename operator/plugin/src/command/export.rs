@@ -1,8 +1,11 @@
 //! `export`: writes the keys of a namespace to a file, a directory or standard output. The inverse of `import`.
 
+mod preview;
+
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 
+use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::{self, Values};
@@ -12,6 +15,7 @@ use confman_formats::write::properties;
 use confman_formats::{Flattening, Format};
 use serde_json::Value;
 
+use self::preview::Preview;
 use crate::backend::{Backend, Target};
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
@@ -23,9 +27,9 @@ use crate::text::sanitize;
 /// Arguments of `export`.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct Export {
-    /// Name of the `ConfigNamespace`, or the path of a namespace.
-    #[arg(value_name = "NAMESPACE")]
-    name: String,
+    /// Name of the `ConfigNamespace`, or the path of a namespace. Default with --request: that of the request.
+    #[arg(value_name = "NAMESPACE", required_unless_present = "request")]
+    name: Option<String>,
     /// Format of the export. Default: inferred from the name of --to-file, else yaml.
     #[arg(long, value_parser = enum_parser::<Format>())]
     format: Option<Format>,
@@ -53,29 +57,30 @@ pub(crate) struct Export {
     /// Include inherited values.
     #[arg(long)]
     effective: bool,
+    /// Export the values as they would be after this open request, inherited ones included.
+    #[arg(long, value_name = "NAME_OR_ID")]
+    request: Option<String>,
+    /// Fail unless the request has this digest.
+    #[arg(long, requires = "request")]
+    digest: Option<String>,
 }
 
 pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure> {
-    let backend = Backend::select(options, Target::Namespace(&args.name)).await?;
-    let view = backend.read(&args.name).await?;
-    let view = Box::pin(view.into_permanent()).await?;
-    view.print_temporary_keys();
-    let (mut values, mut is_sensitive) = (Values::new(), false);
-    for live in view.values.values() {
-        let is_included = args.effective || live.origin == view.path;
-        if is_included && args.key.as_ref().is_none_or(|key| *key == live.key) {
-            values.insert(live.key.clone(), parse_value(live.value.get(), live.value_type)?);
-            is_sensitive |= live.sensitive;
-        }
-    }
-    if let (Some(key), true) = (&args.key, values.is_empty()) {
-        let path = view.path.join(key);
-        return Err(
-            FailureKind::NotFound.with_message(format!("{path} has no value; --effective includes inherited ones"))
-        );
-    }
-    if args.effective && args.key.is_none() {
-        view.warn_about_mixed_lists();
+    let (path, selected) = if let Some(request) = &args.request {
+        let preview = Preview {
+            request,
+            digest: args.digest.as_deref(),
+            namespace: args.name.as_deref(),
+            key: args.key.as_ref(),
+        };
+        Box::pin(preview.read(options)).await?
+    } else {
+        Box::pin(read_published(options, args)).await?
+    };
+    let is_sensitive = selected.iter().any(|item| item.sensitive);
+    let mut values = Values::new();
+    for item in selected {
+        values.insert(item.key, parse_value(item.value.get(), item.value_type)?);
     }
     if is_sensitive {
         print_notice("warning: the export has sensitive values");
@@ -90,12 +95,35 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     if let Some(directory) = &args.to_directory {
         return write_directory(directory, &values, is_sensitive);
     }
-    let bytes = serialize(args, choose_format(options, args, &values), &values, &view.path)?;
+    let bytes = serialize(args, choose_format(options, args, &values), &values, &path)?;
     match &args.to_file {
         Some(file) => write_file(file, &bytes, is_sensitive),
         None if io::stdout().is_terminal() => write_raw(sanitize(&String::from_utf8_lossy(&bytes)).as_bytes()),
         None => write_raw(&bytes),
     }
+}
+
+/// Returns the namespace's path, and the permanent values that `args` select.
+async fn read_published(options: &Options, args: &Export) -> Result<(NamespacePath, Vec<EffectiveValueView>), Failure> {
+    let name = args.name.as_deref().unwrap_or_default();
+    let backend = Backend::select(options, Target::Namespace(name)).await?;
+    let view = backend.read(name).await?;
+    let view = Box::pin(view.into_permanent()).await?;
+    view.print_temporary_keys();
+    if args.effective && args.key.is_none() {
+        view.warn_about_mixed_lists();
+    }
+    let path = view.path;
+    let mut selected: Vec<_> = view.values.into_values().collect();
+    selected.retain(|live| args.effective || live.origin == path);
+    if let Some(key) = &args.key {
+        selected.retain(|live| live.key == *key);
+        if selected.is_empty() {
+            let message = format!("{} has no value; --effective includes inherited ones", path.join(key));
+            return Err(FailureKind::NotFound.with_message(message));
+        }
+    }
+    Ok((path, selected))
 }
 
 fn choose_format(options: &Options, args: &Export, values: &Values) -> Format {

@@ -66,6 +66,31 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
+    /// Like [`Self::list_permanent_values`], as they would be after the open `request`. Fails with 403 at a secret that
+    /// the request changes. Nodes before 0.5 respond with 400.
+    pub async fn list_values_after_request(
+        &self,
+        namespace: &NamespacePath,
+        request: &RequestId,
+        paging: &Paging,
+    ) -> Result<Page<EffectiveValueView>, ClientError> {
+        let query = self.read_query().with("request", Some(request)).with_paging(paging);
+        self.get(query.into_path(&resource_path("effective", namespace))).await
+    }
+
+    /// Like [`Self::list_values_after_request`], for one key. Returns `None` if it would have no value, or the caller
+    /// may not read it or the request.
+    pub async fn get_value_after_request(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        request: &RequestId,
+    ) -> Result<Option<EffectiveValueView>, ClientError> {
+        let path = format!("/api/v1/effective{}", key_path(namespace, key));
+        let query = self.read_query().with("request", Some(request));
+        not_found_as_none(self.get(query.into_path(&path)).await)
+    }
+
     /// Reads the effective value of a key. Returns `None` if it does not exist or the caller may not read it.
     pub async fn get_effective_value(
         &self,
