@@ -18,7 +18,7 @@ export function Joined({ by, children }: { by: string; children: ReactNode[] }):
 export function ApproverRule({ rule }: { rule: Omit<Schemas["EffectiveRuleView"], "namespace"> }): ReactNode {
   return (
     <>
-      {count(rule.count, "approval")} from{" "}
+      {count(rule.count, rule.machines ? "machine approval" : "approval")} from{" "}
       <Joined by=" or ">
         {rule.subjects.map((name) => (
           <Principal key={name} name={name} />

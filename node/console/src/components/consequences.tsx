@@ -90,6 +90,12 @@ function UnmetRules({ request: { review } }: { request: PublishRequest }): React
         ))}
         {missing && <li>{count(missing, "more approval")} in Confman, whatever the pull requests got</li>}
       </ul>
+      {rules.some((rule) => rule.machines) && (
+        <p>
+          No person can approve for a machine. If it stays silent, admins can change its rule, or pass it as they would
+          a freeze, with an urgent request.
+        </p>
+      )}
     </Notice>
   );
 }

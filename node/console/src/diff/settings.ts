@@ -73,8 +73,8 @@ function textOf(value: unknown, path: string[]): string | undefined {
   if (path.length > 2 && path[0] === "schema" && path[1] === "inline") return formatJson(value);
   if (typeof value === "boolean" && path[0] !== "schema") return value ? "Yes" : "No";
   if (path.join(".") === "workflow.approvers") {
-    const { keys, subjects, count: needed = 1, ...others } = value as Schemas["ApproverRule"];
-    const rule = `${count(needed, "approval")} from ${subjects.join(" or ")} for ${keys.join(", ")}`;
+    const { keys, subjects, count: needed = 1, machines, ...others } = value as Schemas["ApproverRule"];
+    const rule = `${count(needed, machines ? "machine approval" : "approval")} from ${subjects.join(" or ")} for ${keys.join(", ")}`;
     return Object.keys(others).length > 0 ? `${rule} ${JSON.stringify(others)}` : rule;
   }
   return typeof value === "string" && value !== "" ? value : formatJson(value);

@@ -44,6 +44,23 @@ test("a request stays pending, and says why, until its approver rules are met", 
   await expectState(page, "Published");
 });
 
+test("a rule for machines survives the settings form, and says what a request waits for", async ({ node, open }) => {
+  const lint = "serviceaccount:ci/lint";
+  const workflow = { minApprovers: 1, approvers: [{ ...rule("*", lint), machines: true }] };
+  await node.createNamespace("/linted", { roles: { viewer: [lint] }, workflow });
+  const page = await open("bob", "/settings/linted?tab=workflow");
+  await expect(page.getByLabel("They are machines")).toBeChecked();
+  await page.getByLabel("Keys per request").fill("5");
+  const saved = page.waitForResponse((response) => response.request().method() === "PUT");
+  await button(page, "Save").click();
+  expect((await saved).status()).toBe(200);
+
+  const { id } = await node.submit("/linted", { limit: 5 });
+  await visit(page, `/requests/${id}`);
+  await expect(page.getByRole("status").filter({ hasText: MISSING })).toContainText(/1 machine approval.*urgent/);
+  await expect(region(page, "Reviewers")).toContainText("machine has not answered");
+});
+
 test("a rule that nobody can meet stands out", async ({ node, open }) => {
   await node.createNamespace("/solo", { workflow: { approvers: [rule("db.*", "user:dev/ada")] } });
   const { id } = await node.submit("/solo", { "db.host": "a" });

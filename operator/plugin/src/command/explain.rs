@@ -65,7 +65,8 @@ async fn explain_on_nodes(nodes: &NodeConnection, args: &Explain) -> Result<Expl
     let mut facts = Vec::new();
     for step in &request.steps {
         let verb = format!("{:?}", step.kind).to_lowercase();
-        facts.push(format!("{} {verb} by {}", step.at, step.actor));
+        let kind = if step.machine { "the machine " } else { "" };
+        facts.push(format!("{} {verb} by {kind}{}", step.at, step.actor));
     }
     facts.extend(ApprovalDetails::from_response(&request).into_lines());
     if let Some(progress) = request.delivery.as_ref().filter(|_| request.state == Published) {
@@ -80,13 +81,21 @@ async fn explain_on_nodes(nodes: &NodeConnection, args: &Explain) -> Result<Expl
     })
 }
 
+const AWAITS_MACHINE: &str = "Only a machine's approval is missing. Check that its program is running.";
+
 fn next_step(request: &PublishRequestView) -> String {
     let id = &request.id;
     let has_failed = matches!(request.state, Rejected | Withdrawn | Superseded) || outdated_reason(request).is_some();
+    let review = request.review.as_ref();
+    let has_people =
+        review.is_some_and(|review| review.approvals_counted.len() >= usize::from(review.approvals_needed));
     match &request.revised_by {
         Some(later) => format!("It has a later revision: {KUBECTL_CONFMAN} explain {later}"),
         None if has_failed && request.key_changes().is_empty() => "Ask for the change again.".to_owned(),
         None if has_failed => amend_advice(id),
+        None if has_people && ApprovalDetails::from_response(request).lacks_only_machines() => {
+            AWAITS_MACHINE.to_owned()
+        }
         None if request.state == PendingReview => format!("A reviewer: {KUBECTL_CONFMAN} approve {id}"),
         None => {
             let way_back = request.actions.iter().find(|open| open.action.is_way_back());
@@ -218,7 +227,9 @@ fn explain_pending(object: &PublishRequest, status: &PublishRequestStatus) -> (S
             ),
         );
     }
+    let has_people = status.counted_approvals >= status.required_approvals;
     let who = match status.eligible_approvers.as_slice() {
+        _ if has_people && ApprovalDetails::from_status(status).lacks_only_machines() => AWAITS_MACHINE.to_owned(),
         [] => "Nobody holds the role to approve it: grant publisher to someone other than the requester".to_owned(),
         subjects => format!(
             "{}: {} approve {name}",

@@ -70,15 +70,34 @@ impl ApprovalDetails {
         }
     }
 
+    /// Says what to do if a machine that the request waits for does not answer.
+    pub(crate) fn machine_advice(&self) -> Option<String> {
+        let advice = "if the machine stays silent, admins can change its rule, or pass it as they would a freeze, with an --urgent request";
+        self.missing
+            .iter()
+            .any(|line| is_for_machines(line))
+            .then(|| advice.to_owned())
+    }
+
+    pub(crate) fn lacks_only_machines(&self) -> bool {
+        !self.missing.is_empty() && self.missing.iter().all(|line| is_for_machines(line))
+    }
+
     pub(crate) fn into_lines(self) -> impl Iterator<Item = String> {
+        let advice = self.machine_advice();
         let missing = self.missing.into_iter().map(|it| format!("still needs {it}"));
-        self.pull_requests.into_iter().chain(missing)
+        self.pull_requests.into_iter().chain(missing).chain(advice)
     }
 
     /// Returns `summary` with the details indented below it.
     pub(crate) fn append_to(self, summary: String) -> String {
         self.into_lines().fold(summary, |text, line| text + "\n  " + &line)
     }
+}
+
+/// An object's status has its rules only as text, such as `1 machine approval from key:lint for *`.
+fn is_for_machines(rule: &str) -> bool {
+    rule.split(' ').nth(1) == Some("machine")
 }
 
 fn describe_state(state: PullRequestState, message: &str) -> Option<String> {

@@ -65,6 +65,7 @@ pub(crate) async fn print(
     shown: Comments,
 ) -> Result<(), Failure> {
     let (client, id) = (&nodes.client, &request.id);
+    write(&format_fields([("Machines", format_machine_reviews(&request.steps))]))?;
     let erased = request.erasure.iter().flat_map(|it| &it.erased_keys);
     write(&format_fields([("Erased values", comma_separated(erased))]))?;
     if !request.state.is_final()
@@ -141,6 +142,16 @@ fn format_readers(readers: &ReadersView) -> String {
         (count, 0) => format!("{count} in the last 24 hours"),
         (count, nodes) => format!("at least {count} in the last 24 hours; {nodes} of the nodes did not answer"),
     }
+}
+
+/// Lists the reviews of machines, which the count of approvals leaves out.
+fn format_machine_reviews(steps: &[StepView]) -> String {
+    let mut reviews = Vec::new();
+    for step in steps.iter().filter(|step| step.machine && step.dismissed_at.is_none()) {
+        let verb = format!("{:?}", step.kind).to_lowercase();
+        reviews.push(format!("{} {verb}", step.actor));
+    }
+    reviews.join(", ")
 }
 
 /// Lists the decisions that have a comment, with the numbers that `erase --step` takes.

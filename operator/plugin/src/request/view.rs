@@ -122,6 +122,7 @@ impl RequestView {
     }
 
     pub(crate) fn render(self) -> String {
+        let machine_advice = self.approval_details.machine_advice();
         let fields = format_fields([
             ("Request", self.name),
             ("Key", self.target),
@@ -138,6 +139,7 @@ impl RequestView {
             ("Pull requests", self.approval_details.pull_requests.join("\n")),
             ("Approvals", self.approvals),
             ("Still needs", self.approval_details.missing.join("\n")),
+            ("Way out", machine_advice.unwrap_or_default()),
             ("Also changes", self.impact.unwrap_or_default()),
             ("Digest", self.digest),
         ]);
@@ -346,6 +348,10 @@ pub(crate) fn status_line(request: &PublishRequestView) -> String {
         }
         (RequestState::Published, _) => format!("{id}: published{undo}"),
         (RequestState::Unknown, _) => format!("{id}: in a state that this plugin does not know; upgrade it"),
+        (RequestState::Rejected, _) if let Some(step) = request.steps.last().filter(|step| step.machine) => {
+            let reason = excerpt(step.comment.as_deref().unwrap_or("it gave no reason"), 200);
+            format!("{id}: rejected by the machine {}: {reason}", step.actor)
+        }
         (RequestState::Rejected, _) => format!("{id}: rejected"),
         (RequestState::Withdrawn, _) => format!("{id}: withdrawn"),
         (RequestState::Superseded, _) => {

@@ -127,7 +127,7 @@ function Fields({ input, set, text, namespace }: Form<WorkflowInput> & { namespa
       <ListEditor
         noun="rule"
         items={input.approvers}
-        blank={{ keys: "", subjects: "", count: "1" }}
+        blank={{ keys: "", subjects: "", count: "1", machines: false }}
         onChange={(approvers) => set({ approvers })}
       >
         {(rule) => (
@@ -142,12 +142,17 @@ function Fields({ input, set, text, namespace }: Form<WorkflowInput> & { namespa
             />
             <Textarea
               label="Reviewers, one per line"
-              placeholder="group:dba"
+              placeholder={rule.input.machines ? "serviceaccount:ci/lint" : "group:dba"}
               rows={rule.input.subjects.split("\n").length + 1}
               required
               {...rule.text("subjects")}
             />
             <TextInput label="Approvals from them" required {...APPROVALS} {...rule.text("count")} />
+            <Checkbox
+              label="They are machines"
+              description="They need only the role viewer, and never count as people."
+              {...rule.check("machines")}
+            />
           </>
         )}
       </ListEditor>

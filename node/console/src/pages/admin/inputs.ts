@@ -24,7 +24,7 @@ export interface WorkflowInput extends Record<Choice, string> {
   maxKeysPerRequest: string;
   defaultUndoWindow: string;
   maxUndoWindow: string;
-  approvers: { keys: string; subjects: string; count: string }[];
+  approvers: { keys: string; subjects: string; count: string; machines: boolean }[];
 }
 
 /** Their names, in the order of the form's choices. */
@@ -48,11 +48,12 @@ export function workflowInputOf({ settings }: Namespace): WorkflowInput {
     defaultUndoWindow: own?.defaultUndoWindow ?? "",
     autoUndo: String(own?.autoUndo ?? ""),
     maxUndoWindow: own?.maxUndoWindow ?? "",
-    approvers: (own?.approvers ?? []).map(({ keys, subjects, count = 1, ...others }) => ({
+    approvers: (own?.approvers ?? []).map(({ keys, subjects, count = 1, machines = false, ...others }) => ({
       ...others,
       keys: keys.join("\n"),
       subjects: subjects.join("\n"),
       count: String(count),
+      machines,
     })),
   };
 }
@@ -89,11 +90,13 @@ export function workflowOf(input: WorkflowInput, { settings }: Namespace): Schem
   const { autoUndo, channels, protectInherited, requireApproval } = input;
   const stored = settings.governance.workflow;
   const chosen = channels.split(" ");
-  const approvers = input.approvers.map(({ keys, subjects, count, ...others }) => ({
+  const approvers = input.approvers.map(({ keys, subjects, count, machines, ...others }) => ({
     ...others,
     keys: linesOf(keys),
     subjects: linesOf(subjects).map(subjectOf),
     count: Number(count),
+    // Nodes before 0.5 refuse the field, even if it is false.
+    ...(machines && { machines }),
   }));
   return {
     ...stored,

@@ -19,11 +19,17 @@ export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
   const listed = [...approved, ...(pulls.length > 1 ? pulls.flatMap(({ approvers }) => approvers) : [])];
   // These have lapsed, or count only for a descendant's rule. The node does not say which.
   const uncounted = request.approvers.filter((name) => !listed.includes(name));
+  const byMachines = request.steps.filter((step) => step.machine && step.kind === "Approved" && !step.dismissedAt);
+  const machines = [...new Set(byMachines.map(({ actor }) => actor))];
   const dismissed = [...new Set(request.steps.flatMap(({ actor, dismissedAt }) => (dismissedAt ? actor : [])))].filter(
-    (name) => !approved.includes(name) && !uncounted.includes(name),
+    (name) => !approved.includes(name) && !uncounted.includes(name) && !machines.includes(name),
   );
   const isApprovable = current && !current.outdated;
   const eligible = isApprovable ? current.eligibleApprovers.filter((name) => !approved.includes(name)) : [];
+  const machineRules = isApprovable ? (current.unmetRules ?? []).filter((rule) => rule.machines) : [];
+  const awaited = [...new Set(machineRules.flatMap(({ subjects }) => subjects))].filter(
+    (name) => !machines.includes(name) && !dismissed.includes(name),
+  );
   const hasUnmetRules = Boolean(current?.unmetRules?.length) || Boolean(current?.nativeApprovalsMissing);
   const isReviewer = !isUnreadable && !current?.refusals?.reject;
   // Approvals in pull requests have no step, and cannot be dismissed here.
@@ -53,6 +59,23 @@ export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
               approved <CheckIcon />
             </span>
             {dismiss(name)}
+          </li>
+        ))}
+        {machines.map((name) => (
+          <li key={name} className="row spread">
+            <Principal name={name} avatar />
+            <span className="toned small push" data-tone="success">
+              machine approved <CheckIcon />
+            </span>
+            {dismiss(name)}
+          </li>
+        ))}
+        {awaited.map((name) => (
+          <li key={name} className="row spread">
+            <Principal name={name} avatar />
+            <span className="toned small" data-tone="warning">
+              machine has not answered <DotFillIcon />
+            </span>
           </li>
         ))}
         {uncounted.map((name) => (

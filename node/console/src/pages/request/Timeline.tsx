@@ -27,6 +27,7 @@ interface Entry {
   comment?: string | null;
   key?: string | null;
   dismissedAt?: string | null;
+  machine?: boolean;
   /** How an erasure names `comment`. */
   target?: ErasureTarget;
 }
@@ -85,7 +86,8 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                     "Superseded"
                   ) : (
                     <>
-                      <Principal name={actor} avatar /> {VERBS[kind] ?? kind.toLowerCase()}{" "}
+                      <Principal name={actor} avatar /> {entry.machine && "(machine) "}
+                      {VERBS[kind] ?? kind.toLowerCase()}{" "}
                       {key && (
                         <>
                           <Name text={key} />
