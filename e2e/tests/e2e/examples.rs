@@ -61,7 +61,7 @@ async fn examples_follow_changes_across_restart_and_token_rotation() -> anyhow::
     wait_until_printed(&mut examples, &view).await
 }
 
-async fn send_expecting_success(
+pub(crate) async fn send_expecting_success(
     nodes: &LocalNodes,
     credential: &str,
     line: &str,

@@ -9,6 +9,7 @@ mod incident;
 mod kube;
 mod kubeconform;
 mod lifecycle;
+mod nginx_reviewer;
 mod quickstart;
 mod released;
 mod rollouts;
