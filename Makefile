@@ -313,6 +313,11 @@ bench-fanout: prepare ## Measure one publish to many ConfigMaps, and many new na
 	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release))" COUNT=$(or $(COUNT),1000) \
 	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_fanout
 
+.PHONY: bench-validate
+bench-validate: prepare ## Time offline validation of 1,000 and 4,000 ConfigSets (release build, or CONFMAN_BINARIES=DIR)
+	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin kubectl-confman)
+	@e2e/scripts/bench-validate "$(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release)/kubectl-confman"
+
 .PHONY: bench-console
 bench-console: prepare ## Measure the console's first load, a namespace of 10,000 keys and a diff of 1,000 (release build)
 	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node

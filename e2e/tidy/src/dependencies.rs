@@ -49,6 +49,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
             "confman-console",
             "confman-crds",
             "confman-formats",
+            "confman-schema",
             "confman-translate",
             "confman-validate",
         ],

@@ -6,6 +6,7 @@
 
 mod document;
 mod helm;
+pub mod objects;
 mod overlay;
 mod spec;
 #[cfg(test)]

@@ -34,6 +34,7 @@ mod status;
 mod submit;
 mod tree;
 mod ui;
+mod validate;
 mod watch;
 mod way_back;
 mod whoami;
@@ -63,6 +64,8 @@ pub(crate) enum Command {
     Readers(readers::Readers),
     /// Show what a request or some manifests change, or what changed between two versions of a key.
     Diff(diff::Diff),
+    /// Check manifests against their schemas and rules, without a cluster or a credential.
+    Validate(validate::Validate),
     /// Show the values that differ between two namespaces, or between the clusters of several contexts.
     Compare(compare::Compare),
     /// Print the manifest of a publish request, or with --from-file of a `ConfigSet`, for Git.
@@ -136,10 +139,16 @@ pub(crate) enum Command {
 
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
     let connection = |instead: &str| open_or_suggest(&options, instead);
-    if options.output == Format::Markdown && !matches!(&command, Command::Diff(args) if args.has_files()) {
-        return Err(FailureKind::Usage.with_message("only `diff -f` prints Markdown"));
+    let is_validate = matches!(&command, Command::Validate(_));
+    let reads_manifests = is_validate || matches!(&command, Command::Diff(args) if args.has_files());
+    if options.output == Format::Markdown && !reads_manifests {
+        return Err(FailureKind::Usage.with_message("only `validate` and `diff -f` print Markdown"));
+    }
+    if options.output == Format::Github && !is_validate {
+        return Err(FailureKind::Usage.with_message("only `validate` prints GitHub annotations"));
     }
     match command {
+        Command::Validate(args) => validate::run(&options, &args),
         Command::Diff(args) => Box::pin(diff::run(&options, &args)).await,
         Command::Edit(args) => Box::pin(edit::run(&options, &args)).await,
         Command::Rollback(args) => rollback::run(&options, &args).await,

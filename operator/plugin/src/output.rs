@@ -19,6 +19,7 @@ use crate::failure::{Failure, FailureKind};
 pub(crate) enum Format {
     /// Human-readable.
     #[default]
+    #[value(alias = "text")]
     Table,
     /// Human-readable, with more detail.
     Wide,
@@ -26,14 +27,16 @@ pub(crate) enum Format {
     Json,
     /// Machine-readable YAML.
     Yaml,
-    /// For a comment on a pull request; `diff -f` only.
+    /// For a comment on a pull request; `validate` and `diff -f` only.
     Markdown,
+    /// Annotations for GitHub Actions; `validate` only.
+    Github,
 }
 
 impl Format {
     pub(crate) fn print(self, data: &impl Serialize, text: impl FnOnce() -> String) -> Result<(), Failure> {
         match self {
-            Self::Table | Self::Wide | Self::Markdown => write(&text()),
+            Self::Table | Self::Wide | Self::Markdown | Self::Github => write(&text()),
             Self::Json => write(&(serde_json::to_string_pretty(data).map_err(|error| serialize_error(&error))? + "\n")),
             Self::Yaml => write(&to_yaml(data, confman_api::yaml::from_json)?),
         }

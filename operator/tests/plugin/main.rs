@@ -28,4 +28,5 @@ mod terminal;
 mod tutorial;
 mod ui;
 mod undo;
+mod validate;
 mod without_kubernetes;

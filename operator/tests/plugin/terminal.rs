@@ -131,7 +131,7 @@ fn kubernetes_bin_dir() -> PathBuf {
 }
 
 /// Returns the directory above the test binary, into which Cargo builds the plugin. kubectl finds it by name.
-fn plugin_bin_dir() -> PathBuf {
+pub(crate) fn plugin_bin_dir() -> PathBuf {
     let test_binary = std::env::current_exe().expect("this program has a path");
     let directory = test_binary.parent().and_then(Path::parent).expect("target/debug/deps");
     let binary = directory.join("kubectl-confman");

@@ -164,7 +164,7 @@ impl<'a> Source<'a> {
 
 /// Returns the last line up to `error_line` where a key or a value starts with `{{`, unless that is inside a block of
 /// text.
-fn find_template_action(text: &str, error_line: usize) -> Option<usize> {
+pub(super) fn find_template_action(text: &str, error_line: usize) -> Option<usize> {
     let starts_node = |before: &str| before.is_empty() || (before.ends_with([':', '-']) && !before.starts_with('#'));
     let lines: Vec<_> = text.split_inclusive('\n').take(error_line).collect();
     let has_action = |line: &&str| {

@@ -216,7 +216,7 @@ fn convert_value(field: &str, value: &Json) -> Result<ConfigValue, &'static str>
         if matches!(error, ValueError::TooLarge { .. }) {
             "is too large"
         } else {
-            "is not valid; `kubectl confman diff -f` says why"
+            "is not valid; `kubectl confman validate -f` says why"
         }
     })
 }

@@ -59,6 +59,7 @@ const JOBS: [(&str, &[&str]); 7] = [
             "resubmit rate-limit-2000",
             "withdraw rate-limit-2000",
             "render payments/rate-limit 2000",
+            "validate -f config --base main/config",
         ],
     ),
     (

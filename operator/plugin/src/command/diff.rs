@@ -1,7 +1,7 @@
 //! `diff`: shows the changes in a request, in manifests if they were applied, or between two versions of a key.
 
-mod plan;
-mod report;
+pub(super) mod plan;
+pub(super) mod report;
 
 use std::path::PathBuf;
 

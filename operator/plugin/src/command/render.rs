@@ -49,7 +49,9 @@ pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure>
 fn print_manifest(options: &Options, manifest: &impl Serialize) -> Result<(), Failure> {
     match options.output {
         Format::Json => Format::Json.print(manifest, String::new),
-        Format::Table | Format::Wide | Format::Markdown | Format::Yaml => write_raw(to_yaml_file(manifest)?.as_bytes()),
+        Format::Table | Format::Wide | Format::Markdown | Format::Github | Format::Yaml => {
+            write_raw(to_yaml_file(manifest)?.as_bytes())
+        }
     }
 }
 

@@ -146,7 +146,7 @@ async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure
     let object = connection.get_request(name).await?;
     match connection.options.output {
         format @ (Format::Json | Format::Yaml) => return format.print(&object, String::new),
-        Format::Table | Format::Wide | Format::Markdown => {}
+        Format::Table | Format::Wide | Format::Markdown | Format::Github => {}
     }
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     let unknown_content = Box::pin(unknown::in_object(connection, &object.name_any())).await?;

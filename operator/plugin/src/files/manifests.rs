@@ -15,13 +15,8 @@ const API_VERSION_PREFIX: &[u8] = b"confman.io/v1";
 
 /// Reads the Confman objects in these files and directories; `-` is standard input. Other manifests are skipped.
 pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
-    let mut files = Vec::new();
-    for path in paths {
-        collect_files(path, &mut files)
-            .map_err(|error| FailureKind::Usage.with_message(format!("cannot read {}: {error}", path.display())))?;
-    }
     let mut objects = Vec::new();
-    for file in files {
+    for file in list_files(paths)? {
         let bytes = read_file_or_stdin(&file, u64::MAX)?;
         // Drop zero bytes so that the search also works in UTF-16 files.
         let without_nuls: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
@@ -43,6 +38,16 @@ pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
             .is_some_and(|version| version.as_bytes().starts_with(API_VERSION_PREFIX))
     });
     Ok(objects)
+}
+
+/// Lists the given files, and the YAML and JSON files below the given directories.
+pub(crate) fn list_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
+    let mut files = Vec::new();
+    for path in paths {
+        collect_files(path, &mut files)
+            .map_err(|error| FailureKind::Usage.with_message(format!("cannot read {}: {error}", path.display())))?;
+    }
+    Ok(files)
 }
 
 fn collect_files(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {

@@ -29,39 +29,59 @@ use crate::text::code_span;
 
 #[derive(Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct ObjectPlan {
-    pub(super) kind: String,
-    pub(super) name: String,
-    pub(super) path: Option<NamespacePath>,
+pub(crate) struct ObjectPlan {
+    pub(crate) kind: String,
+    pub(crate) name: String,
+    pub(crate) path: Option<NamespacePath>,
     /// Diff against the permanent values; empty if nothing changes.
-    pub(super) diff: String,
+    pub(crate) diff: String,
     /// One line for each key whose old or new effective value is inherited.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) effective: Vec<String>,
+    pub(crate) effective: Vec<String>,
     /// The approvals needed in Confman if no pull request counts.
-    pub(super) approvals_needed: Option<u8>,
+    pub(crate) approvals_needed: Option<u8>,
     /// What each matching approver rule requires.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) approver_rules: Vec<String>,
+    pub(crate) approver_rules: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) pull_request: Option<PullRequestPlan>,
+    pub(crate) pull_request: Option<PullRequestPlan>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) needs_admin: bool,
-    pub(super) impact: Option<ImpactView>,
-    pub(super) errors: Vec<String>,
+    pub(crate) needs_admin: bool,
+    pub(crate) impact: Option<ImpactView>,
+    pub(crate) errors: Vec<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) warnings: Vec<Warning>,
-    pub(super) notes: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
+    pub(crate) notes: Vec<String>,
 }
 
 /// How a pull request can approve the change.
 #[derive(Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) struct PullRequestPlan {
+pub(crate) struct PullRequestPlan {
     /// The approvals needed if a person is the pull request's author.
-    pub(super) approvals_needed: u8,
+    pub(crate) approvals_needed: u8,
     #[serde(flatten)]
-    pub(super) source: PullRequestSource,
+    pub(crate) source: PullRequestSource,
+}
+
+impl PullRequestPlan {
+    /// The `required` approvals of a machine include an extra one, which a person's pull request makes unnecessary.
+    pub(crate) fn new(source: PullRequestSource, required: u8, is_machine: bool) -> Self {
+        Self {
+            approvals_needed: required.saturating_sub(u8::from(is_machine)).max(1),
+            source,
+        }
+    }
+}
+
+impl ObjectPlan {
+    /// Pull requests are compared with one `ConfigSet` manifest, so they never account for another object.
+    pub(crate) fn set_pull_request(&mut self, plan: Option<PullRequestPlan>) {
+        let selected = plan.as_ref().and_then(|plan| plan.source.config_set.as_ref());
+        if self.kind == "ConfigSet" && selected.is_none_or(|name| *name == self.name) {
+            self.pull_request = plan;
+        }
+    }
 }
 
 pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
@@ -207,11 +227,8 @@ async fn dry_run(
     let what = format!("plan {}", planned.name);
     match dry_run_on_nodes(nodes, path, spec).await {
         Ok(Some(request)) => {
-            // Pull requests are compared with a `ConfigSet` manifest, so they never account for another kind.
-            if request.pull_requests.is_some() && planned.kind == "ConfigSet" {
-                let plan = plan_pull_request(nodes, &request).await?;
-                planned.pull_request =
-                    plan.filter(|it| it.source.config_set.as_ref().is_none_or(|name| *name == planned.name));
+            if request.pull_requests.is_some() {
+                planned.set_pull_request(plan_pull_request(nodes, &request).await?);
             }
             fill_plan(request, spec, planned);
         }
@@ -259,12 +276,8 @@ async fn plan_pull_request(
     let found = nodes.client.get_namespace(&request.namespace).await;
     let found = found.map_err(|error| nodes.to_failure(&format!("read {}", request.namespace), &error))?;
     let source = found.and_then(|namespace| namespace.settings.governance.review_rules.pull_requests);
-    // The dry run of a machine includes its extra approval, which a person's pull request makes unnecessary.
-    let extra = u8::from(nodes.whoami().await?.person == Some(false));
-    Ok(source.map(|source| PullRequestPlan {
-        approvals_needed: request.required_approvals.saturating_sub(extra).max(1),
-        source,
-    }))
+    let is_machine = nodes.whoami().await?.person == Some(false);
+    Ok(source.map(|source| PullRequestPlan::new(source, request.required_approvals, is_machine)))
 }
 
 fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut ObjectPlan) {

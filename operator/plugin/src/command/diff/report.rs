@@ -1,4 +1,4 @@
-//! Renders the plans of `diff -f` as text for a terminal, or as Markdown for a pull request.
+//! Renders the plans of `diff -f` and `validate` as text for a terminal, or as Markdown for a pull request.
 
 use super::plan::ObjectPlan;
 use crate::output::table::{BOLD, ERROR};
@@ -51,7 +51,7 @@ impl ObjectPlan {
     }
 }
 
-pub(super) fn render_text(plans: &[ObjectPlan]) -> String {
+pub(crate) fn render_text(plans: &[ObjectPlan]) -> String {
     let render_one = |planned: &ObjectPlan| {
         let mut parts = vec![format!("{BOLD}{}{BOLD:#}: {}\n", planned.title(), planned.summary())];
         let errors = planned.errors.iter();
@@ -68,7 +68,7 @@ pub(super) fn render_text(plans: &[ObjectPlan]) -> String {
     plans.iter().map(render_one).collect::<Vec<_>>().join("\n")
 }
 
-pub(super) fn render_markdown(plans: &[ObjectPlan]) -> String {
+pub(crate) fn render_markdown(plans: &[ObjectPlan]) -> String {
     let (mut parts, mut budget) = (Vec::new(), MAX_MARKDOWN_CHARS);
     for planned in plans {
         parts.push(format!("### `{}`: {}\n", planned.title(), planned.summary()));
@@ -86,7 +86,7 @@ pub(super) fn render_markdown(plans: &[ObjectPlan]) -> String {
 }
 
 /// Wraps `content` in a code block that it cannot break out of, truncated to the remaining `budget`. `None` if empty.
-fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<String> {
+pub(crate) fn code_block(language: &str, content: &str, budget: &mut usize) -> Option<String> {
     let content = Some(sanitize_diff(content.trim_end())).filter(|content| !content.is_empty())?;
     let shown: String = content.chars().take(*budget).collect();
     *budget -= shown.chars().count();

@@ -1,0 +1,30 @@
+# Checks the manifests in config/ on every pull request. Copy it to .github/workflows/, and set the repository variables
+# CONFMAN_PLUGIN_URL and CONFMAN_PLUGIN_SHA256 to the plugin's archive of the release that your nodes run.
+name: Validate configuration
+on: pull_request
+permissions:
+  contents: read
+jobs:
+  validate:
+    runs-on: ubuntu-latest
+    steps:
+      # This is the merge commit, whose first parent is the target branch.
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 2, persist-credentials: false}
+      - name: Install the plugin
+        working-directory: ${{ runner.temp }}
+        env:
+          URL: ${{ vars.CONFMAN_PLUGIN_URL }}
+          SHA256: ${{ vars.CONFMAN_PLUGIN_SHA256 }}
+        run: |
+          curl -fsSL -o plugin.tar.gz "$URL"
+          echo "$SHA256  plugin.tar.gz" | sha256sum --check
+          mkdir bin
+          tar -xzf plugin.tar.gz -C bin
+          echo "$PWD/bin" >> "$GITHUB_PATH"
+      - name: Validate
+        run: |
+          git worktree add --detach ../base HEAD^
+          mkdir -p ../base/config
+          kubectl-confman validate -f config --base ../base/config -o markdown >> "$GITHUB_STEP_SUMMARY" || true
+          kubectl-confman validate -f config --base ../base/config -o github

@@ -1,0 +1,223 @@
+//! Checks one object as Kubernetes would: against the schema of its CRD, and with the conversions of admission.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::sync::Arc;
+
+use confman_api::ids::{ConfigKey, Timestamp};
+use confman_api::value::ValueType;
+use confman_crds::{ConfigNamespaceSpec, ConfigSet, ConfigSetSpec, ConfmanClusterSpec, PublishRequestSpec, validate};
+use confman_schema::{CompiledSchema, NamespaceDocument, SchemaSet, SchemaValue, ValueForm};
+use confman_translate::{self as translate, config_set};
+use confman_validate::offline::ClusterSettings;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
+
+use super::finding::{Finding, Severity};
+use super::manifest::{Content, Kind, Manifest, Namespace};
+use crate::failure::{Failure, FailureKind};
+
+const fn crd_schema(kind: Kind) -> &'static str {
+    match kind {
+        Kind::ConfmanCluster => include_str!("../../../../../crds/schemas/confman.io/confmancluster_v1alpha1.json"),
+        Kind::ConfigNamespace => include_str!("../../../../../crds/schemas/confman.io/confignamespace_v1alpha1.json"),
+        Kind::ConfigSet => include_str!("../../../../../crds/schemas/confman.io/configset_v1alpha1.json"),
+        Kind::PublishRequest => include_str!("../../../../../crds/schemas/confman.io/publishrequest_v1alpha1.json"),
+        Kind::ConfigMap => "{}",
+    }
+}
+
+/// Compiles the schema of each kind on first use.
+#[derive(Default)]
+pub(super) struct Admission {
+    schemas: BTreeMap<Kind, SchemaSet>,
+}
+
+impl Admission {
+    /// Sets the content and the findings of `manifest`.
+    pub(super) fn admit(&mut self, manifest: &mut Manifest) -> Result<(), Failure> {
+        manifest.findings = self.check_fields(manifest)?;
+        let mut conversion = Conversion {
+            manifest,
+            findings: Vec::new(),
+        };
+        let content = conversion.convert().unwrap_or(Content::Invalid);
+        let findings = conversion.findings;
+        manifest.findings.extend(findings);
+        manifest.content = content;
+        Ok(())
+    }
+
+    fn check_fields(&mut self, manifest: &Manifest) -> Result<Vec<Finding>, Failure> {
+        let kind = manifest.id.kind;
+        let schema = match self.schemas.entry(kind) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(new) => {
+                let compiled = CompiledSchema::compile(crd_schema(kind)).map_err(|error| {
+                    FailureKind::Runtime.with_message(format!("cannot use the schema of {kind}: {error}"))
+                })?;
+                new.insert(SchemaSet::new(vec![Arc::new(compiled)]))
+            }
+        };
+        let mut findings = Vec::new();
+        let mut document = NamespaceDocument::default();
+        let members = manifest.object.json.as_object().into_iter().flatten();
+        // The API server ignores the status of an applied object.
+        for (name, json) in members.filter(|(name, _)| name.as_str() != "status") {
+            let value = SchemaValue {
+                json: json.clone(),
+                form: ValueForm::Plain(ValueType::Json),
+            };
+            match ConfigKey::parse(name) {
+                Ok(key) => document.set(&key, value),
+                Err(_) => {
+                    findings.push(manifest.at(Severity::Error, &format!("/{name}"), format!("{name}: unknown field")))
+                }
+            }
+        }
+        for violation in schema.violations(&document) {
+            let problem = match violation.keyword.as_str() {
+                "additionalProperties" => "unknown field; check its spelling and indentation",
+                _ => violation.message.as_str(),
+            };
+            let field = violation
+                .pointer
+                .strip_prefix('/')
+                .unwrap_or("the object")
+                .replace('/', ".");
+            findings.push(manifest.at(Severity::Error, &violation.pointer, format!("{field}: {problem}")));
+        }
+        Ok(findings)
+    }
+}
+
+/// Converts a spec, and goes on after an error for as long as it can.
+struct Conversion<'m> {
+    manifest: &'m Manifest,
+    findings: Vec<Finding>,
+}
+
+impl Conversion<'_> {
+    fn convert(&mut self) -> Option<Content> {
+        match self.manifest.id.kind {
+            Kind::ConfmanCluster => self.cluster(),
+            Kind::ConfigNamespace => self.namespace(),
+            Kind::ConfigSet => self.config_set(),
+            Kind::PublishRequest => self.request(),
+            Kind::ConfigMap => None,
+        }
+    }
+
+    fn cluster(&mut self) -> Option<Content> {
+        let spec: ConfmanClusterSpec = self.parse()?;
+        self.record(validate("spec", &spec));
+        let defaults = self.record(translate::cluster_defaults(&spec));
+        let mut governance = self.record(translate::cluster_governance(&spec))?;
+        governance.identity = governance.identity.with_defaults();
+        self.warn("/spec/rootAdmins", translate::admins_warning(&governance));
+        self.warn(
+            "/spec/identity",
+            governance.identity.certificates_warning().map(str::to_owned),
+        );
+        let (workflow, history_retention) = defaults?;
+        Some(Content::Cluster(Box::new(ClusterSettings {
+            kubernetes_namespace: self.manifest.id.namespace.clone(),
+            root_admins: governance.root_admins.into_iter().collect(),
+            workflow,
+            history_retention,
+            identity: governance.identity,
+            delegations: governance.delegations,
+        })))
+    }
+
+    fn namespace(&mut self) -> Option<Content> {
+        let spec: ConfigNamespaceSpec = self.parse()?;
+        self.record(validate("spec", &spec));
+        let path = self.record(translate::namespace_path(&spec));
+        let settings = self.record(translate::namespace_settings(&spec))?;
+        self.warn("/spec/workflow", translate::rollout::soak_warning(&spec));
+        self.warn(
+            "/spec/rollout",
+            spec.rollout
+                .as_ref()
+                .and_then(translate::reader_rollout::untried_warning),
+        );
+        let mut cluster = self.manifest.id.sibling(Kind::ConfmanCluster, &spec.cluster_ref.name);
+        if let Some(namespace) = &spec.cluster_ref.namespace {
+            cluster.namespace.clone_from(namespace);
+        }
+        Some(Content::Namespace(Box::new(Namespace {
+            cluster,
+            path: path?,
+            spec,
+            settings,
+        })))
+    }
+
+    fn config_set(&mut self) -> Option<Content> {
+        let spec: ConfigSetSpec = self.parse()?;
+        self.record(validate("spec", &spec));
+        let set = ConfigSet::new(&self.manifest.id.name, spec);
+        // No schedule has passed at the earliest time. The simulation checks it, since that takes the base.
+        self.record(config_set::classify_write(None, &set, "", Timestamp::default()))?;
+        Some(Content::Set(Box::new(set)))
+    }
+
+    fn request(&mut self) -> Option<Content> {
+        let spec: PublishRequestSpec = self.parse()?;
+        self.record(validate("spec", &spec));
+        self.record(translate::request_spec(&spec))
+            .map(Box::new)
+            .map(Content::Request)
+    }
+
+    fn parse<S: DeserializeOwned>(&mut self) -> Option<S> {
+        let mut spec = self.manifest.spec().clone();
+        drop_null_fields(&mut spec);
+        match serde_json::from_value(spec) {
+            Ok(parsed) => Some(parsed),
+            // The schema has named the field, whereas serde would quote its value.
+            Err(_) if self.manifest.has_errors() => None,
+            Err(error) => self.record(Err(format!("spec: {error}"))),
+        }
+    }
+
+    /// Keeps the errors of `result`, apart from those about a field that already has one.
+    fn record<T>(&mut self, result: Result<T, impl ToString>) -> Option<T> {
+        let errors = match result {
+            Ok(value) => return Some(value),
+            Err(error) => self.manifest.field_errors(&error.to_string()),
+        };
+        for error in errors {
+            let field = error.message.split(": ").next();
+            let mut earlier = self.manifest.findings.iter().chain(&self.findings);
+            if !earlier.any(|finding| finding.message.split(": ").next() == field) {
+                self.findings.push(error);
+            }
+        }
+        None
+    }
+
+    fn warn(&mut self, pointer: &str, message: Option<String>) {
+        if let Some(message) = message {
+            self.findings
+                .push(self.manifest.at(Severity::Warning, pointer, message));
+        }
+    }
+}
+
+/// The API server treats a null field as omitted, but leaves configuration values as they are.
+fn drop_null_fields(value: &mut Value) {
+    if let Value::Array(items) = value {
+        for item in items {
+            drop_null_fields(item);
+        }
+    } else if let Value::Object(fields) = value {
+        fields.retain(|_, field| !field.is_null());
+        for (name, field) in fields {
+            if !matches!(name.as_str(), "value" | "values") {
+                drop_null_fields(field);
+            }
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! Applies the manifests to one cluster in memory for each `ConfmanCluster` that they name.
+//!
+//! The base comes first, as the published state. Then come the namespaces, then the changed values, and last a check of
+//! every view, which finds the unchanged values that a new schema refuses.
+
+mod group;
+mod namespaces;
+mod state;
+mod values;
+mod views;
+
+use self::group::group_by_cluster;
+use self::state::Simulation;
+use super::finding::{Finding, Results, Severity};
+use super::input::Input;
+use super::manifest::{Kind, Manifest};
+use crate::failure::Failure;
+
+pub(super) fn run(input: &Input) -> Result<Results, Failure> {
+    let mut results = Results {
+        objects: input.head.manifests.len(),
+        findings: input.head.findings.clone(),
+        plans: Vec::new(),
+    };
+    for finding in &input.base.findings {
+        results.findings.push(Finding {
+            severity: Severity::Unknown,
+            message: format!("this is left out of the base: {}", finding.message),
+            ..finding.clone()
+        });
+    }
+    for manifest in input.head.manifests.values() {
+        check_object(input, manifest, &mut results.findings);
+    }
+    for (id, group) in group_by_cluster(input) {
+        let mut simulation = Simulation::start(input, id, &group, &mut results)?;
+        // Published values may be older than the rules, so the base's rules are added after its values.
+        simulation.declare_base_paths();
+        simulation.publish_base();
+        simulation.declare_base_rules();
+        let known = simulation.base_violations();
+        simulation.declare_namespaces();
+        simulation.submit_values();
+        simulation.check_views(&known);
+    }
+    results.findings.sort();
+    results.findings.dedup();
+    Ok(results)
+}
+
+/// Reports what needs no cluster: the object's own findings, its immutable fields and its reference to a namespace.
+fn check_object(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>) {
+    let before = input.before(manifest);
+    let is_untouched = before.is_some_and(|before| before.object.json == manifest.object.json);
+    for finding in &manifest.findings {
+        let mut finding = finding.clone();
+        if is_untouched && finding.severity == Severity::Error {
+            finding.severity = Severity::Warning;
+            finding.message.push_str(" (already in the base)");
+        }
+        findings.push(finding);
+    }
+    if let Some(pointer) = input.changed_immutable_field(manifest) {
+        let field = pointer.trim_start_matches('/').replace('/', ".");
+        findings.push(manifest.at(
+            Severity::Error,
+            pointer,
+            format!("{field} is immutable; give the object a new name"),
+        ));
+    }
+    if let Some(target) = manifest
+        .namespace_ref()
+        .filter(|target| !input.head.manifests.contains_key(target))
+    {
+        let message = format!(
+            "its values are not checked, because the input has no ConfigNamespace {} in namespace {}; add it with -f, or set -n",
+            target.name, target.namespace
+        );
+        findings.push(manifest.at(Severity::Unknown, "/spec/namespaceRef", message));
+    }
+    if manifest.id.kind == Kind::ConfmanCluster && before.is_some() && input.is_changed(manifest) {
+        let message =
+            "the change counts as applied; only the cluster knows whether it is allowed, and who must approve it";
+        findings.push(manifest.at(Severity::Unknown, "/spec", message));
+    }
+}

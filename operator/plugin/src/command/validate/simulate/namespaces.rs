@@ -1,0 +1,138 @@
+//! Declares the namespaces of the base, and then those of the manifests.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_api::internal::{Claim, Governance, NamespaceSettings, Rejection};
+use confman_api::namespace::SchemaBinding;
+use confman_validate::offline::Report;
+
+use super::group::Declared;
+use super::state::Simulation;
+use crate::command::validate::finding::Severity;
+use crate::command::validate::{plan, schemas};
+
+impl<'a> Simulation<'a> {
+    /// Declares the base's namespaces without their rules. A renamed object takes over its path from the start.
+    pub(super) fn declare_base_paths(&mut self) {
+        let group = self.group;
+        let mut successors = BTreeMap::new();
+        for declared in &group.head {
+            successors.insert(&declared.namespace.path, &declared.manifest.id);
+        }
+        for declared in &group.base {
+            let id = &declared.manifest.id;
+            let is_removed = !self.input.head.manifests.contains_key(id);
+            let successor = successors.get(&declared.namespace.path).copied().filter(|_| is_removed);
+            let claim = self.claim_of(successor.unwrap_or(id));
+            // The errors of the base are not those of the change.
+            let _ = self.declare(declared, claim, without_rules(declared, None));
+        }
+    }
+
+    pub(super) fn declare_base_rules(&mut self) {
+        let group = self.group;
+        for declared in &group.base {
+            let schema = schemas::resolve(
+                declared.manifest,
+                declared.namespace,
+                &self.input.base,
+                &self.input.stored_schemas,
+            );
+            let settings = self.settings_of(declared, schema.unwrap_or_default());
+            if let Some(claim) = self.claims.get(&declared.namespace.path).cloned() {
+                let _ = self.declare(declared, claim, settings);
+            }
+        }
+    }
+
+    pub(super) fn declare_namespaces(&mut self) {
+        let group = self.group;
+        let mut mentioned = BTreeSet::from(["/"]);
+        for declared in &group.head {
+            let path = &declared.namespace.path;
+            mentioned.insert(path.as_str());
+            for ancestor in path.self_and_ancestor_strs() {
+                if mentioned.insert(ancestor) {
+                    let message =
+                        format!("{ancestor} is not in the input; if it exists, its schema, rules and values apply too");
+                    self.report(declared.manifest.at(Severity::Unknown, "/spec/path", message));
+                }
+            }
+            self.declare_and_report(declared);
+        }
+    }
+
+    fn declare_and_report(&mut self, declared: &Declared<'a>) {
+        let input = self.input;
+        let manifest = declared.manifest;
+        let path = &declared.namespace.path;
+        let schema = match schemas::resolve(manifest, declared.namespace, &input.head, &input.stored_schemas) {
+            Ok(schema) => schema,
+            Err(finding) => {
+                self.report(finding);
+                self.mark_schema_missing(path);
+                None
+            }
+        };
+        let claim = self.claim_of(&manifest.id);
+        let settings = self.settings_of(declared, schema.clone());
+        match self.declare(declared, claim.clone(), settings) {
+            Ok(report) => {
+                for warning in report.iter().flat_map(|report| &report.warnings) {
+                    self.report(manifest.at_key(Severity::Warning, warning.key.as_str(), &warning.message));
+                }
+                if input.has_base && input.is_changed(manifest) && !manifest.has_errors() {
+                    self.results.plans.push(plan::for_settings(
+                        manifest,
+                        input.before(manifest),
+                        path,
+                        report.as_ref(),
+                    ));
+                }
+            }
+            Err(rejection) => {
+                self.results.findings.extend(manifest.rejection_errors(&rejection));
+                // Go on with as much as can be declared, so that the same run also finds the errors in the values.
+                if self
+                    .declare(declared, claim.clone(), without_rules(declared, schema))
+                    .is_err()
+                {
+                    self.mark_schema_missing(path);
+                    let _ = self.declare(declared, claim, without_rules(declared, None));
+                }
+            }
+        }
+    }
+
+    fn settings_of(&self, declared: &Declared<'_>, schema: Option<SchemaBinding>) -> NamespaceSettings {
+        let mut settings = declared.namespace.settings.clone();
+        settings.governance.schema = schema;
+        if !self.is_cluster_known {
+            // The forge is one of the cluster's settings.
+            settings.governance.review_rules.pull_requests = None;
+        }
+        settings
+    }
+
+    fn declare(
+        &mut self,
+        declared: &Declared<'a>,
+        claim: Claim,
+        settings: NamespaceSettings,
+    ) -> Result<Option<Report>, Rejection> {
+        let path = &declared.namespace.path;
+        let report = self.cluster.declare_namespace(claim.clone(), path.clone(), settings)?;
+        self.claims.insert(path, claim);
+        Ok(report)
+    }
+}
+
+fn without_rules(declared: &Declared<'_>, schema: Option<SchemaBinding>) -> NamespaceSettings {
+    let governance = &declared.namespace.settings.governance;
+    NamespaceSettings::from_governance(Governance {
+        inherit: governance.inherit,
+        roles: governance.roles.clone(),
+        schema,
+        ..Governance::inherited()
+    })
+}
