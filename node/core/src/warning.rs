@@ -14,7 +14,7 @@ pub struct Warning {
 }
 
 impl Warning {
-    /// The value of a `.json`, `.yaml`, `.yml` or `.toml` key does not parse in that format.
+    /// The value of a `.json`, `.yaml`, `.yml`, `.toml` or XML key does not parse in that format.
     pub const INVALID_SYNTAX: &str = "InvalidSyntax";
     /// The value has another type than the one it replaces or overrides.
     pub const TYPE_CHANGED: &str = "TypeChanged";

@@ -138,7 +138,11 @@ impl Validator {
         schemas: &SchemaSet,
         violations: &mut [Violation],
     ) -> Result<(), ValidationError<V::Error>> {
-        for violation in violations.iter_mut().filter(|it| !it.keyword.starts_with("x-confman-")) {
+        for violation in violations {
+            let is_inside_value = violation.pointer.matches('/').count() > 1;
+            if violation.keyword.starts_with("x-confman-") && !is_inside_value {
+                continue;
+            }
             let token = violation.pointer.split('/').nth(1).unwrap_or("");
             let key = token.replace("~0", "~");
             if key.is_empty() || schemas.key_rules(&key).is_masked() {

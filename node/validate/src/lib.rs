@@ -21,6 +21,7 @@ mod plain_secrets;
 mod relations;
 mod rollout;
 mod rule_patterns;
+mod schema_keywords;
 mod schemas;
 mod secret_schemas;
 mod served;
@@ -260,6 +261,7 @@ impl Validator {
                 if let Command::DeclareNamespace(DeclareNamespace { path, settings, .. })
                 | Command::PutNamespace(PutNamespace { path, settings, .. }) = &*command
                 {
+                    self.check_content_schemas(view, command, path, settings.governance.schema.as_ref())?;
                     self.check_secret_exposure(view, command, path, &settings.governance)?;
                 }
             }
@@ -388,10 +390,11 @@ impl Validator {
     ) -> Result<SchemaSet, ValidationError<V::Error>> {
         let mut compiled = Vec::new();
         for namespace in schema_lineage(iter_lineage(lineage)) {
-            let text = own_schema_text(view, namespace)?;
-            compiled.extend(text.map(|text| self.compile_supported(view, &text)).transpose()?);
+            if let Some(text) = own_schema_text(view, namespace)? {
+                compiled.push((self.compile_supported(view, &text)?, namespace.schema_bound_at));
+            }
         }
-        Ok(SchemaSet::new(compiled))
+        Ok(SchemaSet::from_bindings(compiled))
     }
 
     /// Converts a value to the form that schemas validate, decrypting it if possible.

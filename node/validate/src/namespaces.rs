@@ -38,7 +38,7 @@ impl Validator {
         path: &NamespacePath,
         schema: Option<&SchemaBinding>,
     ) -> Result<SchemaImpact, ValidationError<V::Error>> {
-        let lineage = lineage_with_schema(view, path, schema)?;
+        let lineage = lineage_with_schema(view, path, schema, self.host.cluster_version())?;
         Ok(SchemaImpact {
             live: self.live_violations(view, path, &self.compile_schema_set(view, &lineage)?)?,
             requests: self.invalidated_requests(view, path, &lineage)?,
@@ -101,7 +101,7 @@ impl Validator {
         path: &NamespacePath,
         schema: Option<&SchemaBinding>,
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
-        let lineage = lineage_with_schema(view, path, schema)?;
+        let lineage = lineage_with_schema(view, path, schema, self.host.cluster_version())?;
         let layers = validated_layers(view, path)?;
         let plain = plain_secrets::find(view, &layers, &self.compile_schema_set(view, &lineage)?)?;
         Ok(plain.iter().map(PlainSecret::to_warning).collect())
@@ -174,21 +174,24 @@ impl Validator {
 }
 
 /// Returns the lineage of `path` as if it bound `schema`.
-fn lineage_with_schema<V: Snapshot>(
+pub(super) fn lineage_with_schema<V: Snapshot>(
     view: &V,
     path: &NamespacePath,
     schema: Option<&SchemaBinding>,
+    cluster_version: u16,
 ) -> Result<Vec<Arc<ConfigNamespace>>, Rejection> {
     let mut lineage = lineage(view.namespaces(), path);
     let own = lineage.first_mut().ok_or_else(|| Rejection::NamespaceNotFound {
         namespace: path.to_string(),
     })?;
-    Arc::make_mut(own).settings.governance.schema = schema.cloned();
+    let own = Arc::make_mut(own);
+    own.schema_bound_at = own.binding_version(schema, cluster_version);
+    own.settings.governance.schema = schema.cloned();
     Ok(lineage)
 }
 
 /// Returns the namespaces whose values the schemas of `path` validate, nearest first.
-fn validated_layers<V: Snapshot>(
+pub(super) fn validated_layers<V: Snapshot>(
     view: &V,
     path: &NamespacePath,
 ) -> Result<Vec<NamespacePath>, ValidationError<V::Error>> {

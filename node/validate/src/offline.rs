@@ -34,6 +34,7 @@ use confman_core::publish_request::{PublishRequest, RequestSpec, spec_digest};
 use confman_core::schema::Violation;
 use confman_core::stamp::{GovernanceStatement, RequesterStatement, Signed, StampedUser};
 use confman_core::state::{Change, StateView as _};
+use confman_core::warning::Warning;
 
 use self::host::OfflineHost;
 pub use self::report::Report;
@@ -211,6 +212,15 @@ impl Cluster {
     pub fn violations(&self, namespace: &NamespacePath) -> Result<Vec<Violation>, Rejection> {
         let found = self.validator.find_violations_in(&self.state, namespace);
         Ok(found.map_err(into_rejection)?.unwrap_or_default())
+    }
+
+    /// Returns the warnings about the schema that `path` binds, such as a keyword that can never apply.
+    pub fn schema_warnings(&self, path: &NamespacePath) -> Vec<Warning> {
+        let Ok(Some(namespace)) = self.state.namespace(path) else {
+            return Vec::new();
+        };
+        let Ok(warnings) = self.validator.schema_warnings(&self.state, &namespace);
+        warnings
     }
 
     fn admin(&self) -> Actor {

@@ -104,7 +104,7 @@ pub fn compile_with_references<V: Snapshot>(
     }))
 }
 
-fn invalid_schema_rejection(error: &dyn std::error::Error) -> Rejection {
+pub(super) fn invalid_schema_rejection(error: &dyn std::error::Error) -> Rejection {
     Rejection::InvalidField {
         field: "schema".to_owned(),
         detail: error.to_string(),

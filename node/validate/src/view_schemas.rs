@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
+use confman_core::cluster_version::BindingVersion;
 use confman_core::effect::{Effect, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding, SchemaReference};
@@ -42,7 +43,7 @@ impl<'e> ViewSchemas<'e> {
             set_by_view: Vec::new(),
             cross_key_owners: Vec::new(),
         };
-        let mut compiled = Vec::<Arc<CompiledSchema>>::new();
+        let mut compiled = Vec::<(Arc<CompiledSchema>, BindingVersion)>::new();
         let (mut by_binding, mut by_owner, mut by_members) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for view in effect.views() {
             let mut members = Vec::new();
@@ -51,17 +52,20 @@ impl<'e> ViewSchemas<'e> {
                     members.push(*index);
                     continue;
                 }
-                let index = match by_binding.entry(schema_binding(owner)) {
+                let index = match by_binding.entry((schema_binding(owner), owner.schema_bound_at)) {
                     Entry::Occupied(occupied) => *occupied.get(),
                     Entry::Vacant(vacant) => {
                         let Some(text) = own_schema_text(state, owner)? else {
                             continue;
                         };
-                        compiled.push(validator.compile_supported(state, &text)?);
+                        compiled.push((validator.compile_supported(state, &text)?, owner.schema_bound_at));
                         *vacant.insert(compiled.len() - 1)
                     }
                 };
-                if compiled.get(index).is_some_and(|schema| !schema.is_property_only()) {
+                if compiled
+                    .get(index)
+                    .is_some_and(|(schema, _)| !schema.is_property_only())
+                {
                     schemas.cross_key_owners.push(&owner.path);
                 }
                 by_owner.insert(&owner.path, index);
@@ -69,7 +73,7 @@ impl<'e> ViewSchemas<'e> {
             }
             let set = *by_members.entry(members).or_insert_with_key(|members: &Vec<usize>| {
                 let members = members.iter().filter_map(|index| compiled.get(*index).cloned());
-                schemas.sets.push(SchemaSet::new(members.collect()));
+                schemas.sets.push(SchemaSet::from_bindings(members));
                 schemas.sets.len() - 1
             });
             schemas.set_by_view.push((view, set));

@@ -88,6 +88,7 @@ impl Validator {
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
                 let schema = change.settings.governance.schema.as_ref();
+                warnings.extend(self.binding_warnings(view, &request.namespace, schema)?);
                 self.plain_secret_warnings(view, &request.namespace, schema)
             }
             (Subject::Key(_) | Subject::Governance(_), _) => Ok(Vec::new()),
@@ -268,11 +269,19 @@ fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
 
 fn invalid_syntax_warning(put: &WrittenValue<'_>, is_secret: bool) -> Option<Warning> {
     let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
-    let text = std::str::from_utf8(put.value.canonical_bytes()).ok();
-    let text = text.filter(|_| is_file && !put.value.is_encrypted())?;
+    if !is_file || put.value.is_encrypted() {
+        return None;
+    }
+    // A file that was saved as UTF-16 is a binary value.
+    let decoded = confman_formats::decode(put.value.canonical_bytes(), None).ok()?;
+    let text: &str = &decoded.text;
     let (_, extension) = put.key.as_str().rsplit_once('.')?;
     let error = large_work::run(text.len(), || check_syntax(put.key.as_str(), text)).err()?;
-    let format = extension.to_ascii_uppercase().replace("YML", "YAML");
+    let format = match extension.to_ascii_uppercase().as_str() {
+        "YML" => "YAML".to_owned(),
+        "CONFIG" => "XML".to_owned(),
+        other => other.to_owned(),
+    };
     let message = if is_secret {
         format!("the value is not valid {format}")
     } else {

@@ -71,7 +71,7 @@ impl Admission {
             match ConfigKey::parse(name) {
                 Ok(key) => document.set(&key, value),
                 Err(_) => {
-                    findings.push(manifest.at(Severity::Error, &format!("/{name}"), format!("{name}: unknown field")))
+                    findings.push(manifest.at(Severity::Error, &format!("/{name}"), format!("{name}: unknown field")));
                 }
             }
         }

@@ -78,7 +78,12 @@ impl<'a> Simulation<'a> {
         let settings = self.settings_of(declared, schema.clone());
         match self.declare(declared, claim.clone(), settings) {
             Ok(report) => {
-                for warning in report.iter().flat_map(|report| &report.warnings) {
+                let schema_warnings = self.cluster.schema_warnings(path);
+                for warning in report
+                    .iter()
+                    .flat_map(|report| &report.warnings)
+                    .chain(&schema_warnings)
+                {
                     self.report(manifest.at_key(Severity::Warning, warning.key.as_str(), &warning.message));
                 }
                 if input.has_base && input.is_changed(manifest) && !manifest.has_errors() {

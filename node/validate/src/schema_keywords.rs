@@ -1,0 +1,94 @@
+//! Tells those who bind a schema which of its keywords would not check what they seem to.
+
+use confman_core::cluster_version::Feature;
+use confman_core::ids::NamespacePath;
+use confman_core::namespace::{ConfigNamespace, SchemaBinding};
+use confman_core::proposal::Command;
+use confman_core::snapshot::Snapshot;
+use confman_core::warning::Warning;
+
+use super::namespaces::{lineage_with_schema, validated_layers};
+use super::schemas::invalid_schema_rejection;
+use super::view_object::ViewObject;
+use super::{ValidationError, Validator, compile_with_references, own_schema_text};
+
+impl Validator {
+    /// Warns about the schema that `namespace` itself binds, whatever its values are. This may compile the schema.
+    pub fn schema_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        namespace: &ConfigNamespace,
+    ) -> Result<Vec<Warning>, V::Error> {
+        let Some(text) = own_schema_text(view, namespace)? else {
+            return Ok(Vec::new());
+        };
+        let compiled = compile_with_references(&self.schemas, view, &text)?;
+        Ok(compiled
+            .map(|schema| schema.warnings(namespace.schema_bound_at))
+            .unwrap_or_default())
+    }
+
+    /// Warns about `schema` as the binding of `path`, and about the effective values there that escape a keyword.
+    pub fn binding_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<Vec<Warning>, V::Error> {
+        let mut warnings = Vec::new();
+        match self.add_binding_warnings(view, path, schema, &mut warnings) {
+            Err(ValidationError::State(error)) => Err(error),
+            // Warnings are only advice, so a view that is too large to load gets those that were found until then.
+            Ok(()) | Err(_) => Ok(warnings),
+        }
+    }
+
+    fn add_binding_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+        warnings: &mut Vec<Warning>,
+    ) -> Result<(), ValidationError<V::Error>> {
+        let lineage = lineage_with_schema(view, path, schema, self.host.cluster_version())?;
+        let schemas = self.compile_schema_set(view, &lineage)?;
+        if let Some(own) = lineage.first() {
+            warnings.extend(self.schema_warnings(view, own)?);
+        }
+        if schemas.may_warn_about_values() {
+            let layers = validated_layers(view, path)?;
+            warnings.extend(schemas.value_warnings(ViewObject::new(self, view).load(layers.iter())?));
+        }
+        Ok(())
+    }
+
+    /// Rejects a `command` that binds `schema` anew, if one of its `contentSchema`s does not compile.
+    pub(super) fn check_content_schemas<V: Snapshot>(
+        &self,
+        view: &V,
+        command: &Command,
+        path: &NamespacePath,
+        schema: Option<&SchemaBinding>,
+    ) -> Result<(), ValidationError<V::Error>> {
+        let current = view.namespace(path)?;
+        let is_bound = current.is_some_and(|current| current.settings.governance.schema.as_ref() == schema);
+        if is_bound || self.host.cluster_version() < Feature::SchemaContent.version() {
+            return Ok(());
+        }
+        let compiled = match schema {
+            None => return Ok(()),
+            Some(SchemaBinding::Inline(text)) => self.compile_supported(view, text)?,
+            Some(SchemaBinding::Stored(reference)) => match view.schema(reference)? {
+                Some(stored) => self.compile_supported(view, &stored.text)?,
+                // The state machine reports a missing schema.
+                None => return Ok(()),
+            },
+        };
+        if let Some(error) = compiled.content_error() {
+            // The error quotes the schema, so a caller who may not read that gets the state machine's rejection.
+            self.dry_run(view, command.clone())??;
+            Err(invalid_schema_rejection(error))?;
+        }
+        Ok(())
+    }
+}
