@@ -186,7 +186,7 @@ spec:
                           Up to 32 rules that require approvals from given users or groups for given keys. Every matching rule applies,
                           including those of ancestors. Removing or weakening one needs approval. Needs cluster version 3.
                         items:
-                          description: Requires approvals from given users or groups for changes of given keys.
+                          description: Requires approvals from given people or machines for changes of given keys.
                           properties:
                             count:
                               description: 'How many of the change''s approvers must be among `subjects`. Default: 1.'
@@ -204,8 +204,13 @@ spec:
                               maxItems: 16
                               minItems: 1
                               type: array
+                            machines:
+                              description: |-
+                                Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
+                                role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
+                              type: boolean
                             subjects:
-                              description: 1 to 32 users and groups, such as `group:dba`. A rule grants no role, so they must also be publishers.
+                              description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
                               items:
                                 maxLength: 320
                                 minLength: 1
