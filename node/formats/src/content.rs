@@ -79,7 +79,8 @@ pub struct Content {
 impl Content {
     /// Returns at least one document, except for XML. YAML and properties can have several; empty ones are left out.
     ///
-    /// An empty file is `null` in YAML, and `{}` in TOML, properties and dotenv. Empty JSON and XML do not parse.
+    /// An empty file is `{}` in TOML, properties and dotenv. In YAML it is both `null` and `{}`, since programs read it
+    /// as either. Empty JSON and XML do not parse.
     pub fn documents(&self) -> &[Document] {
         &self.documents
     }
@@ -193,9 +194,12 @@ fn read_trees(content_type: ContentType, text: &str, copied_bytes: &mut usize) -
     Ok(match content_type {
         ContentType::Json => vec![read_strict_json(text)?],
         ContentType::Jsonc => vec![read_json(text)?],
-        ContentType::Yaml => or_empty_document(yaml::read_any_tags(text, copied_bytes)?, Value::Null),
+        ContentType::Yaml => or_if_empty(
+            yaml::read_any_tags(text, copied_bytes)?,
+            [Value::Null, Value::Map(Members::new())],
+        ),
         ContentType::Toml => vec![toml::read(text)?],
-        ContentType::Properties => or_empty_document(read_properties(text)?, Value::Map(Members::new())),
+        ContentType::Properties => or_if_empty(read_properties(text)?, [Value::Map(Members::new())]),
         ContentType::Dotenv => vec![read_dotenv(text)?],
         ContentType::Xml => {
             xml::check(text)?;
@@ -204,10 +208,10 @@ fn read_trees(content_type: ContentType, text: &str, copied_bytes: &mut usize) -
     })
 }
 
-/// Gives an empty file one document, because a schema would otherwise have nothing to refuse.
-fn or_empty_document(mut trees: Vec<Node>, empty: Value) -> Vec<Node> {
+/// Gives an empty file a document for each of its `readings`, because a schema would otherwise have nothing to refuse.
+fn or_if_empty(mut trees: Vec<Node>, readings: impl IntoIterator<Item = Value>) -> Vec<Node> {
     if trees.is_empty() {
-        trees.push(Node::new(1, empty));
+        trees.extend(readings.into_iter().map(|value| Node::new(1, value)));
     }
     trees
 }

@@ -71,6 +71,11 @@ fn empty_and_broken_files_are_refused() {
         report(&bind_key(&port_file(YAML)), ""),
         "/a line 1: is not of type object"
     );
+    let required = bind_key(&file(YAML, &json!({"required": ["port"]})));
+    for empty in ["", "# port: 80\n", "---\n"] {
+        assert!(report(&required, empty).contains("port"), "{empty}");
+        assert_eq!(report(&bind_key(&file(YAML, &json!({}))), empty), "");
+    }
     let xml = bind_key(&json!({"contentMediaType": "application/xml"}));
     assert_eq!(report(&xml, "<a>\n</b>"), "/a line 2: is not valid XML");
     assert_eq!(report(&xml, "<a/>"), "");
