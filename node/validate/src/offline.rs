@@ -190,21 +190,23 @@ impl Cluster {
         }))
     }
 
-    /// Replaces the metadata of a published key, such as `final`. Returns a report if that needs approval.
-    pub fn describe_key(
-        &mut self,
-        namespace: NamespacePath,
-        key: ConfigKey,
-        meta: EntryMeta,
-    ) -> Result<Option<Report>, Rejection> {
+    /// Marks `key` as final. Returns `false` if `namespace` has no value of its own for it.
+    pub fn mark_final(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<bool, Rejection> {
+        let Ok(Some(_)) = self.state.live_head(namespace, key) else {
+            return Ok(false);
+        };
         self.run(Command::DescribeEntry(UpdateEntryMetadata {
             actor: self.admin(),
-            namespace,
-            key,
-            meta,
+            namespace: namespace.clone(),
+            key: key.clone(),
+            meta: EntryMeta {
+                is_final: true,
+                ..EntryMeta::default()
+            },
             expected: Precondition::Any,
             verdict: None,
-        }))
+        }))?;
+        Ok(true)
     }
 
     /// Returns all violations in the effective view of `namespace`. Only new ones refuse a change, so this also finds the

@@ -304,3 +304,16 @@ fn shipped_examples_are_valid() {
         assert!(matches!(code, Some(0 | 4)), "{screen}");
     }
 }
+
+#[test]
+fn final_key_cannot_be_overridden() {
+    let checkout = Checkout::new();
+    checkout.write("a.yaml", shop(&json!({})) + &set("shop", &["region: eu"]));
+    checkout.write("b.yaml", set("us", &["region: us"]) + &namespace("/shop/us", json!({})));
+    checkout.check("-f .", 0, &["0 errors"]);
+    let refused = ["b.yaml:8: error:", "region is final in /shop"];
+    checkout.check("-f . --final /shop/region", 3, &refused);
+    checkout.check("-f . --final /shop/region --base a.yaml", 3, &refused);
+    checkout.check("-f . --final /shop/region --base .", 0, &["0 errors"]);
+    checkout.check("-f . --final /shop/regoin", 2, &["no manifest sets regoin in /shop"]);
+}

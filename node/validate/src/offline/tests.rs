@@ -94,11 +94,8 @@ fn final_key_cannot_be_overridden_offline() {
     declare(&mut cluster, "a", Governance::inherited());
     declare(&mut cluster, "a.b", Governance::inherited());
     put(&mut cluster, "a", "port", "1").expect("a valid value");
-    let meta = EntryMeta {
-        is_final: true,
-        ..EntryMeta::default()
-    };
-    cluster.describe_key(path("/a"), key("port"), meta).expect("a live key");
+    assert!(!cluster.mark_final(&path("/a"), &key("host")).expect("no change"));
+    assert!(cluster.mark_final(&path("/a"), &key("port")).expect("a live key"));
     let refused = put(&mut cluster, "a.b", "port", "2").expect_err("it is final");
     assert_eq!(reason(&refused), "FinalKey");
 }

@@ -16,6 +16,7 @@ mod simulate;
 
 use std::path::{Path, PathBuf};
 
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::namespace::SchemaReference;
 use confman_api::stamp::StampedUser;
 
@@ -40,9 +41,20 @@ pub(crate) struct Validate {
     /// A copy of a stored schema, such as /shared/types@3=types.json; can be repeated, referenced schemas first.
     #[arg(long, value_name = "PATH@REVISION=FILE", value_parser = schemas::parse_argument)]
     schema: Vec<(SchemaReference, PathBuf)>,
+    /// A key of the manifests that is final in the cluster, such as /environments/region; can be repeated.
+    #[arg(long = "final", value_name = "PATH/KEY", value_parser = parse_final_key)]
+    final_keys: Vec<(NamespacePath, ConfigKey)>,
     /// Exit with 7 if the manifests are valid and change something.
     #[arg(long, requires = "base")]
     exit_code: bool,
+}
+
+fn parse_final_key(text: &str) -> Result<(NamespacePath, ConfigKey), String> {
+    let (path, key) = text
+        .rsplit_once('/')
+        .ok_or("write PATH/KEY, such as /environments/region")?;
+    let path = NamespacePath::parse(if path.is_empty() { "/" } else { path }).map_err(|error| error.to_string())?;
+    Ok((path, ConfigKey::parse(key).map_err(|error| error.to_string())?))
 }
 
 pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
@@ -62,6 +74,7 @@ pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
         base: load::read(&args.base, namespace)?,
         has_base: !args.base.is_empty(),
         stored_schemas: schemas::read_stored(&args.schema)?,
+        final_keys: args.final_keys.clone(),
         author: StampedUser {
             username: options.impersonate.as_deref().unwrap_or(DEFAULT_AUTHOR).to_owned(),
             uid: None,

@@ -9,8 +9,8 @@ use crate::failure::Failure;
 use crate::output::Format;
 use crate::output::table::{DIM, ERROR, WARNING};
 
-const NOT_CHECKED: &str = "Only a cluster can check keys published outside these manifests, final keys, open requests, roles, \
-                           Secrets and the CEL rules of the CRDs.";
+const NOT_CHECKED: &str = "Only a cluster can check keys published outside these manifests, final keys that --final \
+                           does not name, open requests, roles, Secrets and the CEL rules of the CRDs.";
 /// With the plans' own budget, these limits are meant to keep a comment within the 65536 characters that GitHub takes.
 const MAX_MARKDOWN_FINDING_CHARS: usize = 8_000;
 const MAX_MARKDOWN_PLANS: usize = 25;

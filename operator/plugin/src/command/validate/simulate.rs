@@ -3,6 +3,7 @@
 //! The base comes first, as the published state. Then come the namespaces, then the changed values, and last a check of
 //! every view, which finds the unchanged values that a new schema refuses.
 
+mod final_keys;
 mod group;
 mod namespaces;
 mod state;
@@ -32,11 +33,19 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
     for manifest in input.head.manifests.values() {
         check_object(input, manifest, &mut results.findings);
     }
-    for (id, group) in group_by_cluster(input) {
+    let groups = group_by_cluster(input);
+    // A manifest with errors may be the one that lists a final key.
+    if results.count(Severity::Error) == 0 {
+        final_keys::check_listed(input, &groups)?;
+    }
+    for (id, group) in groups {
         let mut simulation = Simulation::start(input, id, &group, &mut results)?;
         // Published values may be older than the rules, so the base's rules are added after its values.
         simulation.declare_base_paths();
         simulation.publish_base();
+        for declared in &group.base {
+            simulation.mark_final_keys(declared);
+        }
         simulation.declare_base_rules();
         let known = simulation.base_violations();
         simulation.declare_namespaces();

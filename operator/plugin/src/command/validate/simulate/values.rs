@@ -52,7 +52,10 @@ impl<'a> Simulation<'a> {
             let mut refused = Vec::new();
             for submission in pending {
                 match self.submit(submission.target, submission.spec.clone()) {
-                    Ok(Some(report)) => self.report_accepted(&submission, &report, retry > 0),
+                    Ok(Some(report)) => {
+                        self.report_accepted(&submission, &report, retry > 0);
+                        self.mark_final_keys(submission.target);
+                    }
                     Ok(None) => {}
                     Err(rejection) => refused.push((submission, rejection)),
                 }
