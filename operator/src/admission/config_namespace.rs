@@ -2,7 +2,6 @@
 //! governance.
 
 use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
-use confman_api::ids::Timestamp;
 use confman_crds::ConfigNamespace;
 
 use super::governance::{self, ClusterSource, GovernanceWrite, ReviewUpdate};
@@ -54,14 +53,13 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
 /// Returns a warning if a newly set freeze has already expired. The write is not denied, because applying an old
 /// manifest must still succeed.
 pub(super) fn expired_freeze_warning(request: &AdmissionRequest<'_>) -> Option<String> {
-    let until = |raw| {
+    let warning = |raw| {
         let object: ConfigNamespace = parse(raw).ok()?;
-        Timestamp::parse(&object.spec.freeze?.until?).ok()
+        translate::warnings::expired_freeze(&object.spec, super::signer::now())
     };
     let is_spec = request.resource.resource == "confignamespaces" && request.sub_resource.is_empty();
-    let new = until(request.object.filter(|_| is_spec)?)?;
-    (new <= super::signer::now() && request.old_object.and_then(until) != Some(new))
-        .then(|| format!("spec.freeze.until: {new} is in the past, so this freezes nothing"))
+    let new = warning(request.object.filter(|_| is_spec)?)?;
+    (request.old_object.and_then(warning).as_ref() != Some(&new)).then_some(new)
 }
 
 /// Warns if the default undo window is too short for the rollouts in the spec, or if a workload gets no canary.

@@ -84,16 +84,10 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
 
 /// Returns a warning if a new request has a number so large that the API server may have rounded it.
 pub(super) fn rounding_warnings(request: &AdmissionRequest<'_>) -> Vec<&'static str> {
-    const ROUNDING_WARNING: &str = "spec.value: it has a number over 9007199254740992, which the API server may have rounded before \
-                           anybody saw it; give the value as `json` where each digit counts";
     let is_new = request.resource.resource == "publishrequests" && request.operation == Operation::Create;
     let object = request.object.filter(|_| is_new);
     let object = object.and_then(|raw| serde_json::from_str::<PublishRequestObject>(raw.get()).ok());
-    let mut values = object.iter().flat_map(|object| {
-        let change_values = object.spec.changes.iter().flat_map(|change| &change.value);
-        object.spec.value.iter().chain(change_values)
-    });
-    Vec::from_iter(values.any(translate::has_large_number).then_some(ROUNDING_WARNING))
+    Vec::from_iter(object.and_then(|object| translate::warnings::rounded_number(&object.spec)))
 }
 
 /// Denies deeply nested JSON before it is parsed.

@@ -317,3 +317,17 @@ fn final_key_cannot_be_overridden() {
     checkout.check("-f . --final /shop/region --base .", 0, &["0 errors"]);
     checkout.check("-f . --final /shop/regoin", 2, &["no manifest sets regoin in /shop"]);
 }
+
+#[test]
+fn warnings_of_admission_are_given() {
+    let checkout = Checkout::new();
+    let frozen = namespace("/shop", json!({"freeze": {"until": "2020-01-01T00:00:00Z"}}));
+    let spec = json!({"namespaceRef": {"name": "shop"}, "key": "id", "operation": "Put", "value": 9_007_199_254_740_994_u64,
+        "requestedBy": {"username": "ada"}});
+    checkout.write("c.yaml", frozen + &object("PublishRequest", "one", &spec));
+    checkout.check(
+        "-f c.yaml",
+        0,
+        &["freezes nothing", "may have rounded", "leave them out"],
+    );
+}

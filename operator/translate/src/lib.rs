@@ -24,6 +24,7 @@ pub mod rollout;
 mod subject;
 pub mod terms;
 pub mod text;
+pub mod warnings;
 mod webhook;
 
 use base64::Engine as _;

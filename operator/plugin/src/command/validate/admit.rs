@@ -135,6 +135,8 @@ impl Conversion<'_> {
         self.record(validate("spec", &spec));
         let path = self.record(translate::namespace_path(&spec));
         let settings = self.record(translate::namespace_settings(&spec))?;
+        let now = crate::change::terms::now();
+        self.warn("/spec/freeze/until", translate::warnings::expired_freeze(&spec, now));
         self.warn("/spec/workflow", translate::rollout::soak_warning(&spec));
         self.warn(
             "/spec/rollout",
@@ -166,6 +168,16 @@ impl Conversion<'_> {
     fn request(&mut self) -> Option<Content> {
         let spec: PublishRequestSpec = self.parse()?;
         self.record(validate("spec", &spec));
+        self.warn(
+            "/spec/value",
+            translate::warnings::rounded_number(&spec).map(str::to_owned),
+        );
+        if spec.requested_by.is_some() || spec.config_set_ref.is_some() {
+            let message =
+                "only the cluster can check spec.requestedBy and spec.configSetRef; it writes them, so leave them out";
+            self.findings
+                .push(self.manifest.at(Severity::Unknown, "/spec", message));
+        }
         self.record(translate::request_spec(&spec))
             .map(Box::new)
             .map(Content::Request)
