@@ -225,6 +225,17 @@ impl Cluster {
         warnings
     }
 
+    /// Warns about the effective values of `path` that escape a keyword, such as text under `maximum`.
+    pub fn value_warnings(&self, path: &NamespacePath) -> Result<Vec<Warning>, Rejection> {
+        let schemas = self
+            .validator
+            .schema_set_in(&self.state, path)
+            .map_err(into_rejection)?;
+        self.validator
+            .escaping_value_warnings(&self.state, path, &schemas)
+            .map_err(into_rejection)
+    }
+
     fn admin(&self) -> Actor {
         let Ok(admin) = assumed::with_root_role(&self.state, self.author.actor());
         admin

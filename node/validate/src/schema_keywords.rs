@@ -6,6 +6,7 @@ use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::proposal::Command;
 use confman_core::snapshot::Snapshot;
 use confman_core::warning::Warning;
+use confman_schema::SchemaSet;
 
 use super::namespaces::{lineage_with_schema, validated_layers};
 use super::schemas::invalid_schema_rejection;
@@ -55,11 +56,21 @@ impl Validator {
         if let Some(own) = lineage.first() {
             warnings.extend(self.schema_warnings(view, own)?);
         }
-        if schemas.may_warn_about_values() {
-            let layers = validated_layers(view, path)?;
-            warnings.extend(schemas.value_warnings(ViewObject::new(self, view).load(layers.iter())?));
-        }
+        warnings.extend(self.escaping_value_warnings(view, path, &schemas)?);
         Ok(())
+    }
+
+    pub(super) fn escaping_value_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schemas: &SchemaSet,
+    ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
+        if !schemas.may_warn_about_values() {
+            return Ok(Vec::new());
+        }
+        let layers = validated_layers(view, path)?;
+        Ok(schemas.value_warnings(ViewObject::new(self, view).load(layers.iter())?))
     }
 
     /// Rejects a `command` that binds `schema` anew, if one of its `contentSchema`s does not compile.

@@ -331,3 +331,11 @@ fn warnings_of_admission_are_given() {
         &["freezes nothing", "may have rounded", "leave them out"],
     );
 }
+
+#[test]
+fn text_that_escapes_its_keyword_gets_a_warning() {
+    let checkout = Checkout::new();
+    let rules = shop(&json!({"rate": {"maximum": 100}}));
+    checkout.write("c.yaml", set("shop", &["rate: '100000'"]) + &rules);
+    checkout.check("-f c.yaml", 0, &["c.yaml:8: warning:", "maximum"]);
+}

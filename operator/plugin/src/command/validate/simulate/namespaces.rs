@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::internal::{Claim, Governance, NamespaceSettings, Rejection};
 use confman_api::namespace::SchemaBinding;
+use confman_api::warning::Warning;
 use confman_validate::offline::Report;
 
 use super::group::Declared;
@@ -79,9 +80,11 @@ impl<'a> Simulation<'a> {
         match self.declare(declared, claim.clone(), settings) {
             Ok(report) => {
                 let schema_warnings = self.cluster.schema_warnings(path);
+                // The request judges keywords by the base's values, whereas `check_views` takes the new ones.
                 for warning in report
                     .iter()
                     .flat_map(|report| &report.warnings)
+                    .filter(|warning| warning.code != Warning::INEFFECTIVE_KEYWORD)
                     .chain(&schema_warnings)
                 {
                     self.report(manifest.at_key(Severity::Warning, warning.key.as_str(), &warning.message));

@@ -11,6 +11,13 @@ use crate::command::validate::requests::is_missing_key;
 /// The violations in each namespace, by their `fingerprint`.
 pub(super) type Violations<'a> = BTreeMap<&'a str, BTreeSet<String>>;
 
+/// The object that writes each key, by path and key.
+type Owners<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a Manifest>>;
+
+fn find_owner<'a>(owners: &Owners<'a>, lineage: &[&str], key: &str) -> Option<&'a Manifest> {
+    lineage.iter().find_map(|path| owners.get(*path)?.get(key)).copied()
+}
+
 /// Leaves out the numbers of the message, so that a violation stays the same when its line moves.
 fn fingerprint(pointer: &str, message: &str) -> String {
     format!(
@@ -56,14 +63,16 @@ impl<'a> Simulation<'a> {
                 }
             };
             let lineage: Vec<_> = path.self_and_ancestor_strs().collect();
+            for warning in self.cluster.value_warnings(path).unwrap_or_default() {
+                let key = warning.key.as_str();
+                let manifest = find_owner(&owners, &lineage, key).unwrap_or(declared.manifest);
+                self.report(manifest.at_key(Severity::Warning, key, &warning.message));
+            }
             let is_incomplete = declared.writers.iter().any(|writer| self.refused.contains(&writer.id));
             for violation in violations {
                 let pointer = violation.pointer.as_str();
                 let key = split_key(pointer).map(|(key, _)| key).unwrap_or_default();
-                let owner = lineage
-                    .iter()
-                    .find_map(|path| owners.get(*path)?.get(key.as_str()))
-                    .copied();
+                let owner = find_owner(&owners, &lineage, &key);
                 // The view lacks the new values of a refused object, which may well have fixed this.
                 if owner.map_or(is_incomplete, |owner| self.refused.contains(&owner.id)) {
                     continue;
@@ -87,8 +96,7 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// Returns the object that writes each key, by path and key.
-    fn owners(&self) -> BTreeMap<&'a str, BTreeMap<&'a str, &'a Manifest>> {
+    fn owners(&self) -> Owners<'a> {
         let mut owners = BTreeMap::<_, BTreeMap<_, _>>::new();
         for declared in &self.group.head {
             let by_key = owners.entry(declared.namespace.path.as_str()).or_default();
