@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::inheritance::tree::{Tree, changes, encrypted, field_values, schema, summaries, warnings};
 use crate::temporary::{activate, with_terms};
 
-fn expiring(values: Value) -> Value {
+pub(crate) fn expiring(values: Value) -> Value {
     with_terms(values, json!({"expiresAfter": "1h"}))
 }
 
@@ -30,7 +30,7 @@ async fn enable_rollout(tree: &Tree, path: &str) {
 }
 
 /// Publishes `values` in the parent, and lets them fail in a new rollout there.
-async fn publish_failed(tree: &Tree, values: Value) {
+pub(crate) async fn publish_failed(tree: &Tree, values: Value) {
     enable_rollout(tree, &tree.parent).await;
     tree.publish(&tree.parent, values).await;
     let operator = tree.cluster().operator_client(0);

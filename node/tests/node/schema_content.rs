@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::inheritance::tree::{Tree, assert_rejected, assert_violates, changes, encrypted, schema, warnings};
+use crate::permanent_values::{expiring, publish_failed};
 
 fn typed_rate() -> Value {
     json!({"type": "string", "contentMediaType": "application/json", "contentSchema": {"maximum": 100}})
@@ -63,4 +64,28 @@ async fn binding_warns_until_the_text_is_typed() {
     tree.approve_if_pending(pending).await;
     tree.govern(&tree.parent, json!({"owner": "shop"})).await;
     assert_violates(&tree.write(&tree.parent, "rate", json!("100000")).await, "maximum");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_and_temporary_changes_cannot_bring_bad_text() {
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"rate": "100000"})).await;
+    let fix = tree.publish_undoable(&tree.parent, json!({"rate": "5"})).await;
+    tree.govern(&tree.parent, schema(json!({"properties": {"rate": typed_rate()}})))
+        .await;
+    assert_violates(&tree.undo(&fix).await, "maximum");
+    assert_violates(
+        &tree.submit(&tree.parent, expiring(json!({"rate": "101"}))).await,
+        "maximum",
+    );
+    tree.publish_body(&tree.parent, expiring(json!({"rate": "100"}))).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn text_is_checked_after_a_failed_rollout() {
+    let tree = Tree::parent(schema(json!({"properties": {"rate": typed_rate()}}))).await;
+    tree.publish(&tree.parent, json!({"rate": "5"})).await;
+    publish_failed(&tree, json!({"rate": "6"})).await;
+    assert_violates(&tree.write(&tree.parent, "rate", json!("101")).await, "maximum");
+    tree.publish(&tree.parent, json!({"rate": "7"})).await;
 }

@@ -275,14 +275,17 @@ async fn approved_inherit_change_waits_for_freeze() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn doctor_prints_command_that_protects_inherited_values() {
+async fn doctor_finds_idle_keywords_and_unprotected_inherited_values() {
     let defaults = json!({"workflow": {"protectInherited": false}});
     let tree = Hierarchy::new(Cluster::with_defaults(defaults).await).await;
-    tree.create_child(json!({"workflow": {"minApprovers": 2}})).await;
+    let schema = json!({"properties": {"rate": {"type": "string", "maximum": 1}}}).to_string();
+    tree.create_child(json!({"workflow": {"minApprovers": 2}, "schema": {"inline": schema}}))
+        .await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     let name = tree.submit("payments/limit 1", &["0 of 1 approvals", "warning: limit: "]);
 
     let (screen, _) = tree.run("doctor --context bob");
+    assert_contains(&screen, "maximum never applies");
     let warning = "/teams/payments/eu needs 2 approvals, but inherits from /teams/payments, which needs 1";
     let fix = screen
         .split_once(warning)

@@ -2,6 +2,7 @@
 
 use confman_core::access::Role;
 use confman_core::digest::Digest;
+use confman_core::namespace::SchemaBinding;
 use confman_core::proposal::{Command, DeclareNamespace};
 use confman_core::state::Change;
 use confman_testing::builders::{KEY, claim, declare_namespace, result_label, seconds, settings, sign, workflow};
@@ -82,4 +83,24 @@ fn description_change_without_stamp_is_attributed_to_operator() {
         |change| matches!(change, Change::AppendAudit(event) if event.actor.principal.name == "system:confman-courier"),
     );
     assert!(by_operator, "the stamp does not cover descriptions");
+}
+
+#[test]
+fn declaring_an_old_schema_again_does_not_bind_it_again() {
+    let mut world = World::new();
+    world.raise_version(4);
+    let mut governance = payments(Some(workflow(1)));
+    governance.schema = Some(SchemaBinding::Inline("{}".to_owned()));
+    let first = world.declaration("root", "/payments", "payments", governance.clone());
+    world.apply_declaration(&first).expect("a declaration");
+    world.raise_version(5);
+    world.apply_declaration(&first).expect("the stamp in force may repeat");
+    world.now = seconds(10);
+    governance.workflow = Some(workflow(2));
+    for (path, bound_at) in [("/payments", None), ("/shop", Some(5))] {
+        world.add_namespace(path, governance.clone());
+        let namespace = world.namespace(path).expect("a namespace");
+        assert_eq!(namespace.settings.governance.workflow, governance.workflow);
+        assert_eq!(namespace.schema_bound_at.0, bound_at, "{path}");
+    }
 }
