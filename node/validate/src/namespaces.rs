@@ -121,7 +121,9 @@ impl Validator {
         let Some(parent) = ancestors.first().filter(|nearest| nearest.path != *path) else {
             return Ok(());
         };
-        if !governance.inherit
+        // Offline, the check of each view reports such secrets. Looking here would read all siblings of each new namespace.
+        if self.host.is_offline()
+            || !governance.inherit
             || !validates_effective_views(view)?
             || !grants_new_right(&governance.roles, &ancestors, Action::ReadPublished)
         {
