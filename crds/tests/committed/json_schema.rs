@@ -33,7 +33,7 @@ fn object_meta() -> Value {
         "generation": integer,
         "labels": map,
         "managedFields": objects,
-        "name": text,
+        "name": {"type": "string", "maxLength": 253, "pattern": "^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"},
         "namespace": text,
         "ownerReferences": objects,
         "resourceVersion": text,

@@ -339,3 +339,10 @@ fn text_that_escapes_its_keyword_gets_a_warning() {
     checkout.write("c.yaml", set("shop", &["rate: '100000'"]) + &rules);
     checkout.check("-f c.yaml", 0, &["c.yaml:8: warning:", "maximum"]);
 }
+
+#[test]
+fn name_that_kubernetes_refuses_is_an_error() {
+    let checkout = Checkout::new();
+    checkout.write("c.yaml", namespace("/my_shop", json!({})));
+    checkout.check("-f c.yaml", 3, &["metadata.name: "]);
+}
