@@ -136,6 +136,16 @@ async fn nginx_blocks_broken_file_and_passes_good_one() -> anyhow::Result<()> {
         assert!(screen.contains(&format!("{MACHINE} {verdict}")), "{screen}");
         assert!(screen.contains(reason) && !screen.contains("hunter2"), "{screen}");
     }
+
+    // A deletion leaves nothing to check, so it is for people to decide.
+    let deletion: Value = serde_json::from_str(&site.plugin(AUTHOR, "submit /web/nginx.conf --delete -o json")?)?;
+    let approved = poll(Duration::from_mins(1), async || {
+        let screen = site.plugin(AUTHOR, &format!("review {}", text_at(&deletion, "/id")))?;
+        anyhow::ensure!(screen.contains(&format!("{MACHINE} approved")), "{screen}");
+        anyhow::Ok(screen)
+    })
+    .await;
+    assert!(approved.is_ok_and(|screen| screen.contains("/web will have none")));
     Ok(())
 }
 
