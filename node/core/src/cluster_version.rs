@@ -56,7 +56,8 @@ pub enum Feature {
     PublisherAddress,
     /// A rollout that begins to wait for a publisher records an audit event and sends a webhook.
     RolloutWaits,
-    /// An approver rule can be for machines, and a machine that is a publisher can reject.
+    /// An approver rule can be for machines, and a machine that is a publisher can reject. Repeating an approval
+    /// completes a request whose unmet rule was removed.
     MachineReviews,
 }
 

@@ -7,12 +7,13 @@ use confman_api::problem::ProblemType;
 use confman_core::identity::Issuer;
 use confman_core::ids::RequestId;
 use confman_core::principal::Principal;
+use confman_oidc_testing::Signer;
 use serde_json::{Value, json};
 
 use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpResponse};
-use crate::identity::TokenIssuer;
+use crate::identity::{TokenIssuer, cluster_with_settings};
 
 const WORKFLOW: &str = "/namespaces/shop:workflow";
 
@@ -269,4 +270,64 @@ async fn released_client_neither_sees_nor_erases_rule_for_machines() {
         ada.put(path, body).header("user-agent", AGENT).await.assert_status(200);
         assert_eq!(ada.get(PART).await.json(), before, "{path}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn service_account_reviews_with_its_token() {
+    let signer = Signer::es256("one");
+    let issuer = confman_oidc_testing::Server::start(&[&signer]).await;
+    let dir = tempfile::tempdir().expect("a directory");
+    std::fs::write(dir.path().join("issuer"), issuer.url()).expect("a file");
+    std::fs::write(dir.path().join("jwks"), json!({"keys": [signer.jwk()]}).to_string()).expect("a file");
+    let settings = Settings::nodes(1)
+        .direct_writes()
+        .with_env("CONFMAN_SERVICE_ACCOUNT_ISSUER_DIR", dir.path().display().to_string());
+    let tokens = TokenIssuer::new();
+    let cluster = cluster_with_settings(&tokens, settings).await;
+    let ada = tokens.api(&cluster, "ada");
+    let lint = json!({"keys": ["*"], "subjects": ["serviceaccount:ci/lint"], "machines": true});
+    let governance = json!({"roles": {"viewer": ["serviceaccount:ci/lint"]}, "workflow": {"approvers": [lint]}});
+    ada.put_namespace("/web", governance).await;
+    let body = json!({"namespace": "/web", "key": "site", "value": "proposed"});
+    let request = ada.post("/publish-requests", body).await.json();
+    let waiting = tokens.api(&cluster, "bob").decide(&request, "approve").await.json();
+    assert_eq!(waiting["state"], "PendingReview");
+
+    let mut claims = issuer.claims();
+    claims["sub"] = json!("system:serviceaccount:ci:lint");
+    let linter = cluster.api(0).with_token(&signer.token(&claims));
+    let id = request["id"].as_str().expect("an ID");
+    linter
+        .get("/publish-requests?waiting-for=me")
+        .retry_until(200, id)
+        .await;
+    let preview = linter.get(&format!("/effective/web/site?request={id}")).await;
+    assert_eq!(preview.json()["value"], "proposed");
+    let published = linter.decide(&request, "approve").await.json();
+    assert_eq!(published["state"], "Published");
+    assert_eq!(published["approvers"], json!(["user:corp/bob"]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_returns_to_its_approver_when_its_unmet_rule_is_removed() {
+    let shop = Shop::start(json!({"approvers": [rule()]})).await;
+    let request = shop.submit("", "/shop", "db.host").await.json();
+    shop.user("pat").decide(&request, "approve").await.assert_status(200);
+    assert!(shop.inbox("pat").await.is_empty());
+    let pending = shop
+        .user("ada")
+        .put(WORKFLOW, json!({"workflow": {"approvers": []}}))
+        .await
+        .json();
+    let bob = shop.user("bob");
+    let removal = bob
+        .get(&request_path(&json!({"id": pending["requestId"]})))
+        .await
+        .json();
+    bob.decide(&removal, "approve").await.assert_status(200);
+    assert_eq!(shop.inbox("pat").await.len(), 1);
+    assert_eq!(
+        shop.user("pat").decide(&request, "approve").await.json()["state"],
+        "Published"
+    );
 }

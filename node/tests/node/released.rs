@@ -275,6 +275,20 @@ async fn cluster_version_one_rejects_newer_schema_features() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn cluster_version_four_rejects_rules_for_machines() {
+    let release = Release::all().find(|release| release.cluster_version == 4);
+    let recording = Recording::unpack(release.expect("release 0.4.0"));
+    let cluster = recording.open("stopped", Settings::nodes(1)).await;
+    cluster.api(0).get("/config?consistency=linearizable").await;
+    let bob = cluster.api(0).with_token(&recording.people().issue_token("bob"));
+    let rule = json!({"keys": ["*"], "subjects": ["key:lint"], "machines": true});
+    let settings = json!({"governance": {"roles": {"viewer": ["key:lint"]}, "workflow": {"approvers": [rule]}}});
+    let rejected = bob.put("/namespaces/linted", &settings).await;
+    rejected.assert_status(409);
+    rejected.assert_contains("needs cluster version 5");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn cluster_version_three_rejects_sweeps() {
     let release = Release::all().find(|release| release.cluster_version == 3);
     let recording = Recording::unpack(release.expect("release 0.3.0"));

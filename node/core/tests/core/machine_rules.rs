@@ -52,6 +52,17 @@ fn rules_and_rejections_need_version_five() {
 }
 
 #[test]
+fn repeated_approval_after_removal_of_a_rule_changes_nothing_before_version_five() {
+    let text = r#"operator initialises c1 admins=root,ruth; operator raises 4
+        root makes /p min=1 editor=ada publisher=bob,carol
+        root patches /p workflow.approvers=[{"keys":["*"],"subjects":["user:carol"]}]
+        ada asks /p/rate called=r; bob approves r http; root patches /p workflow.approvers=[] seconded
+        bob approves r http => PendingReview (unchanged)
+        operator raises 5; bob approves r http => Published *"#;
+    assert_eq!(run("removal", text), Ok(()));
+}
+
+#[test]
 fn approval_of_a_machine_that_becomes_a_person_counts_for_nothing() {
     let rule = rule(&["user:bot"], 1);
     let text = format!(

@@ -1,5 +1,6 @@
 //! Lists the publish requests of the namespaces that the caller may read, newest first.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -216,7 +217,12 @@ impl RequestListQuery {
         cluster: &ClusterRecord,
     ) -> Result<Option<PublishRequestItem>, ReadError> {
         let lineage = lineage(view.namespaces(), &request.namespace);
-        let current = with_rules_naming(view, &self.actor, request);
+        let current = if request.requirements.rules.is_empty() {
+            with_rules_naming(view, &self.actor, request)
+        } else {
+            // A rule that the request waits for may have been removed.
+            Cow::Owned(request.with_current_rules(view, &lineage)?)
+        };
         let (identity, login) = (&cluster.identity, &self.actor.login);
         if request.state == RequestState::PendingReview
             && is_key_of_contributor(view, request, identity, &login.principal)?

@@ -11,17 +11,18 @@ use crate::apply::workflow::decide::{stale_reason, supersede_request};
 use crate::apply::workflow::review::Review;
 use crate::audit::AuditAction;
 use crate::audit::wording::machine_approval;
+use crate::cluster_version::Feature;
 use crate::outcome::Outcome;
 use crate::proposal::ReviewRequest;
 use crate::publish_request::{Decision, RequestState, StepKind};
-use crate::reviewers::helps_unmet_rule;
+use crate::reviewers::{count_approvals, helps_unmet_rule};
 use crate::state::StateView;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequest) -> ApplyResult<StateUpdate, V> {
     let mut review = Review::load(context, command, Decision::Approve)?;
     review.check_digest()?;
-    if review.is_duplicate_approval() && !helps_new_rule(context, &review, command)? {
+    if review.is_duplicate_approval() && !helps_under_current_rules(context, &review, command)? {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(review.request))));
     }
     review.check_approver()?;
@@ -79,9 +80,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     advance_request(context, journal, approved)
 }
 
-/// Returns whether repeating an approval would help meet an approver rule. It does if the rule was added after the first
-/// approval, which therefore did not record the group that the rule names.
-fn helps_new_rule<V: StateView>(
+/// Returns whether repeating an approval helps because the approver rules have changed since. A new rule may name a group
+/// that the first approval did not record, and a removed rule may have been all that the request waited for.
+fn helps_under_current_rules<V: StateView>(
     context: &Context<'_, V>,
     review: &Review<'_>,
     command: &ReviewRequest,
@@ -94,6 +95,12 @@ fn helps_new_rule<V: StateView>(
     };
     let (mut request, cluster) = (review.request.clone(), context.cluster()?);
     request.raise_review_rules(&effect, cluster);
+    if context.has(Feature::MachineReviews)
+        && request.state == RequestState::PendingReview
+        && count_approvals(&request, &review.lineage, &cluster.identity).are_enough()
+    {
+        return Ok(true);
+    }
     Ok(helps_unmet_rule(
         &request,
         &review.lineage,
