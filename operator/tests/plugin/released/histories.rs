@@ -6,7 +6,7 @@ use confman_operator_testing::wait::{ensure, eventually};
 use serde_json::{Value, json};
 
 use super::assert_no_new_complaint;
-use super::shop::Shop;
+use super::shop::{Person, Shop};
 
 const IMITATIONS: [&str; 6] = [
     "dismissed the approval of user:bob",
@@ -271,6 +271,56 @@ async fn no_new_complaint_about_ending_a_covered_change() {
             wait_for_event(shop, "ended early by").await;
         }
         shop.ada.decide(&later, "undo").await;
+    })
+    .await;
+}
+
+/// Released tools take a machine's approval for a comment, so the baseline gets one in its place.
+async fn approve_or_comment(shop: &Shop, machine: Option<&Person>, request: &Value) {
+    if let Some(machine) = machine {
+        machine.decide(request, "approve").await;
+    } else {
+        shop.bob.act(request, "comments", json!({"comment": "checked"})).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_reviews_by_machine() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        let machine = shop.require_machine().await;
+        let good = shop.submit_and_approve(json!({"value": "red"})).await;
+        approve_or_comment(shop, machine.as_ref(), &good).await;
+        shop.bob.decide(&good, "publish").await;
+
+        let bad = shop.submit(json!({"value": "plaid"})).await;
+        let rejection = json!({"digest": bad["digest"], "comment": "no colour"});
+        machine
+            .as_ref()
+            .unwrap_or(&shop.bob)
+            .act(&bad, "reject", rejection)
+            .await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs the released binaries, which `make upgrades` builds"]
+async fn no_new_complaint_about_passed_machine_and_checked_standby_change() {
+    assert_no_new_complaint(async |shop: &Shop| {
+        let machine = shop.require_machine().await;
+        let urgent = shop
+            .submit_and_approve(json!({"value": "red", "urgent": true, "reason": "outage"}))
+            .await;
+        if shop.is_baseline {
+            shop.bob.act(&urgent, "comments", json!({"comment": "passed"})).await;
+        }
+        shop.bob.decide(&urgent, "publish").await;
+
+        let standby = shop.submit(json!({"value": "green", "standby": "alarm"})).await;
+        approve_or_comment(shop, machine.as_ref(), &standby).await;
+        shop.bob.decide(&standby, "approve").await;
+        shop.bob.act(&standby, "activate", json!({})).await;
     })
     .await;
 }

@@ -71,6 +71,27 @@ impl Shop {
         self.set_settings(settings).await;
     }
 
+    /// Makes an API key a required reviewer, and returns its client. The baseline gets only the key and its role.
+    pub(super) async fn require_machine(&self) -> Option<Person> {
+        let issued = self
+            .bob
+            .post("/keys", json!({"name": "lint", "environment": "test"}))
+            .await;
+        let mut settings = self.settings().await;
+        settings["governance"]["roles"] = json!({"viewer": ["key:lint"]});
+        // This lets the baseline put a comment between the last approval and the publication.
+        settings["governance"]["workflow"]["publish"] = json!("manual");
+        if !self.is_baseline {
+            let rule = json!({"keys": ["*"], "subjects": ["key:lint"], "machines": true});
+            settings["governance"]["workflow"]["approvers"] = json!([rule]);
+        }
+        self.set_settings(settings).await;
+        (!self.is_baseline).then(|| Person {
+            credential: ("x-api-key", issued["key"].as_str().expect("a key").to_owned()),
+            ..self.bob.clone()
+        })
+    }
+
     /// Submits a change of `colour`. The `body` has its value and terms.
     pub(super) async fn submit(&self, mut body: Value) -> Value {
         body["namespace"] = json!("/shop");
@@ -93,11 +114,12 @@ impl Shop {
     }
 }
 
-/// An HTTP client with a person's token. Every call must succeed.
+/// An HTTP client with a person's token, or an API key. Every call must succeed.
 #[derive(Clone)]
 pub(super) struct Person {
     url: String,
-    token: String,
+    /// The name and value of the header that authenticates.
+    credential: (&'static str, String),
     user_agent: Option<String>,
 }
 
@@ -110,7 +132,7 @@ impl Person {
         let signature = URL_SAFE_NO_PAD.encode(key.sign(signed.as_bytes()).to_bytes());
         Self {
             url: cluster.nodes.http_url(0),
-            token: format!("{signed}.{signature}"),
+            credential: ("authorization", format!("Bearer {signed}.{signature}")),
             user_agent: Some("confman-tests".to_owned()),
         }
     }
@@ -131,7 +153,9 @@ impl Person {
         }
         let client = builder.build().expect("a client");
         let url = format!("{}/api/v1{path}", self.url);
-        client.request(method, url).bearer_auth(&self.token)
+        client
+            .request(method, url)
+            .header(self.credential.0, self.credential.1.as_str())
     }
 
     pub(super) async fn get(&self, path: &str) -> Value {
