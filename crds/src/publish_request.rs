@@ -367,6 +367,9 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64), inner(length(max = 1024)))]
     pub unmet_rules: Vec<String>,
+    /// How many of `unmetRules` wait for machines.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unmet_machine_rules: Option<i32>,
     /// How many more approvals `minNativeApprovals` needs in Confman, besides those of the pull requests.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub native_approvals_missing: Option<i32>,

@@ -726,6 +726,19 @@ fn for_released_clients(mut change: GovernanceChange) -> Option<GovernanceChange
 }
 
 impl PublishRequestView {
+    /// Says what a request needs if it has all its approvals and is still in review, which only a person's approval ends.
+    pub fn missing_last_approval(&self) -> Option<&'static str> {
+        let review = self.review.as_ref().filter(|review| review.outdated.is_none())?;
+        if self.state != RequestState::PendingReview || review.approvals_missing != Some(0) {
+            return None;
+        }
+        Some(if self.standby.is_some() {
+            "a reviewer to approve again, because a person must approve a standby change last"
+        } else {
+            "a reviewer to approve again, because the settings have changed since the last approval"
+        })
+    }
+
     /// Decodes a response, and fills in `unknown_content`.
     pub fn decode(json: &[u8]) -> serde_json::Result<Self> {
         // These members report on a request. Any other may be a term, since terms are top-level members.

@@ -29,6 +29,7 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
         </Notice>
       )}
       <UnmetRules request={request} />
+      <LastApproval request={request} />
       {waiting?.reason === "Frozen" && (
         <Notice tone="info" title="Once approved, it waits for a freeze">
           <p>
@@ -60,6 +61,16 @@ function OtherValues({ request: { review } }: { request: PublishRequest }): Reac
         ))}
       </ul>
       <ShowMore shown={shown} total={notes.length} noun="note" step={100} onChange={setShown} />
+    </Notice>
+  );
+}
+
+function LastApproval({ request: { review, standby, state } }: { request: PublishRequest }): ReactNode {
+  if (state !== "PendingReview" || review?.approvalsMissing !== 0 || review.outdated) return null;
+  const reason = standby ? "A person must approve a standby change last." : "The settings have changed.";
+  return (
+    <Notice tone="warning" title="A reviewer must approve again">
+      <p>{reason}</p>
     </Notice>
   );
 }

@@ -59,6 +59,14 @@ test("a rule for machines survives the settings form, and says what a request wa
   await visit(page, `/requests/${id}`);
   await expect(page.getByRole("status").filter({ hasText: MISSING })).toContainText(/1 machine approval.*urgent/);
   await expect(region(page, "Reviewers")).toContainText("machine has not answered");
+
+  const later = await open("ada", "/");
+  await later.route(new RegExp(`/publish-requests/${id}(\\?|$)`), async (route) => {
+    const request = (await (await route.fetch()).json()) as { review: object };
+    await route.fulfill({ json: { ...request, review: { ...request.review, approvalsMissing: 0, unmetRules: [] } } });
+  });
+  await visit(later, `/requests/${id}`);
+  await expect(later.getByText("A reviewer must approve again")).toBeVisible();
 });
 
 test("a rule that nobody can meet stands out", async ({ node, open }) => {

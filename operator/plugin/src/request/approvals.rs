@@ -17,6 +17,8 @@ pub(crate) struct ApprovalDetails {
     pub(crate) pull_requests: Vec<String>,
     /// The unmet approver rules, and the missing native approvals.
     pub(crate) missing: Vec<String>,
+    /// How many of `missing` are rules for machines.
+    machine_rules: usize,
 }
 
 impl ApprovalDetails {
@@ -31,24 +33,23 @@ impl ApprovalDetails {
         let native = status.native_approvals_missing.and_then(|count| count.try_into().ok());
         let missing = status.unmet_rules.iter().cloned().chain(native.map(describe_native));
         let state = status.state.as_deref().and_then(|it| it.parse().ok());
-        Self::new(state, &status.pull_requests, check, missing)
+        let machine_rules = usize::try_from(status.unmet_machine_rules.unwrap_or(0)).unwrap_or(0);
+        Self::new(state, &status.pull_requests, check, missing, machine_rules)
     }
 
     pub(crate) fn from_response(request: &PublishRequestView) -> Self {
         let (view, review) = (request.pull_requests.as_ref(), request.review.as_ref());
         let pulls: Vec<_> = view.iter().flat_map(|view| &view.items).map(to_status).collect();
         let check = view.map(|view| (view.state, view.message.as_deref().unwrap_or_default()));
-        let rules = review
-            .iter()
-            .flat_map(|it| &it.unmet_rules)
-            .map(|it| it.message.clone());
+        let rules = review.map(|review| review.unmet_rules.as_slice()).unwrap_or_default();
         let native = review.and_then(|review| review.native_approvals_missing);
-        Self::new(
-            Some(request.state),
-            &pulls,
-            check,
-            rules.chain(native.map(describe_native)),
-        )
+        let missing = rules
+            .iter()
+            .map(|rule| rule.message.clone())
+            .chain(request.missing_last_approval().map(str::to_owned))
+            .chain(native.map(describe_native));
+        let machine_rules = rules.iter().filter(|rule| rule.machines).count();
+        Self::new(Some(request.state), &pulls, check, missing, machine_rules)
     }
 
     fn new(
@@ -56,6 +57,7 @@ impl ApprovalDetails {
         pulls: &[PullRequestStatus],
         check: Option<(PullRequestState, &str)>,
         missing: impl Iterator<Item = String>,
+        machine_rules: usize,
     ) -> Self {
         let pulls = pulls.iter().flat_map(|pull| {
             let notes = (!pull.notes.is_empty()).then(|| format!("  {}", pull.notes.join("; ")));
@@ -63,24 +65,23 @@ impl ApprovalDetails {
         });
         let check = check.filter(|_| state == Some(RequestState::PendingReview));
         let lines = pulls.chain(check.and_then(|(state, message)| describe_state(state, message)));
-        let missing = missing.filter(|_| state.is_some_and(|state| !state.is_final()));
+        let is_open = state.is_some_and(|state| !state.is_final());
+        let missing = missing.filter(|_| is_open);
         Self {
             pull_requests: lines.map(|line| escape_unprintable(&line)).collect(),
             missing: missing.map(|line| escape_unprintable(&line)).collect(),
+            machine_rules: if is_open { machine_rules } else { 0 },
         }
     }
 
     /// Says what to do if a machine that the request waits for does not answer.
     pub(crate) fn machine_advice(&self) -> Option<String> {
         let advice = "if the machine stays silent, admins can change its rule, or pass it as they would a freeze, with an --urgent request";
-        self.missing
-            .iter()
-            .any(|line| is_for_machines(line))
-            .then(|| advice.to_owned())
+        (self.machine_rules > 0).then(|| advice.to_owned())
     }
 
     pub(crate) fn lacks_only_machines(&self) -> bool {
-        !self.missing.is_empty() && self.missing.iter().all(|line| is_for_machines(line))
+        self.machine_rules > 0 && self.machine_rules == self.missing.len()
     }
 
     pub(crate) fn into_lines(self) -> impl Iterator<Item = String> {
@@ -93,11 +94,6 @@ impl ApprovalDetails {
     pub(crate) fn append_to(self, summary: String) -> String {
         self.into_lines().fold(summary, |text, line| text + "\n  " + &line)
     }
-}
-
-/// An object's status has its rules only as text, such as `1 machine approval from key:lint for *`.
-fn is_for_machines(rule: &str) -> bool {
-    rule.split(' ').nth(1) == Some("machine")
 }
 
 fn describe_state(state: PullRequestState, message: &str) -> Option<String> {
@@ -146,6 +142,36 @@ mod tests {
         let response = serde_json::from_str(&response.to_string()).expect("a request");
         assert_eq!(details, ApprovalDetails::from_response(&response));
         details.into_lines().collect()
+    }
+
+    /// Returns the details of a pending standby change that a person has approved.
+    fn standby_details(unmet_rules: &[Value]) -> ApprovalDetails {
+        let response = json!({"id": "pr-7", "namespace": "/payments", "operation": "Put", "baseVersion": 0,
+            "state": "PendingReview", "standby": "alarm", "digest": format!("sha256:{}", "a".repeat(64)),
+            "requestedBy": "user:ada", "contributors": [], "steps": [], "requiredApprovals": 1, "approvers": ["user:bob"],
+            "review": {"approvalsNeeded": 1, "approvalsCounted": ["user:bob"], "eligibleApprovers": [],
+                "approvalsMissing": unmet_rules.len(), "unmetRules": unmet_rules}});
+        ApprovalDetails::from_response(&serde_json::from_str(&response.to_string()).expect("a request"))
+    }
+
+    #[test]
+    fn rule_for_machines_is_recognised_whatever_its_wording() {
+        for (machines, message) in [(true, "a check"), (false, "1 machine approval")] {
+            let rule = json!({"keys": [], "subjects": [], "count": 1, "approvers": [], "machines": machines,
+                "message": message});
+            let status = json!({"state": "PendingReview", "unmetRules": [message],
+                "unmetMachineRules": machines.then_some(1)});
+            let details = ApprovalDetails::from_status(&serde_json::from_value(status).expect("a status"));
+            assert_eq!(details, standby_details(&[rule]));
+            assert_eq!(details.lacks_only_machines(), machines);
+            assert_eq!(details.machine_advice().is_some(), machines);
+        }
+    }
+
+    #[test]
+    fn pending_standby_change_with_all_approvals_asks_for_another() {
+        let expected = "a reviewer to approve again, because a person must approve a standby change last";
+        assert_eq!(standby_details(&[]).missing, [expected]);
     }
 
     #[test]

@@ -32,7 +32,19 @@ pub(super) fn counts(request: &PublishRequestView) -> (usize, u8) {
 pub(super) fn unmet_rules(request: &PublishRequestView) -> Vec<String> {
     let rules = request.review.iter().flat_map(|review| &review.unmet_rules);
     let messages = rules.map(|rule| truncate(&rule.message, MAX_TEXT_BYTES));
-    messages.take(Requirements::MAX_RULES).collect()
+    let last = request.missing_last_approval().map(str::to_owned);
+    messages.chain(last).take(Requirements::MAX_RULES).collect()
+}
+
+pub(super) fn unmet_machine_rules(request: &PublishRequestView) -> Option<i32> {
+    let listed = request
+        .review
+        .as_ref()?
+        .unmet_rules
+        .iter()
+        .take(Requirements::MAX_RULES);
+    let count = listed.filter(|rule| rule.machines).count();
+    i32::try_from(count).ok().filter(|count| *count > 0)
 }
 
 pub(super) fn native_missing(request: &PublishRequestView) -> Option<i32> {

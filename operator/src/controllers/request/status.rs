@@ -142,6 +142,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     status.required_approvals = Some(i32::from(required));
     status.counted_approvals = i32::try_from(counted).ok();
     status.unmet_rules = approvals::unmet_rules(request);
+    status.unmet_machine_rules = approvals::unmet_machine_rules(request);
     status.native_approvals_missing = approvals::native_missing(request);
     status.pull_requests = approvals::pull_requests(request);
     status.published_version = request.published_version.map(saturating_i64);

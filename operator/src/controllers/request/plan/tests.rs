@@ -196,6 +196,20 @@ fn status_matches_snapshot_for_each_pull_request_check() {
 }
 
 #[test]
+fn status_counts_rules_for_machines_and_asks_for_the_last_approval() {
+    let mut view = checked_view(RequestState::PendingReview, "Verified");
+    let rule = json!({"keys": [], "subjects": [], "count": 1, "approvers": [], "machines": true, "message": "lint"});
+    review_of(&mut view).unmet_rules = vec![serde_json::from_value(rule).expect("a rule")];
+    assert_eq!(status_of(&observed(&[], view)).unmet_machine_rules, Some(1));
+
+    let mut view = checked_view(RequestState::PendingReview, "Verified");
+    review_of(&mut view).approvals_missing = Some(0);
+    let status = status_of(&observed(&[], view));
+    assert_eq!(status.unmet_machine_rules, None);
+    assert!(status.unmet_rules.concat().starts_with("a reviewer to approve again"));
+}
+
+#[test]
 fn published_pull_request_shows_no_missing_approval() {
     let status = status_of(&observed(&[], checked_view(RequestState::Published, "Verified")));
     assert_eq!(
