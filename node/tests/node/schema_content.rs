@@ -89,3 +89,10 @@ async fn text_is_checked_after_a_failed_rollout() {
     assert_violates(&tree.write(&tree.parent, "rate", json!("101")).await, "maximum");
     tree.publish(&tree.parent, json!({"rate": "7"})).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_warns_about_text_under_maximum() {
+    let tree = Tree::parent(schema(json!({"properties": {"rate": {"maximum": 100}}}))).await;
+    let planned = tree.dry_run(&tree.parent, changes(json!({"rate": "100000"}))).await;
+    assert_eq!(warnings(&planned.json()), ["IneffectiveKeyword"]);
+}

@@ -1,12 +1,13 @@
 //! Tells those who bind a schema which of its keywords would not check what they seem to.
 
 use confman_core::cluster_version::Feature;
+use confman_core::effect::Edit;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding};
 use confman_core::proposal::Command;
 use confman_core::snapshot::Snapshot;
 use confman_core::warning::Warning;
-use confman_schema::SchemaSet;
+use confman_schema::{NamespaceDocument, ParsedValue, SchemaSet};
 
 use super::namespaces::{lineage_with_schema, validated_layers};
 use super::schemas::invalid_schema_rejection;
@@ -71,6 +72,25 @@ impl Validator {
         }
         let layers = validated_layers(view, path)?;
         Ok(schemas.value_warnings(ViewObject::new(self, view).load(layers.iter())?))
+    }
+
+    /// Warns about the new values of `edit` that escape a keyword. They did not exist when the schema was bound.
+    pub(super) fn escaping_edit_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        edit: &Edit<'_>,
+    ) -> Vec<Warning> {
+        // Validation reports a schema that cannot be loaded.
+        let schemas = self.schema_set_in(view, path).unwrap_or_default();
+        if !schemas.may_warn_about_values() {
+            return Vec::new();
+        }
+        let mut written = NamespaceDocument::default();
+        for (key, value) in edit.new_values().filter(|(_, value)| value.protection().is_none()) {
+            written.replace(key, Some(ParsedValue::from_value(value)));
+        }
+        schemas.value_warnings(&written)
     }
 
     /// Rejects a `command` that binds `schema` anew, if one of its `contentSchema`s does not compile.

@@ -78,6 +78,7 @@ impl Validator {
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
         let mut warnings = self.final_key_warnings(state, edit, effect)?;
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
+        warnings.extend(self.escaping_edit_warnings(state, &request.namespace, edit));
         let has_undo = request.terms.allows_undo();
         if !has_undo && (effect.descendants().is_empty() || !request.has_masked_values()) {
             return Ok(warnings);
