@@ -1,7 +1,6 @@
 //! The diagnostics of an import: what was found, where, and which options resolve it.
 
 use crate::limits;
-use crate::syntax::SyntaxError;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
@@ -89,12 +88,6 @@ impl Message {
 
     pub(crate) fn suggest_raw(self) -> Self {
         self.suggest("format", "raw", "keeps the whole file as one key")
-    }
-}
-
-impl From<SyntaxError> for Message {
-    fn from(error: SyntaxError) -> Self {
-        Self::error(error.message).at_line(error.line)
     }
 }
 

@@ -16,6 +16,7 @@ use toml_parser::lexer::TokenKind;
 use crate::format::Format;
 use crate::limits;
 use crate::lines::LineIndex;
+use crate::message::Message;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
@@ -24,6 +25,12 @@ pub struct SyntaxError {
     pub line: usize,
     /// The parser's message, which may quote a few characters of the text.
     pub message: String,
+}
+
+impl From<SyntaxError> for Message {
+    fn from(error: SyntaxError) -> Self {
+        Self::error(error.message).at_line(error.line)
+    }
 }
 
 impl SyntaxError {

@@ -85,8 +85,8 @@ async fn pull_requests_need_second_admin_and_undeclared_forge_leaves_ordinary_re
 async fn request_waits_for_service_account_that_is_a_viewer() {
     let world = World::bootstrapped(1, json!({})).await;
     let rule = json!({"keys": ["api-*"], "subjects": ["serviceaccount:ci/lint"], "machines": true});
-    let spec =
-        json!({"roles": {"viewer": ["key:reader", "serviceaccount:ci/lint"]}, "workflow": {"approvers": [rule]}});
+    let roles = json!({"viewer": ["serviceaccount:ci/lint"], "editor": ["user:ada"], "publisher": ["user:bob"]});
+    let spec = json!({"roles": roles, "workflow": {"approvers": [rule]}});
     world.declare_payments(spec).await;
     world.submit_pending("change", "v2").await;
     world.decide("change", "bob", Decision::Approve).await;

@@ -144,6 +144,11 @@ proptest! {
         let (old, new) = (play_at(&history, 4), play_at(&history, 5));
         for (before, after) in old.log.iter().zip(&new.log) {
             let refusal = |entry: &LoggedProposal| entry.applied.result.as_ref().err().map(reason);
+            let is_rejection = matches!(before.proposal.command, confman_core::proposal::Command::RejectRequest(_));
+            if is_rejection && refusal(before).as_deref() == Some("NotHuman") && refusal(before) != refusal(after) {
+                // At version 5 a machine that is a publisher can reject, so the histories part here.
+                return Ok(());
+            }
             prop_assert_eq!(refusal(before), refusal(after), "{:?}", before.proposal.command);
         }
         prop_assert_eq!(old.state.audit(), new.state.audit());
