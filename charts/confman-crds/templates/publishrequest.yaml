@@ -783,6 +783,11 @@ spec:
                 - by
                 - time
                 type: object
+              unmetMachineRules:
+                description: How many of `unmetRules` wait for machines.
+                format: int32
+                nullable: true
+                type: integer
               unmetRules:
                 description: What the rules in `workflow.approvers` still require, such as `1 approval from group:dba for db.*`.
                 items:
