@@ -1,12 +1,13 @@
 //! Validated identifiers and timestamps. They are parsed once at the boundary and trusted from then on.
 
-use std::borrow::Borrow;
+use std::borrow::{Borrow, Cow};
 use std::fmt;
 
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::text::is_invisible;
 
+pub(crate) mod nested;
 mod period;
 mod standby_name;
 
@@ -191,6 +192,16 @@ impl ConfigKey {
                 reason,
             }),
         }
+    }
+
+    /// Parses a key as a person writes it, where `db/url` and `db¦url` are the same nested key.
+    pub fn parse_typed(text: &str) -> Result<Self, IdError> {
+        Self::parse(&nested::to_stored(text))
+    }
+
+    /// The key as a person reads it, with slashes.
+    pub fn shown(&self) -> Cow<'_, str> {
+        nested::to_shown(&self.0)
     }
 
     /// The minimum cluster version that can store this key. Version 1 allows only

@@ -5,10 +5,7 @@
 
 use crate::identity::glob_matches;
 use crate::ids::NamespacePath;
-
-/// Stands for a slash in a key, which cannot contain one. Consul's readers get a slash again. It is one character, the
-/// broken bar, because real keys contain every ASCII separator.
-pub const FOLDER_SEPARATOR: &str = "¦";
+pub use crate::ids::nested::{FOLDER_SEPARATOR, to_shown, to_stored};
 
 /// Converts a Consul folder to its namespace. Spring Cloud Consul writes an application's profile as `orders,prod`.
 pub fn parse_folder(folder: &str) -> Option<NamespacePath> {
