@@ -53,7 +53,7 @@ with_terms! {
         /// The `ConfigNamespace` in the same Kubernetes namespace.
         #[garde(dive)]
         pub namespace_ref: NamespaceRef,
-        /// The key to change: up to 253 bytes of visible characters and inner spaces, without `/`.
+        /// The key to change: up to 253 bytes of visible characters and inner spaces. A nested key has slashes.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         #[garde(length(chars, max = 253))]
         pub key: String,

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// Requires approvals from given people or machines for changes of given keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct ApproverRule {
-    /// 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+    /// 1 to 16 key patterns, such as `db.*` or `db/*`; `*` matches any text.
     #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
     pub keys: Vec<String>,
     /// 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.

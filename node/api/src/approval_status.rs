@@ -7,6 +7,7 @@ use confman_core::principal::Principal;
 use confman_core::publish_request::{CoveringPullRequest, PullRequestCheck};
 use confman_core::review_rules::ApproverRule;
 use confman_core::reviewers::{Approvals, OwnApproval, UnmetRule};
+use confman_core::setting_name::show_keys;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -220,7 +221,7 @@ impl UnmetRuleView {
         rule.count = count.saturating_sub(u8::try_from(unmet.approvers.len()).unwrap_or(u8::MAX));
         Self {
             namespace: Some(unmet.required.namespace).filter(may_name),
-            message: rule.to_string(),
+            message: show_keys(rule.to_string()),
             keys: rule.keys,
             subjects: rule.subjects,
             count,

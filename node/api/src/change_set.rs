@@ -86,6 +86,7 @@ impl ChangeSetBody {
 pub struct KeyChangeBody {
     /// The key to change.
     #[schema(value_type = String)]
+    #[serde(deserialize_with = "ConfigKey::deserialize_typed")]
     pub key: ConfigKey,
     /// The operation on the key: `Put` (default), `Delete` or `Rollback`.
     #[serde(default = "put")]

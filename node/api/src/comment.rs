@@ -17,6 +17,7 @@ pub struct CommentBody {
     /// The key of the request that the comment is about. Default: the whole request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
+    #[serde(deserialize_with = "ConfigKey::deserialize_typed_option")]
     pub key: Option<ConfigKey>,
 }
 

@@ -19,6 +19,7 @@ pub struct MergeBody {
     pub namespace: NamespacePath,
     /// The edited key.
     #[schema(value_type = String)]
+    #[serde(deserialize_with = "ConfigKey::deserialize_typed")]
     pub key: ConfigKey,
     /// The version that was edited; 0 if the key had no value of its own.
     pub base_version: u64,

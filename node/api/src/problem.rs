@@ -2,6 +2,7 @@
 
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
+use confman_core::setting_name::show_keys;
 use confman_core::warning::Warning;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -223,13 +224,13 @@ pub struct Problem {
 }
 
 impl Problem {
-    /// Creates a problem of type `kind`, with no optional members.
+    /// Creates a problem of type `kind`, with no optional members. Nested keys in `detail` get slashes.
     pub fn new(kind: ProblemType, detail: impl Into<String>) -> Self {
         Self {
             type_uri: kind.uri().to_owned(),
             title: kind.title().to_owned(),
             status: kind.status(),
-            detail: detail.into(),
+            detail: show_keys(detail.into()),
             instance: None,
             trace_id: None,
             field: None,
@@ -251,7 +252,10 @@ impl Problem {
             problem.detail.push_str(" with POST /api/v1/publish-requests");
         }
         if let Rejection::ValidationFailed { violations } = &rejection {
-            problem.violations.clone_from(violations);
+            for mut violation in violations.iter().cloned() {
+                violation.message = show_keys(violation.message);
+                problem.violations.push(violation);
+            }
         }
         if let Rejection::WarningsDenied { warnings } = &rejection {
             problem.warnings.clone_from(warnings);

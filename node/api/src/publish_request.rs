@@ -559,6 +559,7 @@ with_terms! {
         pub namespace: NamespacePath,
         /// The key to change.
         #[schema(value_type = String)]
+        #[serde(deserialize_with = "ConfigKey::deserialize_typed")]
         pub key: ConfigKey,
         /// The operation on the key: `Put` (default), `Delete` or `Rollback`.
         #[serde(default = "put")]
@@ -682,6 +683,7 @@ pub struct NamedRollbackBody {
     pub namespace: NamespacePath,
     /// The key to roll back.
     #[schema(value_type = String)]
+    #[serde(deserialize_with = "ConfigKey::deserialize_typed")]
     pub key: ConfigKey,
     /// The version to restore.
     pub to_version: u64,

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ids::{ConfigKey, Timestamp};
 use crate::publish_request::{RequestSpec, Terms};
+use crate::setting_name::{to_shown, to_stored};
 use crate::text::truncate;
 use crate::value::ConfigValue;
 
@@ -167,12 +168,12 @@ pub fn check_key_count(keys: usize) -> Result<(), EditError> {
     Ok(())
 }
 
-/// With `prune`, returns the keys that the set has published and no longer lists.
+/// With `prune`, returns the keys that the set has published and no longer lists in either spelling.
 pub fn keys_to_prune<'a>(prune: bool, published: &[String], listed: impl Iterator<Item = &'a str>) -> Vec<String> {
     if !prune {
         return Vec::new();
     }
-    let listed: BTreeSet<_> = listed.collect();
+    let listed: BTreeSet<_> = listed.map(to_stored).collect();
     published
         .iter()
         .filter(|key| !listed.contains(key.as_str()))
@@ -215,7 +216,8 @@ fn request_reason(stored: Option<&StoredConfigSet<'_>>, new: &NewConfigSet<'_>) 
     let Some(keys) = keys.filter(|keys| !keys.is_empty()) else {
         return new.reason.map(str::to_owned);
     };
-    let (keys, reason) = (truncate(&keys.join(", "), 512), new.reason.unwrap_or_default());
+    let keys = truncate(&to_shown(&keys.join(", ")), 512);
+    let reason = new.reason.unwrap_or_default();
     let text = format!("[overwrites changes from elsewhere: {keys}] {reason}");
     Some(truncate(text.trim_end(), RequestSpec::MAX_REASON_BYTES))
 }

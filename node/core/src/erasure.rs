@@ -18,6 +18,7 @@ use crate::sweep_record::RowId;
 pub enum ErasureTarget {
     Version {
         namespace: NamespacePath,
+        #[serde(deserialize_with = "ConfigKey::deserialize_typed")]
         key: ConfigKey,
         version: u64,
     },
@@ -25,6 +26,7 @@ pub enum ErasureTarget {
     Values {
         request_id: RequestId,
         #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[serde(deserialize_with = "ConfigKey::deserialize_typed_option")]
         key: Option<ConfigKey>,
     },
     Reason {

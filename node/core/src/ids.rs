@@ -3,7 +3,7 @@
 use std::borrow::{Borrow, Cow};
 use std::fmt;
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use crate::text::is_invisible;
 
@@ -188,7 +188,7 @@ impl ConfigKey {
         match invalid_key_reason(text) {
             None => Ok(Self(text.to_owned())),
             Some(reason) => Err(IdError::Key {
-                given: text.chars().take(64).collect(),
+                given: nested::to_shown(text).chars().take(64).collect(),
                 reason,
             }),
         }
@@ -196,7 +196,27 @@ impl ConfigKey {
 
     /// Parses a key as a person writes it, where `db/url` and `db¦url` are the same nested key.
     pub fn parse_typed(text: &str) -> Result<Self, IdError> {
-        Self::parse(&nested::to_stored(text))
+        let stored = nested::to_stored(text);
+        if stored.len() > Self::MAX_BYTES && text.contains('/') {
+            return Err(IdError::TooLong {
+                what: "the key, in which each slash counts twice,",
+                actual: stored.len(),
+                limit: Self::MAX_BYTES,
+            });
+        }
+        Self::parse(&stored)
+    }
+
+    /// Deserializes a field that people write, by [`Self::parse_typed`].
+    pub fn deserialize_typed<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::parse_typed(&String::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+
+    /// Like [`Self::deserialize_typed`], for an optional field.
+    pub fn deserialize_typed_option<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Self>, D::Error> {
+        let text = Option::<String>::deserialize(deserializer)?;
+        let key = text.as_deref().map(Self::parse_typed).transpose();
+        key.map_err(de::Error::custom)
     }
 
     /// The key as a person reads it, with slashes.

@@ -15,7 +15,7 @@ use crate::identity::{Forge, glob_matches, is_spiffe_subject};
 use crate::ids::ConfigKey;
 use crate::loosening::Loosening;
 use crate::principal::{Principal, PrincipalKind};
-use crate::setting_name::Spellings;
+use crate::setting_name::{Spellings, to_stored};
 
 /// The largest count of approvals that a setting may require.
 const MAX_COUNT: u8 = 16;
@@ -125,6 +125,15 @@ impl ReviewRules {
         }
     }
 
+    /// Rewrites the patterns as keys are stored. It runs before the rules enter the log, since apply refuses a slash at
+    /// every cluster version. A pattern that begins with a slash looks like a namespace's path, and is left to be refused.
+    pub fn normalize_patterns(&mut self) {
+        let patterns = self.approvers.iter_mut().flat_map(|rule| &mut rule.keys);
+        for pattern in patterns.filter(|pattern| !pattern.starts_with('/')) {
+            *pattern = to_stored(pattern).into_owned();
+        }
+    }
+
     pub fn validate(&self) -> Result<(), InvalidRule> {
         let limit = Self::MAX_RULES;
         require(
@@ -218,7 +227,10 @@ impl ApproverRule {
         require(
             (1..=Self::MAX_PATTERNS).contains(&self.keys.len()) && self.keys.iter().all(is_pattern),
             &field("keys"),
-            format!("1 to {} key patterns without a slash, such as db.*", Self::MAX_PATTERNS),
+            format!(
+                "1 to {} key patterns without a namespace, such as db.* or db/*",
+                Self::MAX_PATTERNS
+            ),
         )?;
         let is_group = |subject: &Principal| subject.kind == PrincipalKind::Group;
         let can_approve =

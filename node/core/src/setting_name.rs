@@ -5,7 +5,7 @@
 
 use crate::identity::glob_matches;
 use crate::ids::NamespacePath;
-pub use crate::ids::nested::{FOLDER_SEPARATOR, to_shown, to_stored};
+pub use crate::ids::nested::{FOLDER_SEPARATOR, show_keys, to_shown, to_stored};
 
 /// Converts a Consul folder to its namespace. Spring Cloud Consul writes an application's profile as `orders,prod`.
 pub fn parse_folder(folder: &str) -> Option<NamespacePath> {

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::ConfigKey;
+use crate::setting_name::show_keys;
 
 /// A change to a key that is allowed but probably a mistake. Never contains a secret's value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +31,8 @@ impl Warning {
     pub const SECRET_IN_DESCENDANT: &str = "SecretInDescendant";
     /// Spring clients will not get the value, because an ancestor has it as final under another spelling.
     pub const OVERRIDDEN_BY_FINAL: &str = "OverriddenByFinal";
+    /// The request adds a setting that another key has in another spelling.
+    pub const OTHER_SPELLING: &str = "OtherSpelling";
     /// The request sets `autoUndo`, but no rollout or watch would detect a failure.
     pub const AUTO_UNDO_WITHOUT_TRIGGER: &str = "AutoUndoWithoutTrigger";
     /// The value repeats all or part of a change that has failed, or that the operator has just undone.
@@ -66,8 +69,9 @@ impl Warning {
     pub const MAX_MESSAGE_BYTES: usize = 1024;
     const MAX_IN_SUMMARY: usize = 3;
 
-    /// Creates a warning, truncating `message` to [`Self::MAX_MESSAGE_BYTES`].
-    pub fn new(code: &str, key: &ConfigKey, mut message: String) -> Self {
+    /// Creates a warning whose `message` has slashes in nested keys, and is truncated to [`Self::MAX_MESSAGE_BYTES`].
+    pub fn new(code: &str, key: &ConfigKey, message: String) -> Self {
+        let mut message = show_keys(message);
         message.truncate(message.floor_char_boundary(Self::MAX_MESSAGE_BYTES));
         Self {
             code: code.to_owned(),

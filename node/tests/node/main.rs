@@ -44,6 +44,7 @@ mod logs;
 mod membership;
 mod memory_budget;
 mod metrics;
+mod nested_keys;
 mod object_storage;
 mod old_volumes;
 mod people;

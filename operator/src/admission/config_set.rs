@@ -2,6 +2,7 @@
 //! for the latest edit proceed.
 
 use confman_api::config_set::request_name;
+use confman_api::setting_name::show_keys;
 use confman_api::stamp::RequesterStatement;
 use confman_crds::{ConfigSet, ConfigSetEdit, PublishRequestSpec};
 use confman_translate::config_set::{self, WriteEffect};
@@ -86,7 +87,7 @@ pub(super) fn edit_warnings(request: &AdmissionRequest<'_>) -> Vec<String> {
     let drifted = (!drifted.is_empty()).then(|| {
         format!(
             "these keys were changed from elsewhere, and this edit requests their values in the spec: {}",
-            drifted.join(", ")
+            show_keys(drifted.join(", "))
         )
     });
     let expired = config_set::expired_schedule(&stored, &new.spec, now).map(|at| {

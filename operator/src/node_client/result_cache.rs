@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
 use confman_api::internal::Decision;
+use confman_api::setting_name::to_shown;
 use confman_crds::{RefusedReview, Review};
 use confman_translate as translate;
 use confman_translate::text::truncate;
@@ -95,7 +96,7 @@ pub fn to_refused_review(review: &Review, reason: &str, message: &str) -> Refuse
         reviewer: review.reviewer.clone(),
         decision: review.decision.clone(),
         reason: reason.to_owned(),
-        message: truncate(message, MAX_MESSAGE_BYTES),
+        message: truncate(&to_shown(message), MAX_MESSAGE_BYTES),
         reviewed_at: review.stamp.as_ref().map(|stamp| stamp.time.clone()),
     }
 }

@@ -3,6 +3,7 @@
 
 pub use crate::compat::in_runtime_conditions::*;
 use crate::reason::{Cause, Reason};
+use confman_api::setting_name::to_shown;
 use confman_crds::DELIVERED;
 use confman_translate::text::truncate;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
@@ -67,7 +68,7 @@ pub fn merge(current: &[Condition], desired: &[ConditionSpec], generation: Optio
             type_: new.type_.to_owned(),
             status: new.status.to_owned(),
             reason: new.reason.clone(),
-            message: truncate(&new.message, MAX_MESSAGE_BYTES),
+            message: truncate(&to_shown(&new.message), MAX_MESSAGE_BYTES),
             observed_generation: generation,
             last_transition_time: previous_time(new).unwrap_or_else(|| now.clone()),
         })

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_api::setting_name::to_shown;
 use confman_crds::PublishRequest;
 pub use confman_translate::cluster_roles::{
     CLUSTER_HOST_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE,
@@ -298,7 +299,7 @@ impl Context {
                 EventType::Normal
             },
             reason: spec.reason,
-            note: Some(truncate(&spec.note, MAX_NOTE_BYTES)),
+            note: Some(truncate(&to_shown(&spec.note), MAX_NOTE_BYTES)),
             action: truncate(&spec.action, 128),
             secondary: None,
         };

@@ -150,7 +150,7 @@ async fn possibly_rounded_number_produces_warning() {
 async fn invalid_request_error_names_field() {
     let world = World::new().await;
     let cases = [
-        (json!({"key": "no/key"}), "spec.key"),
+        (json!({"key": " key"}), "spec.key"),
         (
             json!({"value": 1}),
             "exactly one of value, json, text, binary, secretRef and draft",

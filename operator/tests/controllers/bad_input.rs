@@ -167,11 +167,11 @@ async fn invalid_request_spec_condition_names_field() {
     let [mut two, mut number, mut key] = ["v1"; 3].map(request_spec);
     two.value = Some(json!(1));
     (number.text, number.json) = (None, Some("1e400".to_owned()));
-    key.key = "no/key".to_owned();
+    key.key = " key".to_owned();
     for (name, mut spec, expected) in [
         ("two", two, "spec.text: give exactly one of "),
         ("number", number, "spec.json: "),
-        ("key", key, r#"spec.key: the key "no/key" contains "/""#),
+        ("key", key, r#"spec.key: the key " key" begins or ends with a space"#),
     ] {
         spec.requested_by = Some(by(&request_spec("v1"), name));
         let stored = world.create_raw_request(name, spec).await;

@@ -3,6 +3,7 @@
 
 use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
 use confman_api::ids::RequestId;
+use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -98,7 +99,11 @@ fn write_diff(diff: &DiffView, writer: &mut DiffWriter) {
 
 fn write_entry(entry: &DiffEntryView, writer: &mut DiffWriter) {
     if !entry.pointer.is_empty() {
-        writer.push_line(' ', &entry.pointer);
+        // Only the first token can be a key. The others name members of a value.
+        let second_slash = entry.pointer.match_indices('/').nth(1);
+        let key_end = second_slash.map_or(entry.pointer.len(), |(index, _)| index);
+        let (key, members) = entry.pointer.split_at(key_end);
+        writer.push_line(' ', &format!("{}{members}", to_shown(key)));
     }
     let side = |json: Option<&RawValue>, binary: Option<BinaryView>| {
         let json = json.map(|json| DiffSide::from_json(json.get()));
@@ -264,6 +269,12 @@ mod tests {
         let expected = " /limits/0\n (the type changes from number to json)\n-100\n+{\n+  \"perMinute\": 200\n+}\n /old\n-\"1\"\n /none\n+null";
         assert_eq!(render_entries(&entries), expected);
         assert_eq!(render_entries(&json!([])), " nothing changes");
+    }
+
+    #[test]
+    fn nested_key_has_slashes_and_its_value_is_unchanged() {
+        let entries = json!([{"op": "add", "path": "/db¦pool/a¦b", "value": "c¦d"}]);
+        assert_eq!(render_entries(&entries), " /db/pool/a¦b\n+\"c¦d\"");
     }
 
     #[test]

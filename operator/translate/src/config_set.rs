@@ -4,7 +4,7 @@
 //! Admission stamps the request that `classify_write` returns, and the operator creates it with `build_request`. The
 //! plugin uses the same functions for `diff -f` and `render`.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
 use confman_api::config_set::{
     self as rules, EditError, KeyValues, NewConfigSet, NewEdit, ReportedStatus, StoredConfigSet, StoredEdit, WriteKind,
@@ -13,6 +13,7 @@ use confman_api::digest::Digest;
 use confman_api::ids::Timestamp;
 use confman_api::internal::{RequestSpec, RequestState};
 use confman_api::publish_request::{Terms, spec_digest};
+use confman_api::setting_name::to_stored;
 use confman_crds::{
     ConfigSet, ConfigSetRef, ConfigSetSpec, KeyChange, PublishRequest, PublishRequestSpec, RESUBMIT_ANNOTATION,
 };
@@ -32,7 +33,7 @@ pub enum WriteEffect {
     Edit(Box<PublishRequestSpec>),
 }
 
-/// Returns every entry of the spec, sorted by key, with the name of the map that holds it.
+/// Returns every entry of the spec as it is written, sorted by stored key, with the name of the map that holds it.
 fn sorted_entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     let put = |key: &String, fill: &dyn Fn(&mut KeyChange)| {
         let mut change = KeyChange {
@@ -55,7 +56,7 @@ fn sorted_entries(spec: &ConfigSetSpec) -> Vec<(&'static str, KeyChange)> {
     for (key, text) in &spec.binary_values {
         all.push(("binaryValues", put(key, &|change| change.binary = Some(text.clone()))));
     }
-    all.sort_by(|(_, one), (_, other)| one.key.cmp(&other.key));
+    all.sort_by_cached_key(|(_, entry)| to_stored(&entry.key).into_owned());
     all
 }
 
@@ -72,11 +73,12 @@ pub fn has_null(value: &Value) -> bool {
 pub fn desired_values(spec: &ConfigSetSpec) -> Result<KeyValues, FieldError> {
     let entries = sorted_entries(spec);
     rules::check_key_count(entries.len())?;
-    let mut seen = BTreeSet::new();
+    let mut seen = BTreeMap::new();
     let changes = collect_or_combine_errors(entries.iter().map(|(map, entry)| {
         let field = format!("spec.{map}.{}", entry.key);
-        if !seen.insert(&entry.key) {
-            return Err(FieldError::new(&field, "the key is listed twice"));
+        if let Some(other) = seen.insert(to_stored(&entry.key), field.clone()) {
+            let detail = format!("the key is listed twice, also as {other}; remove one");
+            return Err(FieldError::new(&field, detail));
         }
         if entry.value.as_ref().is_some_and(has_null) {
             let detail = "it has a null, which kubectl and Kustomize drop; give the value as text in spec.jsonValues";
@@ -221,7 +223,11 @@ pub fn implied_request_spec(stored: Option<&ConfigSet>, spec: &ConfigSetSpec, no
 /// Builds a request spec that lists every key, changed or not. The nodes compute the difference, so no component in
 /// between can select a subset of the edit.
 fn build_request_spec(spec: &ConfigSetSpec, edit: NewEdit) -> PublishRequestSpec {
-    let puts = sorted_entries(spec).into_iter().map(|(_, entry)| entry);
+    // The request has the stored names, so that released plugins can review it.
+    let puts = sorted_entries(spec).into_iter().map(|(_, entry)| KeyChange {
+        key: to_stored(&entry.key).into_owned(),
+        ..entry
+    });
     let deletes = edit.deletes.into_iter().map(|key| KeyChange {
         key,
         operation: "Delete".to_owned(),
@@ -375,6 +381,28 @@ mod tests {
     }
 
     #[test]
+    fn respelling_nested_key_changes_and_prunes_nothing() {
+        // A digit sorts between the two separators.
+        let spec = |key: &str| json!({"values": {key: 1, "db2": 2}, "prune": true});
+        let stored = set(spec("db¦url"), json!({"publishedKeys": ["db2", "db¦url"]}));
+        assert_eq!(edit(&stored, spec("db/url")), None);
+        let request = |key: &str| implied_request_spec(Some(&stored), &set(spec(key), Value::Null).spec, now());
+        assert_eq!(request("db/url"), request("db¦url"));
+        let mut by_hand = request("db/url");
+        assert!(by_hand.keys().eq(["db2", "db¦url"]));
+        let digest = request_digest(&by_hand).expect("a digest");
+        by_hand.changes[1].key = "db/url".to_owned();
+        assert_eq!(request_digest(&by_hand), Ok(digest));
+    }
+
+    #[test]
+    fn both_spellings_of_nested_key_are_rejected() {
+        let spec = set(json!({"values": {"db/url": 1, "db¦url": 1}}), Value::Null).spec;
+        let error = desired_values(&spec).expect_err("a duplicate").to_string();
+        assert!(error.contains("listed twice, also as spec.values.db/url"), "{error}");
+    }
+
+    #[test]
     fn keys_too_large_for_status_are_rejected() {
         let values: Value = (0..600).map(|number| (format!("{number:0250}"), json!(1))).collect();
         let error = desired_values(&set(json!({"values": values}), Value::Null).spec).expect_err("too large");
@@ -383,13 +411,13 @@ mod tests {
 
     #[test]
     fn every_invalid_entry_is_listed() {
-        let spec = json!({"values": {"a/b": 1, "n": [null], "twice": 1}, "secretRefs": {"s": "plain"},
+        let spec = json!({"values": {" a": 1, "n": [null], "twice": 1}, "secretRefs": {"s": "plain"},
             "binaryValues": {"twice": "AA==", "z": "?"}});
         let error = desired_values(&set(spec, Value::Null).spec)
             .expect_err("invalid")
             .to_string();
         for field in [
-            "values.a/b",
+            "values. a",
             "values.n",
             "secretRefs.s",
             "binaryValues.twice",

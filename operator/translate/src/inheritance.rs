@@ -2,6 +2,7 @@
 
 use confman_api::effective_change::EffectiveChangeView;
 use confman_api::publish_request::{PublishRequestView, ReviewView};
+use confman_api::setting_name::to_shown;
 
 use crate::text::{escape_unprintable, truncate};
 
@@ -22,11 +23,11 @@ pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
         } else {
             change.namespace.join(&change.key)
         };
-        escape_unprintable(&format!("{key}: {}", change.summary))
+        escape_unprintable(&format!("{}: {}", to_shown(&key), change.summary))
     };
     let changes = request.review.iter().flat_map(|review| &review.effective);
     let unsettled = request.review.iter().flat_map(|review| &review.unsettled);
-    let unsettled = unsettled.map(|change| escape_unprintable(&format!("{}: {}", change.key, change.message)));
+    let unsettled = unsettled.map(|change| escape_unprintable(&format!("{}: {}", change.key.shown(), change.message)));
     changes.map(line).chain(unsettled).collect()
 }
 

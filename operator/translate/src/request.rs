@@ -5,6 +5,7 @@ use confman_api::digest::Digest;
 use confman_api::ids::{ConfigKey, RequestId};
 use confman_api::internal::{Operation, RequestSpec};
 use confman_api::publish_request::KeyChange;
+use confman_api::setting_name::show_keys;
 use confman_api::value::ConfigValue;
 use confman_crds::{KeyChange as ChangeSpec, PublishRequestSpec};
 
@@ -36,7 +37,7 @@ pub fn request_spec(spec: &PublishRequestSpec) -> Result<RequestSpec, FieldError
     let changes = changes.ok_or_else(|| FieldError::new("spec.changes", "it is empty"))?;
     let duplicates: Vec<&str> = changes.duplicate_keys().into_iter().map(ConfigKey::as_str).collect();
     if !duplicates.is_empty() {
-        let detail = format!("duplicate keys: {}", duplicates.join(", "));
+        let detail = format!("duplicate keys: {}", show_keys(duplicates.join(", ")));
         return Err(FieldError::new("spec.changes", detail));
     }
     Ok(RequestSpec {
@@ -88,7 +89,7 @@ pub(crate) fn convert_key_change(field_path: &str, spec: &ChangeSpec) -> Result<
             return Err(FieldError::new(&format!("{field_path}.operation"), detail));
         }
     };
-    let key = in_field(&format!("{field_path}.key"), ConfigKey::parse(&spec.key))?;
+    let key = in_field(&format!("{field_path}.key"), ConfigKey::parse_typed(&spec.key))?;
     let (value, draft) = parse_value_or_draft(field_path, spec, operation)?;
     Ok(KeyChange {
         key,

@@ -10,10 +10,11 @@ use super::{FieldError, violated_limit};
 pub(super) fn convert_review_rules(field: &str, given: &Workflow) -> Result<ReviewRules, FieldError> {
     let convert = |(index, rule)| convert_rule(&format!("{field}.approvers[{index}]"), rule);
     let approvers = given.approvers.iter().enumerate().map(convert);
-    let rules = ReviewRules {
+    let mut rules = ReviewRules {
         approvers: approvers.collect::<Result<_, _>>()?,
         pull_requests: given.pull_requests.as_ref().map(convert_source),
     };
+    rules.normalize_patterns();
     let validated = rules.validate();
     validated.map_err(|error| violated_limit(field, &error.field, &error.constraint))?;
     Ok(rules)
@@ -90,9 +91,15 @@ mod tests {
     }
 
     #[test]
+    fn pattern_with_slash_gets_stored_spelling() {
+        let rules = convert(json!({"approvers": [{"keys": ["db/*"], "subjects": ["group:dba"]}]}));
+        assert_eq!(rules.expect("rules").approvers[0].keys, ["db¦*"]);
+    }
+
+    #[test]
     fn invalid_rule_error_names_field() {
         for (pointer, value, field) in [
-            ("/approvers/0/keys/0", json!("db/*"), "approvers[0].keys"),
+            ("/approvers/0/keys/0", json!("/shop/db/*"), "approvers[0].keys"),
             ("/approvers/0/subjects/0", json!("dba"), "approvers[0].subjects[0]"),
             ("/approvers/0/subjects/0", json!("key:ci"), "approvers[0].subjects"),
             ("/approvers/1/count", json!(3), "approvers[1].count"),

@@ -16,6 +16,15 @@ pub fn to_shown(text: &str) -> Cow<'_, str> {
     replace(text, FOLDER_SEPARATOR, "/")
 }
 
+/// Like [`to_shown`], for a finished message. Apply must not call it: its texts are stored and hashed.
+pub fn show_keys(message: String) -> String {
+    if message.contains(FOLDER_SEPARATOR) {
+        to_shown(&message).into_owned()
+    } else {
+        message
+    }
+}
+
 fn replace<'a>(text: &'a str, from: &str, to: &str) -> Cow<'a, str> {
     if text.contains(from) {
         Cow::Owned(text.replace(from, to))

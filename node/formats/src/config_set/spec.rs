@@ -129,7 +129,7 @@ impl<'a> Spec<'a> {
         for field in ["values", "jsonValues", "secretRefs", "binaryValues"] {
             for (key, value) in self.field(field, "a mapping", Json::as_object)?.into_iter().flatten() {
                 let error = |reason| self.error(&[field, key], reason);
-                let key = ConfigKey::parse(key).map_err(|_| error("is not a valid key"))?;
+                let key = ConfigKey::parse_typed(key).map_err(|_| error("is not a valid key"))?;
                 let digest = convert_value(field, value).map_err(error)?.digest();
                 if values.insert(key, digest).is_some() {
                     return Err(error("is listed twice; remove one"));

@@ -57,6 +57,14 @@ fn unquoted_scalars_resolve_as_in_kustomize() {
 }
 
 #[test]
+fn nested_key_is_the_same_in_either_spelling() {
+    let base = values("{db/url: 1}");
+    assert_renders(&[("a.yaml", &base)], &json!({"db¦url": 1}));
+    let patch = values("{db¦url: 2}");
+    assert_renders(&[("a.yaml", &base), ("b.yaml", &patch)], &json!("listed twice"));
+}
+
+#[test]
 fn block_at_the_end_has_a_line_break_only_if_kustomize_reads_one() {
     let text = set("shop", "\n  reason: >\n    folded\n  values:\n    a: |\n      é");
     assert_renders(&[("a.yaml", &text)], &json!({"a": "é\n"}));

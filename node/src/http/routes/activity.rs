@@ -39,7 +39,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     let (from, to) = (time("from")?, time("to")?);
     let filter = Filter {
         from,
-        key: parse_parameter(ctx, "key", ConfigKey::parse)?,
+        key: parse_parameter(ctx, "key", ConfigKey::parse_typed)?,
         author: parse_parameter(ctx, "author", ActorFilter::parse)?,
         with_delivery: shows_delivery(ctx.headers()),
     };

@@ -200,9 +200,10 @@ async fn propose_put_namespace(
     app: &App,
     incoming: IncomingWrite,
     path: &NamespacePath,
-    settings: NamespaceSettings,
+    mut settings: NamespaceSettings,
     expected_revision: Option<u64>,
 ) -> Result<AcceptedWrite, Problem> {
+    settings.governance.review_rules.normalize_patterns();
     let settings = if app.reader.state().cluster_version() < Feature::ComposableSettings.version() {
         settings.with_explicit_defaults()
     } else {

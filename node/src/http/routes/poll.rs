@@ -15,6 +15,7 @@ use confman_api::routes::{Route, RouteId};
 use confman_core::access::Action;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{ConfigNamespace, SchemaBinding, iter_lineage, schema_lineage};
+use confman_core::setting_name::to_stored;
 use confman_store::AuditPosition;
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
@@ -214,7 +215,7 @@ async fn resolve_or_catch_up<T>(
 fn watch_selection(ctx: &RequestContext, target: PollTarget, recursive: bool) -> (WatchScope, Filter) {
     let keys = match (target.key, ctx.parameter("prefix")) {
         (Some(key), _) => KeySelector::One(key),
-        (None, Some(prefix)) => KeySelector::Prefix(prefix.to_owned()),
+        (None, Some(prefix)) => KeySelector::Prefix(to_stored(prefix).into_owned()),
         (None, None) => KeySelector::All,
     };
     let scope = WatchScope {

@@ -8,6 +8,7 @@ use confman_api::problem::Problem;
 use confman_api::search::SearchMatch;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::setting_name::{show_keys, to_shown, to_stored};
 use confman_core::value::ValueType;
 use confman_store::{PageBudget, ReadError};
 use http::Response;
@@ -59,7 +60,9 @@ fn parse_position(text: &str) -> Option<Position> {
 
 fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<SearchMatch> {
     let gate = Gate::new(scan.view, scan.validator);
-    let has_query = |text: &str| fold(text).split_once(query).is_some();
+    // The scan asks about keys and values alike, so a candidate may have either spelling of a slash.
+    let shown_query = to_shown(query);
+    let has_query = |text: &str| show_keys(fold(text)).split_once(&*shown_query).is_some();
     let may_match = |text: &str| has_query(text) || unescape_json(text).is_some_and(|text| has_query(&text));
     let (mut matches, mut has_advanced) = (Vec::new(), false);
     for (namespace, inheritors) in sources(scan).split_off(&start.namespace) {
@@ -137,7 +140,7 @@ fn match_version(gate: &Gate<'_, '_>, version: &Version, query: &str) -> Option<
     {
         (text, found) = (Some(Cow::Owned(unescaped)), Some(start));
     }
-    let is_match = found.is_some() || fold(version.key.as_str()).contains(query);
+    let is_match = found.is_some() || fold(version.key.as_str()).contains(&*to_stored(query));
     is_match.then(|| SearchMatch {
         namespace: version.namespace.clone(),
         inherited_by: None,

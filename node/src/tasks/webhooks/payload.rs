@@ -10,6 +10,7 @@ use confman_core::audit::{AuditEvent, AuditKind};
 use confman_core::ids::ClusterId;
 use confman_core::principal::Principal;
 use confman_core::publish_request::PullRequestRecord;
+use confman_core::setting_name::to_shown;
 use confman_core::text::is_invisible;
 use confman_core::webhook::{WebhookEvent, WebhookFormat};
 
@@ -188,31 +189,42 @@ impl EventDetails {
             .reason
             .as_ref()
             .map(|reason| reason.replace(['\r', '\n', '\t'], " "));
+        let key = self.key.as_deref().map(to_shown);
+        let cause = self.cause.as_deref().map(to_shown);
         let fields = [
             ("Namespace", Some(self.namespace.as_str())),
-            ("Key", self.key.as_deref()),
+            ("Key", key.as_deref()),
             ("Keys", keys.as_deref()),
             ("Version", version.as_deref()),
             ("Request", self.request_id.as_deref()),
             ("State", self.state.as_deref()),
             ("By", Some(by.as_str())),
             (REASON_LABEL, reason.as_deref()),
-            ("Cause", self.cause.as_deref()),
+            ("Cause", cause.as_deref()),
             ("Digest", self.digest.as_deref()),
             ("At", Some(self.time.as_str())),
             ("Cluster", Some(self.cluster_id.as_str())),
         ];
         let present = fields.into_iter().filter_map(|(name, text)| Some((name, text?)));
-        let changes = self.changes.iter().map(|change| (CHANGE_LABEL, change.as_str()));
+        let changes = self
+            .changes
+            .iter()
+            .map(|change| (CHANGE_LABEL, describe_change(change)));
         let omitted = Some(self.omitted_pull_requests()).filter(|omitted| *omitted > 0);
         let pulls = self.latest_pull_requests().map(describe_pull_request);
         let pulls = pulls.chain(omitted.map(|omitted| format!("and {omitted} earlier")));
         present
-            .chain(changes)
             .map(|(name, text)| (name, sanitize(text)))
+            .chain(changes)
             .chain(pulls.map(|text| (PULL_REQUEST_LABEL, sanitize(&text))))
             .collect()
     }
+}
+
+/// Prepares `KEY: OLD → NEW` for a chat message, with slashes in the key and the values as they are.
+fn describe_change(change: &str) -> String {
+    let (key, values) = change.split_at(change.find(": ").unwrap_or(change.len()));
+    sanitize(&format!("{}{values}", to_shown(key)))
 }
 
 fn approvers(pull: &PullRequestRecord) -> Vec<String> {
@@ -348,6 +360,16 @@ mod tests {
 
     fn text(details: &EventDetails, format: WebhookFormat) -> String {
         String::from_utf8(details.body_with_link(format, None)).expect("UTF-8")
+    }
+
+    #[test]
+    fn nested_key_has_slashes_only_in_chat_messages() {
+        let mut details = facts("user:ada");
+        details.key = Some("db¦url".to_owned());
+        details.changes = vec!["db¦url: 1 → 2".to_owned()];
+        assert!(text(&details, WebhookFormat::Slack).contains("Key: db/url"));
+        assert!(!text(&details, WebhookFormat::Teams).contains('¦'));
+        assert!(text(&details, WebhookFormat::Generic).contains("db¦url"));
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use confman_api::client::OperatorClient;
 use confman_api::ids::ConfigKey;
 use confman_api::projection::{CompareRequest, CompareResponse};
+use confman_api::setting_name::to_stored;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, PublishRequest};
 use confman_translate::config_set;
@@ -58,7 +59,7 @@ pub(super) async fn observe(
     let mut siblings = context.stores().sets.state_filter(|other| other.is_sibling_of(summary));
     siblings.sort_by_key(|other| other.name_any());
     for other in siblings {
-        keys_of_other_sets.extend(other.keys().map(|key| (key.clone(), other.name_any())));
+        keys_of_other_sets.extend(other.keys().map(|key| (to_stored(key).into_owned(), other.name_any())));
     }
     let observed = Observed {
         keys: desired.map(|values| values.into_keys().collect()),

@@ -3,6 +3,7 @@
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::internal::{Rejection, WithdrawCause};
+use confman_api::setting_name::to_shown;
 use confman_crds::Violation;
 use confman_translate::text::truncate;
 use kube::ResourceExt as _;
@@ -130,7 +131,7 @@ fn schema_violations<T>(response: &Result<T, ClientError>) -> Vec<Violation> {
     };
     let truncated = violations.iter().take(MAX_VIOLATIONS).map(|violation| Violation {
         pointer: truncate(&violation.pointer, MAX_VIOLATION_TEXT_BYTES),
-        message: truncate(&violation.message, MAX_VIOLATION_TEXT_BYTES),
+        message: truncate(&to_shown(&violation.message), MAX_VIOLATION_TEXT_BYTES),
     });
     truncated.collect()
 }

@@ -3,6 +3,7 @@
 use confman_api::internal::{Operation, PublishRequestView, RequestState};
 use confman_api::principal::Principal;
 use confman_api::publish_request::StepView;
+use confman_api::setting_name::show_keys;
 use confman_api::warning::Warning;
 use confman_crds::{PublishRequestStatus, RecordedStep, RefusedReview, Undone, Violation};
 use confman_translate::{changes, inheritance, terms};
@@ -128,7 +129,7 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
         .take(Warning::MAX_LISTED)
         .map(|warning| confman_crds::Warning {
             code: warning.code.clone(),
-            key: warning.key.to_string(),
+            key: warning.key.shown().into_owned(),
             message: warning.message.clone(),
         });
     listed.collect()
@@ -136,7 +137,8 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
 
 fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let (counted, required) = approvals::counts(request);
-    let decided_diff = status.diff.clone().filter(|_| !is_open(status));
+    // Earlier releases wrote nested keys without slashes, which does not make it another diff.
+    let decided_diff = status.diff.clone().filter(|_| !is_open(status)).map(show_keys);
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
     status.required_approvals = Some(i32::from(required));
@@ -173,7 +175,9 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     // The cluster reports no warnings for a decided request, so keep those that the reviewers saw.
     if !request.state.is_final() {
         status.warnings = to_status_warnings(&request.warnings);
-    } else if has_erased_value(request) || (decided_diff.is_some() && decided_diff != status.diff) {
+    } else if has_erased_value(request)
+        || (decided_diff.is_some() && decided_diff != status.diff.clone().map(show_keys))
+    {
         // They may quote a value that the diff now hides.
         status.warnings.clear();
     }

@@ -1,6 +1,7 @@
 //! Describes a plan for those who only look: in `status.rollouts`, and to the nodes for `rollout status` and the console.
 
 use confman_api::rollout::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
+use confman_api::setting_name::show_keys;
 use confman_crds::{DeliveryState, FailedChange, GoodContent, RolloutStatus, StageStatus, WorkloadStatus};
 
 use super::facts::{PodState, parse_time};
@@ -41,7 +42,7 @@ pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, st
         .map(|change| FailedChange {
             revision: change.revision,
             content_revision: change.revision,
-            message: change.message.clone().unwrap_or_default(),
+            message: show_keys(change.message.clone().unwrap_or_default()),
             failed_pods: progress.failed_pods,
             ..FailedChange::default()
         });

@@ -1,6 +1,7 @@
 //! The working state of one run of the planner, and how it follows the nodes' ledger from the run before.
 
 use confman_api::rollout::{RolloutChangeState, RolloutStep};
+use confman_api::setting_name::show_keys;
 use confman_crds::{PendingChange, ReaderProgress, WatchProgress};
 use confman_translate::text::truncate;
 use jiff::Timestamp;
@@ -107,7 +108,7 @@ impl Pass<'_> {
             source: Source::of(change).describe(state.view.namespace.as_str()),
             running: is_running(change),
             failed: change.state == RolloutChangeState::Failed,
-            message: change.message.clone(),
+            message: change.message.clone().map(show_keys),
         });
         self.own.changes = pending.collect();
         for old in &before.changes {

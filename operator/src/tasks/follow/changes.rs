@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::internal::RequestState;
 use confman_api::principal::Principal;
+use confman_api::setting_name::to_stored;
 use confman_api::watch::{AuditAction, ChangeKind, ChangeView};
 use confman_crds::ConfigNamespace;
 
@@ -95,6 +96,7 @@ impl ChangeBatch {
     /// Returns the namespaces in which the value of `key` changed, which makes open requests for it outdated. An empty
     /// `key`, as in a change set, matches every key.
     pub(super) fn paths_with_changed_value(&self, key: &str) -> impl Iterator<Item = &NamespacePath> {
+        let key = to_stored(key);
         let matching = self
             .values
             .iter()

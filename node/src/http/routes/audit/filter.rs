@@ -66,7 +66,7 @@ impl AuditFilter {
         let filter = Self {
             hides_comments: released_clients::hides_comments(ctx.headers()),
             actor: parse_parameter(ctx, "actor", ActorFilter::parse)?,
-            key: parse_parameter(ctx, "key", ConfigKey::parse)?,
+            key: parse_parameter(ctx, "key", ConfigKey::parse_typed)?,
             action: parse_parameter(ctx, "action", parse_action)?,
             kind: parse_parameter(ctx, "kind", AuditKind::parse)?,
             request: parse_parameter(ctx, "request", RequestId::parse)?,

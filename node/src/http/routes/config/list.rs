@@ -10,6 +10,7 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::setting_name::to_stored;
 use confman_core::state::StateView as _;
 use confman_store::{
     AuditPosition, AuditRange, FilterAction, LiveRange, PageBudget, ReadError, ScanOrder, SnapshotView,
@@ -85,7 +86,7 @@ pub(super) async fn list(
         start,
         recursive: ctx.bool_parameter("recursive")?,
         secrets: with_values.then(|| app.validator().secrets().clone()),
-        prefix: ctx.parameter("prefix").unwrap_or("").to_owned(),
+        prefix: to_stored(ctx.parameter("prefix").unwrap_or("")).into_owned(),
     };
     let page = app.read_values(move |gate| {
         let view = gate.view;

@@ -18,6 +18,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::{Approvals, assess_approval, count_approvals, is_key_of_contributor, is_waiting_for};
+use confman_core::setting_name::show_keys;
 use confman_core::state::StateView as _;
 use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 use http::Response;
@@ -128,7 +129,7 @@ impl RequestListQuery {
             .map(parse_state)
             .transpose()?;
         let words = ctx.parameter("q").unwrap_or("").split_whitespace();
-        let words: Vec<String> = words.map(fold).collect();
+        let words: Vec<String> = words.map(fold).map(show_keys).collect();
         if words.len() > MAX_WORDS {
             return Err(bad_parameter("q", "has too many words").limit(format!("{MAX_WORDS} words")));
         }
@@ -338,7 +339,7 @@ impl RequestListQuery {
         texts.extend(request.reason());
         texts.extend(request.object.as_ref().map(|object| object.name.as_str()));
         texts.extend(request.keys().map(ConfigKey::as_str));
-        let text = fold(&texts.join(" "));
+        let text = show_keys(fold(&texts.join(" ")));
         self.words.iter().all(|word| text.contains(word))
     }
 
