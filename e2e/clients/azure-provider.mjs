@@ -20,6 +20,7 @@ const config = await load(process.env.CONFMAN_CONNECTION, {
 function report() {
   assert.equal(config.get("password"), "resolved https://shop.vault.azure.net/secrets/db");
   assert.deepEqual(config.get("pool"), { size: 5 });
+  assert.deepEqual([config.get("db:url"), config.get("mq:size")], ["nested", 7]);
   assert.equal([...config.keys()].filter((key) => key.startsWith("filler-")).length, 1100);
   console.log("loaded", config.get("city"), config.get("burst"), config.get("limit"));
 }

@@ -10,6 +10,7 @@ from azure.appconfiguration.provider import SettingSelector, WatchKey, load
 def report() -> None:
     assert config["password"] == "resolved https://shop.vault.azure.net/secrets/db"
     assert config["pool"] == {"size": 5}
+    assert (config["db:url"], config["mq:size"]) == ("nested", 7)
     assert sum(key.startswith("filler-") for key in config) == 1100
     print("loaded", config["city"], config["burst"], config["limit"], flush=True)
 

@@ -9,8 +9,8 @@ use utoipa::ToSchema;
 pub struct WarningSchema {
     /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
     /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort`,
-    /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary` or
-    /// `TooManyWarnings`. Later versions may add codes.
+    /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary`,
+    /// `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
     #[schema(example = "InvalidSyntax")]
     code: String,
     /// The key that the warning is about.

@@ -10,6 +10,7 @@ mod files;
 mod flatten;
 mod locks;
 mod merge;
+mod nested;
 mod profiles;
 #[cfg(test)]
 mod tests;
@@ -20,7 +21,7 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::spring::{SpringPropertySource, SpringTarget};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::setting_name::{Naming, SettingName};
+use confman_core::setting_name::{FOLDER_SEPARATOR, Naming, SettingName};
 use confman_core::value::ConfigValue;
 
 pub use self::document::render_file;
@@ -135,6 +136,8 @@ pub fn build_property_sources(
     }
     enforce_final(&mut groups);
     drop_hidden(&mut groups)?;
+    nested::drop_duplicates(&mut groups);
+    nested::gather_lists(&mut groups, target);
     let mut sources = Vec::<SpringPropertySource>::new();
     for group in groups.into_iter().filter(|group| !group.properties.is_empty()) {
         let (name, source) = (source_name(&group, target), group.properties);
@@ -175,7 +178,12 @@ fn build_layer_groups<'l>(
     target: &SpringTarget,
     flattener: &mut Flattener,
 ) -> Result<Vec<PropertyGroup<'l>>, SpringError> {
-    let keys = layer.keys.iter().map(|key| (KeyKind::classify(key, target), key));
+    // Consul's entry for a folder is no property.
+    let keys = layer
+        .keys
+        .iter()
+        .filter(|key| !key.name.as_str().ends_with(FOLDER_SEPARATOR));
+    let keys = keys.map(|key| (KeyKind::classify(key, target), key));
     let mut keys: Vec<_> = keys.collect();
     keys.sort_by_key(|(kind, _)| *kind);
     let mut groups = Vec::new();
@@ -220,9 +228,12 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
     // Ancestors sort first, so the final key nearest to the root wins.
     for namespace in layers {
         let mut locks = FinalLocks::default();
+        // A descendant may override the other items of these lists, but not replace a whole one.
+        let mut nested_lists = BTreeSet::new();
         let own = groups.iter().filter(|group| group.layer.namespace == *namespace);
         for group in own.filter(|group| group.key.is_final) {
             locks.add_flattened(&group.key.name, &group.key.value, &group.properties);
+            nested_lists.extend(nested::list_of(group));
         }
         if locks.is_empty() {
             continue;
@@ -230,7 +241,10 @@ fn enforce_final(groups: &mut [PropertyGroup<'_>]) {
         for group in groups.iter_mut() {
             let (group_namespace, key) = (&group.layer.namespace, group.key);
             if group_namespace.is_below(namespace) {
-                let is_locked = |name: &str| locks.has_key(&key.name) || locks.is_locked(&property_name(name));
+                let is_locked = |name: &str| {
+                    let name = property_name(name);
+                    locks.has_key(&key.name) || locks.is_locked(&name) || nested_lists.contains(name.override_unit())
+                };
                 group.properties.retain(|name, _| !is_locked(name));
             } else if group_namespace == namespace && !key.is_final {
                 group

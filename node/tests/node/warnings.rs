@@ -327,3 +327,44 @@ async fn direct_writes_warn_about_mixed_lists_and_invalid_references() {
     let rollback = dev.api.post("/rollback/app/eu/db", json!({"toVersion": 1}));
     assert_single_warning(&warnings(&rollback.await), &["InvalidReference"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn added_spelling_warns_and_names_the_existing_key() {
+    let fixture = Fixture::start().await;
+    fixture.govern(json!({"warnings": "deny"})).await.assert_status(200);
+    fixture
+        .publish("/app", json!({"db¦url": 1, "mq": {"host": 1}, "mq¦port": 1}))
+        .await;
+    fixture.publish("/app/eu", json!({"tax¦rate": 1})).await;
+    for (namespace, values, existing) in [
+        ("/app", json!({"db.url": 2}), "| the key db/url in /app is"),
+        ("/app/eu", json!({"Db:Url": 2}), "| the key db/url in /app is"),
+        ("/app", json!({"db": {"url": 2}}), "| the key db/url in /app is"),
+        ("/app", json!({"mq": {"host": 1, "port": 2}}), "| the key mq/port in"),
+        ("/app/eu", json!({"mq¦host": 2}), "| a member of the key mq in /app is"),
+        ("/app", json!({"tax.rate": 2}), "| the key tax/rate in /app/eu is"),
+        ("/app", json!({"a.b": 1, "a¦b": 2}), "in this request"),
+    ] {
+        assert_single_warning(
+            &fixture.dry_run_warnings(namespace, values).await,
+            &["OtherSpelling", existing],
+        );
+    }
+    for (namespace, values) in [
+        ("/app", json!({"db¦url": null, "db.url": 1})),
+        ("/app", json!({"mq": {"user": 1}, "mq¦host": 1})),
+        ("/app/eu", json!({"db¦url": 2, "db": {"user": 1}, "mq¦": ""})),
+    ] {
+        assert_eq!(fixture.dry_run_warnings(namespace, values).await, [""; 0]);
+    }
+
+    let opened = fixture.submit("", "/app", json!({"tax.rate": 2})).await.json();
+    let id = confman_core::ids::RequestId::parse(opened["id"].as_str().expect("an ID")).expect("an ID");
+    let relayed = fixture.cluster.operator_client(0).get_publish_request(&id).await;
+    let relayed = relayed
+        .expect("an answer")
+        .into_iter()
+        .flat_map(|request| request.warnings);
+    let relayed: Vec<_> = relayed.map(|warning| warning.message).collect();
+    assert_single_warning(&relayed, &["a key in a namespace below is"]);
+}

@@ -5,6 +5,7 @@ mod advisory;
 mod cost;
 mod lists;
 mod rendering;
+mod spellings;
 mod unsettled;
 
 use std::borrow::Cow;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman_core::ids::ConfigKey;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::Value as Json;
 
@@ -51,7 +52,7 @@ impl Flattener {
             }
         };
         let mut properties = Properties::new();
-        self.add_properties(key.to_string(), tree, &mut properties)?;
+        self.add_properties(key.as_str().replace(FOLDER_SEPARATOR, "."), tree, &mut properties)?;
         // A key imported from a profile-specific document may still have this property, but its namespace now selects
         // the profile. Remove the property, or the client would disable the whole source.
         take_list_property(&mut properties, ON_PROFILE_PROPERTY);

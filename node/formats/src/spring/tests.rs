@@ -134,3 +134,52 @@ fn profile_expressions_are_evaluated() {
         assert_eq!(matches(malformed), None);
     }
 }
+
+#[test]
+fn nested_keys_have_dots_and_yield_to_nearer_final_or_dotted_ones() {
+    let own = json!({"db¦": "", "db.size": 7, "db¦url": "near", "mq.maxSize": 1, "mq¦max-size": 2, "tls¦min": 0});
+    let inherited = json!({"db¦size": 10, "db": {"url": "far"}, "db¦pool": {"min": 1}, "!tls.min": 3});
+    let target = SpringTarget::parse("shop/orders/default", false).expect("a target");
+    let layers = [layer("/shop/orders", &own), layer("/shop", &inherited)];
+    let sources = build_property_sources(&target, &layers).expect("sources");
+    let file: Value = serde_json::from_str(&render_file(sources, SpringFileFormat::Json)).expect("JSON");
+    let db = json!({"size": 7, "url": "near", "pool": {"min": 1}});
+    assert_eq!(file, json!({"db": db, "mq": {"maxSize": 1}, "tls": {"min": 3}}));
+}
+
+#[test]
+fn nested_list_is_served_from_one_source() {
+    for (own, inherited, expected) in [
+        (
+            json!({"h¦1": "x"}),
+            json!({"h¦0": "a", "?h¦1": "b"}),
+            json!({"h.0": "a", "h.1": "x"}),
+        ),
+        (
+            json!({"h¦0": "x"}),
+            json!({"h¦0": "a", "!h¦1": "b"}),
+            json!({"h.0": "x", "h.1": "b"}),
+        ),
+        (
+            json!({"h¦0": "x"}),
+            json!({"h": ["a", "b"]}),
+            json!({"h.0": "x", "h[1]": "b"}),
+        ),
+        (
+            json!({"h": ["x"]}),
+            json!({"h¦0": "a", "h¦1": "b"}),
+            json!({"h[0]": "x"}),
+        ),
+        (
+            json!({"e[404]": "x"}),
+            json!({"e¦500": "a"}),
+            json!({"e[404]": "x", "e.500": "a"}),
+        ),
+    ] {
+        assert_eq!(sources(&own, &inherited), Ok(json!([["/shop/orders", expected]])));
+    }
+    for list in [json!(["x", "y"]), json!("x,y")] {
+        let served = sources(&json!({"h": list}), &json!({"!h¦0": "a"}));
+        assert_eq!(served, Ok(json!([["/shop", {"h.0": "a"}]])));
+    }
+}

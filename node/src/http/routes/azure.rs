@@ -3,6 +3,7 @@
 
 mod filter;
 mod key_value;
+mod nested;
 mod shadowed;
 
 use std::collections::BTreeMap;
@@ -212,6 +213,7 @@ async fn check_unchanged(
 
 #[derive(Default)]
 struct Page {
+    key_filter: Vec<NamePattern>,
     selections: Vec<(String, Selection, Rivals)>,
     has_more: bool,
     has_secrets: bool,
@@ -225,6 +227,7 @@ fn read_page(
     after: Option<&PageStart>,
 ) -> Result<Page, ReadError> {
     let (mut page, mut budget) = (Page::default(), PageBudget::for_items(limits::PAGE_SIZE.value));
+    page.key_filter = keys.to_vec();
     for ((label, namespace), served) in labels {
         page.revision = page
             .revision
@@ -235,9 +238,10 @@ fn read_page(
                 .filter(|start| start.label == label)
                 .map(|start| start.key.clone());
             let (rivals, selection) = served.read(gate.view, || {
-                let selection = adapter::select_values(gate.view, &namespace, keys, after, &mut budget)?;
+                let patterns = nested::stored_patterns(gate.view, &namespace, keys)?;
+                let selection = adapter::select_values(gate.view, &namespace, &patterns, after, &mut budget)?;
                 Ok((
-                    Rivals::load(gate.view, &namespace, &selection.versions, keys)?,
+                    Rivals::load(gate.view, &namespace, &selection.versions, &patterns)?,
                     selection,
                 ))
             })?;
@@ -264,8 +268,16 @@ fn render(page: Page, list_query: Option<&str>, changed: u64, secrets: &Secrets)
         let mut remainders = rivals.resolve(secrets)?;
         for version in selection.versions {
             last_key = Some((label.clone(), version.key.clone()));
+            let Some(name) = nested::served_name(&version.key, &page.key_filter) else {
+                continue;
+            };
             let remainder = remainders.remove(&version.key).unwrap_or(Remainder::Whole);
-            items.extend(KeyValue::new(decrypt_version(secrets, version)?, remainder, &label));
+            items.extend(KeyValue::new(
+                name,
+                &decrypt_version(secrets, version)?,
+                remainder,
+                &label,
+            ));
         }
     }
     let rendered = match (list_query, items.last()) {

@@ -3,7 +3,7 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
-use super::tree::{Tree, changes, encrypted, merged, users, warnings};
+use super::tree::{Tree, changes, encrypted, field_values, merged, users, warnings};
 
 fn rule() -> Value {
     json!({"workflow": {"approvers": [{"keys": ["db.*"], "subjects": users(&["pia"])}]}})
@@ -74,7 +74,10 @@ async fn dotnet_gets_nearer_or_final_setting_and_other_protocols_get_every_key()
     tree.approve_if_pending(tree.set_final("Tls:Min", true).await).await;
     let child = json!({"Db:Host": "near", "MQ:HOST": "near", "tls": {"min": "1.0", "max": "1.3"}});
     let checked = tree.dry_run(&tree.child, changes(child.clone())).await;
-    assert_eq!(warnings(&checked.json()), ["OverriddenByFinal"]);
+    assert_eq!(
+        warnings(&checked.json()),
+        ["OverriddenByFinal", "OtherSpelling", "OtherSpelling"]
+    );
     tree.publish(&tree.child, child).await;
     let expected = json!({"Db:Host": "near", "MQ:HOST": "near", "Mq": r#"{"Port":1}"#, "Tls:Min": "1.3",
         "tls": r#"{"max":"1.3"}"#});
@@ -99,4 +102,59 @@ async fn inherited_key_vault_reference_warns() {
     assert_eq!(warnings(&inherited.json()), ["InheritedReference"]);
     inherited.assert_contains(&tree.child);
     assert_eq!(warnings(&tree.dry_run(&tree.child, reference()).await.json()), [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn azure_spells_nested_keys_with_colons() {
+    let tree = Tree::new(encrypted("db¦dsn"), json!({})).await;
+    let parent = json!({"db¦": "", "db¦dsn": "secret", "db¦size": "far", "db:url": "far", "tls:min": "final",
+        "mq:host": "colon", "mq¦host": "nested"});
+    tree.publish(&tree.parent, parent).await;
+    tree.approve_if_pending(tree.set_final("tls:min", true).await).await;
+    let child = json!({"db:size": "near", "db¦url": "near", "db¦a:b": "mixed", "tls¦min": "near"});
+    tree.publish(&tree.child, child).await;
+    let expected = json!({"db:a:b": "mixed", "db:dsn": "secret", "db:size": "near", "db:url": "near",
+        "mq:host": "colon", "tls:min": "final"});
+    assert_eq!(dotnet_items(&tree).await, expected);
+    let get = async |rest: &str| {
+        tree.user("pat")
+            .get_from_root(&format!("/azure{}/kv{rest}", tree.parent))
+            .await
+    };
+    for (key, value) in expected.as_object().expect("an object") {
+        let item = get(&format!("/{key}?label=child")).await.json();
+        assert_eq!((&item["key"], &item["value"]), (&json!(key), value));
+    }
+    let filtered = get("?label=child&key=db:*").await;
+    assert_eq!(filtered.item_fields("key"), ["db:size", "db:a:b", "db:dsn", "db:url"]);
+    assert_eq!(get("/db%C2%A6url?label=child").await.json()["key"], "db¦url");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consul_lists_every_spelling_and_the_winner_last() {
+    let tree = Tree::new(json!({}), json!({})).await;
+    tree.publish(&tree.parent, json!({"db¦size": 10, "mq.size": 10, "tls.min": 3}))
+        .await;
+    tree.approve_if_pending(tree.set_final("tls.min", true).await).await;
+    tree.publish(&tree.child, json!({"db.size": 7, "mq¦size": 7, "tls¦min": {}}))
+        .await;
+    let folder = &tree.child[1..];
+    let listed = tree
+        .user("pat")
+        .get_from_root(&format!("/v1/kv/{folder}/?recurse"))
+        .await;
+    let expected = ["db/size", "db.size", "mq.size", "mq/size", "tls/min", "tls.min"];
+    assert_eq!(
+        field_values(&listed.json(), "Key"),
+        expected.map(|key| format!("{folder}/{key}"))
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn spelling_warning_reveals_no_member_of_a_secret() {
+    let tree = Tree::new(encrypted("logins"), json!({})).await;
+    tree.publish(&tree.parent, json!({"logins": {"root": "x"}})).await;
+    let guess = tree.dry_run(&tree.child, changes(json!({"logins.root": "y"}))).await;
+    guess.assert_status(200);
+    guess.assert_omits("OtherSpelling");
 }

@@ -21,6 +21,7 @@ use super::super::view_schemas::ViewSchemas;
 use super::super::violations::{ValidationPurpose, ViolationFinder, forbids_undo};
 use super::super::{Gate, ValidationError, Validator};
 use super::lists::{mixed_list_warnings, written_list};
+use super::spellings::other_spelling_warnings;
 use super::unsettled::failure_warnings;
 use super::{MayRead, display_name, summarise_names};
 use crate::large_work;
@@ -77,6 +78,10 @@ impl Validator {
         may_read: MayRead<'_>,
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
         let mut warnings = self.final_key_warnings(state, edit, effect)?;
+        let mut spellings = other_spelling_warnings(&Gate::new(state, self), edit, effect, may_read)?;
+        // The warning about a final key already says that there is another spelling.
+        spellings.retain(|spelling| warnings.iter().all(|warning| warning.key != spelling.key));
+        warnings.extend(spellings);
         warnings.extend(self.client_warnings(state, edit, effect, may_read)?);
         warnings.extend(self.escaping_edit_warnings(state, &request.namespace, edit));
         let has_undo = request.terms.allows_undo();

@@ -7,6 +7,7 @@ use confman_core::value::ConfigValue;
 
 use super::super::Validator;
 use super::lists::written_list;
+use super::spellings::added_members;
 
 const MAX_VALUE_BYTES: usize = 4 << 10;
 /// Limits the keys with metadata in each ancestor, which are searched for final ones.
@@ -38,8 +39,9 @@ impl Validator {
                 return Ok(false);
             }
         }
-        // A new key is compared with the names of the other keys.
+        // A new key or member is compared with the names of the other keys.
         let live = view.get_live_version(namespace, change.key)?;
-        Ok(live.is_some_and(|live| live.expiry.is_none() && is_small(live.value.as_ref())))
+        let old = live.filter(|live| live.expiry.is_none()).and_then(|live| live.value);
+        Ok(is_small(old.as_ref()) && added_members(change.key, old.as_ref(), change.value).is_empty())
     }
 }

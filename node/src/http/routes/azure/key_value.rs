@@ -2,7 +2,7 @@
 
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
-use confman_core::ids::{ConfigKey, Timestamp};
+use confman_core::ids::Timestamp;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_formats::dotnet::Remainder;
 use confman_formats::key_vault::secret_uri;
@@ -15,7 +15,7 @@ const KEY_VAULT_REFERENCE: &str = "application/vnd.microsoft.appconfig.keyvaultr
 #[derive(Serialize)]
 pub(super) struct KeyValue {
     pub(super) etag: Digest,
-    key: ConfigKey,
+    key: String,
     label: Option<String>,
     content_type: Option<&'static str>,
     value: String,
@@ -26,8 +26,8 @@ pub(super) struct KeyValue {
 
 impl KeyValue {
     /// Converts the `remainder` of a decrypted version. Returns `None` if there is none.
-    pub(super) fn new(version: Version, remainder: Remainder, label: &str) -> Option<Self> {
-        let mut identity = format!("{} {} {label} {}", version.position.index, version.digest?, version.key);
+    pub(super) fn new(key: String, version: &Version, remainder: Remainder, label: &str) -> Option<Self> {
+        let mut identity = format!("{} {} {label} {key}", version.position.index, version.digest?);
         let (content_type, value) = match remainder {
             Remainder::Whole => encode(version.value.as_ref()?),
             Remainder::Part(part) => {
@@ -39,7 +39,7 @@ impl KeyValue {
         };
         Some(Self {
             etag: Digest::of(identity.as_bytes()),
-            key: version.key,
+            key,
             label: (!label.is_empty()).then(|| label.to_owned()),
             content_type,
             value,

@@ -12,12 +12,14 @@ use confman_store::{ReadError, SnapshotView};
 
 use super::super::adapter::NamePattern;
 use super::super::effective::view_layers;
+use super::nested::is_nested;
 use crate::budget::large_work;
 use crate::http::decrypt_version;
 use crate::secrets::Secrets;
 
-/// Lowest first: final keys from the root down, then the others from the namespace up.
-type Rank = (bool, usize);
+/// Lowest first: final keys from the root down, then the others from the namespace up. Within a namespace, nested keys
+/// come after those in .NET's own spelling.
+type Rank = (bool, usize, bool);
 
 /// The effective values that may share a setting with a key of one page, by precedence.
 #[derive(Default)]
@@ -32,7 +34,8 @@ impl Rivals {
         selected: &[NamePattern],
     ) -> Result<Self, ReadError> {
         let (layers, mut rivals) = (view_layers(view, namespace), Self::default());
-        if layers.len() < 2 || page.is_empty() {
+        let has_nested = page.iter().any(|version| is_nested(&version.key));
+        if (layers.len() < 2 && !has_nested) || page.is_empty() {
             return Ok(rivals);
         }
         for key in related_keys(view, &layers, page)? {
@@ -45,11 +48,15 @@ impl Rivals {
             if is_final {
                 rivals
                     .0
-                    .entry((false, layers.len() - distance))
+                    .entry((false, layers.len() - distance, is_nested(&key)))
                     .or_default()
                     .push(version);
             } else if selected.iter().any(|pattern| pattern.matches(key.as_str())) {
-                rivals.0.entry((true, distance)).or_default().push(version);
+                rivals
+                    .0
+                    .entry((true, distance, is_nested(&key)))
+                    .or_default()
+                    .push(version);
             }
         }
         Ok(rivals)
@@ -58,7 +65,7 @@ impl Rivals {
     /// Returns what is left of each value. Values of one rank stay as they are, and the client picks the last.
     pub(super) fn resolve(self, secrets: &Secrets) -> Result<BTreeMap<ConfigKey, Remainder>, Problem> {
         let (mut claims, mut remainders) = (Claims::default(), BTreeMap::new());
-        for ((is_overridable, _), versions) in self.0 {
+        for ((is_overridable, ..), versions) in self.0 {
             let mut kept = Vec::new();
             for version in versions {
                 let Version { key, value, .. } = decrypt_version(secrets, version)?;
@@ -76,7 +83,7 @@ impl Rivals {
     }
 }
 
-/// The pairs of keys in different layers of which one is on the `page`, and one's name equals or contains the other's.
+/// The pairs of keys of different ranks of which one is on the `page`, and one's name equals or contains the other's.
 fn related_keys(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],
@@ -96,8 +103,10 @@ fn related_keys(
             let nested = later.take_while(|(other, _)| other.starts_with(name.as_str()));
             let containing = name.prefixes().filter_map(|prefix| by_name.get(prefix));
             let versions = nested.map(|(_, versions)| versions).chain(containing).flatten();
-            for version in versions.filter(|it| it.namespace != *layer && it.key != key) {
-                related.extend([key.clone(), version.key.clone()]);
+            for version in versions.filter(|version| version.key != key) {
+                if version.namespace != *layer || is_nested(&version.key) != is_nested(&key) {
+                    related.extend([key.clone(), version.key.clone()]);
+                }
             }
         }
     }
