@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::publish_request::PublishRequestView;
+use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
@@ -79,6 +80,12 @@ impl Backend {
             (Self::Kubernetes(connection), None) => Box::pin(NodeConnection::connect(connection, None)).await,
             (Self::Direct(nodes), _) => Ok(nodes.as_ref().clone()),
         }
+    }
+
+    /// Resolves a key or namespace, by default the topmost one, and connects to its nodes.
+    pub(crate) async fn connect(&self, path: Option<&str>) -> Result<(NodeConnection, ConfigLocation), Failure> {
+        let location = self.locate(path).await?;
+        Ok((self.nodes(Some(&location)).await?, location))
     }
 
     /// Reads the live values of a namespace.
@@ -222,16 +229,16 @@ pub(crate) async fn connect_to_location(
     path: Option<&str>,
 ) -> Result<(NodeConnection, ConfigLocation), Failure> {
     let backend = Backend::select(options, path.map_or(Target::Any, Target::Location)).await?;
-    let location = backend.locate(path).await?;
-    Ok((backend.nodes(Some(&location)).await?, location))
+    backend.connect(path).await
 }
 
 /// Parses the absolute path of a key or namespace.
 pub(crate) fn parse_location(text: &str) -> Result<ConfigLocation, Failure> {
     if !text.starts_with('/') {
-        return Err(
-            FailureKind::Usage.with_message(format!("without Kubernetes, give the whole path, such as /{text}"))
-        );
+        return Err(FailureKind::Usage.with_message(format!(
+            "without Kubernetes, give the whole path, such as /{}",
+            to_shown(text)
+        )));
     }
     ConfigLocation::resolve(&[], text)
 }

@@ -10,6 +10,7 @@ use clap_complete::engine::{ArgValueCandidates, CompletionCandidate};
 use confman_api::client::{KeyFilter, RequestFilter};
 use confman_api::ids::NamespacePath;
 use confman_api::listing::Paging;
+use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use kube::ResourceExt as _;
 use kube::config::Kubeconfig;
@@ -20,7 +21,7 @@ use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::governance::Governed;
 use crate::output::suggestion::shell_quote;
 use crate::request::{format_target, inbox, is_final, is_undoable, requester};
-use crate::text::sanitize;
+use crate::text::{sanitize, shown_path};
 
 /// Timeout of a lookup. Short, because the user is waiting at the prompt.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -127,7 +128,10 @@ pub(crate) fn keys() -> Vec<CompletionCandidate> {
         let objects = connection.list::<ConfigNamespace>().await.unwrap_or_default();
         let requests = connection.list::<PublishRequest>().await.unwrap_or_default();
         let keys = requests.iter().map(|request| &request.spec);
-        let keys = keys.flat_map(|spec| spec.keys().map(|key| format!("{}/{key}", spec.namespace_ref.name)));
+        let keys = keys.flat_map(|spec| {
+            spec.keys()
+                .map(|key| format!("{}/{}", spec.namespace_ref.name, to_shown(key)))
+        });
         let namespaces = objects.iter().map(|object| format!("{}/", object.name_any()));
         shell_safe_candidates(namespaces.chain(keys))
     });
@@ -155,7 +159,7 @@ async fn key_paths(nodes: &NodeConnection) -> Vec<String> {
         let is_topmost = !namespaces.iter().any(|other| path.is_below(other));
         if is_topmost {
             let keys = collect_pages(async |paging| nodes.client.list_keys(path, &below, &paging).await).await;
-            paths.extend(keys.iter().flatten().map(|key| key.namespace.join(&key.key)));
+            paths.extend(keys.iter().flatten().map(|key| shown_path(&key.namespace, &key.key)));
         }
     }
     paths

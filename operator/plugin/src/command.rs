@@ -20,6 +20,7 @@ mod freeze;
 mod get;
 mod history;
 mod import;
+mod key_path;
 mod onboard;
 mod promote;
 mod readers;

@@ -11,6 +11,7 @@ use std::str::FromStr;
 
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use confman_api::ids::ConfigKey;
+use confman_api::setting_name::to_shown;
 use confman_formats::options::{
     self, ArrayStyle, BooleanMode, CredentialPolicy, DuplicatePolicy, NumberMode, QuoteMode,
 };
@@ -42,7 +43,7 @@ pub(crate) struct Files {
     #[arg(long, value_parser = enum_parser::<Format>(), help_heading = PARSING_HELP_HEADING)]
     format: Option<Format>,
     /// Make the whole file the value of this key.
-    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse, help_heading = PARSING_HELP_HEADING)]
+    #[arg(long = "key", value_name = "KEY", value_parser = ConfigKey::parse_typed, help_heading = PARSING_HELP_HEADING)]
     as_key: Option<ConfigKey>,
     /// Join nested names, subdirectories and Consul folders with this separator, such as . or : or __; with /,
     /// Consul's readers see them nested.
@@ -54,9 +55,12 @@ pub(crate) struct Files {
     /// The documents to read from a multi-document file, numbered from 1. Later ones override earlier ones.
     #[arg(long, value_name = "N,…", value_delimiter = ',', help_heading = PARSING_HELP_HEADING)]
     document: Vec<NonZeroUsize>,
-    /// The Consul folder to read. Default: the one that holds all keys.
+    /// The Consul folder to read. Default: the one that holds all keys. For Azure, the start to remove from names.
     #[arg(long, value_name = "FOLDER", help_heading = PARSING_HELP_HEADING)]
     prefix: Option<String>,
+    /// The label to read from an export of Azure App Configuration; empty for the keys without one.
+    #[arg(long, help_heading = PARSING_HELP_HEADING)]
+    label: Option<String>,
     /// The encoding of a file without a byte-order mark.
     #[arg(long, help_heading = PARSING_HELP_HEADING)]
     charset: Option<String>,
@@ -148,6 +152,7 @@ impl Files {
             flatten: self.flatten.clone(),
             arrays: self.arrays.unwrap_or_default(),
             prefix: self.prefix.clone(),
+            label: self.label.clone(),
             duplicates: self.duplicates,
             numbers: self.numbers,
             booleans: self.booleans,
@@ -252,7 +257,8 @@ pub(crate) fn format_message(message: &Message) -> String {
         .line
         .map_or_else(|| file.to_owned(), |line| format!("{file}:{line}"));
     let severity = message.severity.to_string();
-    let key = message.key.as_deref().unwrap_or_default();
+    let shown_key = to_shown(message.key.as_deref().unwrap_or_default());
+    let key: &str = &shown_key;
     let parts = [&severity, &location, key, &message.text];
     let parts: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     let fixes = message.fixes.iter().map(|fix| {

@@ -22,6 +22,7 @@ use confman_api::digest::Digest;
 use confman_api::ids::{ClusterId, NamespacePath};
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{KeyChange, KeyChangeContent, change_set_digest, content_digest};
+use confman_api::setting_name::to_shown;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest, PublishRequestSpec, PublishRequestStatus};
 use confman_translate as translate;
@@ -119,7 +120,7 @@ pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
 /// Formats the request's target as `NAMESPACE/KEY` or `NAMESPACE (3 keys)`.
 pub(crate) fn format_target(namespace: &str, spec: &PublishRequestSpec) -> String {
     match spec.keys().collect::<Vec<_>>().as_slice() {
-        [key] => format!("{}/{key}", namespace.trim_end_matches('/')),
+        [key] => format!("{}/{}", namespace.trim_end_matches('/'), to_shown(key)),
         keys => format!("{namespace} ({} keys)", keys.len()),
     }
 }

@@ -10,7 +10,7 @@ use crate::backend::http_api::get_request;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::Failure;
 use crate::output::table::{Cell, ERROR, Table, WARNING};
-use crate::text::{comma_separated, excerpt};
+use crate::text::{comma_separated, excerpt, shown_keys};
 
 /// A standby change that is approved, or still active.
 #[derive(Clone, Debug, Serialize)]
@@ -123,7 +123,7 @@ pub(crate) fn format_table(all: &[Standby]) -> String {
         table.add_row([
             Cell::from(standby.name.as_str()),
             Cell::from(standby.namespace.as_str()),
-            Cell::from(excerpt(&comma_separated(&standby.keys), 50)),
+            Cell::from(excerpt(&shown_keys(&standby.keys), 50)),
             Cell::from(standby.longest_activation.to_string()),
             Cell::optional(standby.available_until),
             Cell::styled(comma_separated(standby.active_until), WARNING),

@@ -1,5 +1,7 @@
 //! Makes untrusted text safe for a terminal or Markdown, and formats ages and sizes.
 
+use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::setting_name::to_shown;
 use confman_translate::text::escape_unprintable;
 use icu_properties::props::{CanonicalCombiningClass, EmojiModifier, ExtendedPictographic, JoiningType};
 use icu_properties::{CodePointMapData, CodePointSetData};
@@ -101,10 +103,20 @@ pub(crate) fn comma_separated(items: impl IntoIterator<Item = impl ToString>) ->
     items.join(", ")
 }
 
+/// Lists keys as people read them, with slashes.
+pub(crate) fn shown_keys<'k>(keys: impl IntoIterator<Item = &'k ConfigKey>) -> String {
+    comma_separated(keys.into_iter().map(ConfigKey::shown))
+}
+
+/// Returns the whole path of a key as people read it, with slashes.
+pub(crate) fn shown_path(namespace: &NamespacePath, key: &ConfigKey) -> String {
+    to_shown(&namespace.join(key)).into_owned()
+}
+
 /// Formats a schema violation as an indented line, to follow a message.
 pub(crate) fn violation_line(pointer: &str, message: &str) -> String {
     let separator = if pointer.is_empty() { "" } else { ": " };
-    format!("\n  {pointer}{separator}{message}")
+    format!("\n  {}{separator}{message}", to_shown(pointer))
 }
 
 /// Formats the time since `then` in a single unit, like kubectl's AGE column.

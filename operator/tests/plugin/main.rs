@@ -13,6 +13,7 @@ mod governance;
 mod imports;
 mod inheritance;
 mod login;
+mod nested_keys;
 mod on_call;
 mod onboarding;
 mod other_namespaces;

@@ -109,7 +109,7 @@ fn check_has_no_secret(plan: &PublishRequestView) -> Result<(), Failure> {
         if is_secret && change.operation == Operation::Put {
             return Err(FailureKind::Rejected.with_message(format!(
                 "{} is sensitive, and a request object would show it; use `submit --draft`",
-                change.key
+                change.key.shown()
             )));
         }
     }

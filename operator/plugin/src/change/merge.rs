@@ -40,13 +40,20 @@ pub(crate) async fn onto_live(
     match result.outcome {
         MergeOutcome::Current => {}
         MergeOutcome::Merged => {
-            print_notice(&sanitize(&format!("{key}: merged with the change by {author}")));
+            print_notice(&sanitize(&format!(
+                "{}: merged with the change by {author}",
+                key.shown()
+            )));
             *value = merged;
         }
         MergeOutcome::Conflict | MergeOutcome::Unknown => {
             let diff = render_full(&result.diff);
             return Ok(Some(Conflict {
-                description: sanitize_diff(&format!("{key} was changed by {author}:\n{}\n", diff.trim_end())),
+                description: sanitize_diff(&format!(
+                    "{} was changed by {author}:\n{}\n",
+                    key.shown(),
+                    diff.trim_end()
+                )),
                 partial: merged,
             }));
         }
@@ -69,7 +76,7 @@ async fn merge(
         value: value.and_then(|it| RawValue::from_string(it.to_json_text()).ok()),
     };
     let merged = nodes.client.merge(&body).await;
-    merged.map_err(|error| nodes.to_failure(&format!("merge {key} with its live version"), &error))
+    merged.map_err(|error| nodes.to_failure(&format!("merge {} with its live version", key.shown()), &error))
 }
 
 fn author(result: &MergeView) -> String {

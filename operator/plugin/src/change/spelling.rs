@@ -3,6 +3,7 @@
 
 use confman_api::ids::NamespacePath;
 use confman_api::namespace::SchemaBinding;
+use confman_api::setting_name::to_shown;
 use serde_json::Value;
 
 use crate::client::connection::Connection;
@@ -52,7 +53,8 @@ async fn read_schema(nodes: &NodeConnection, path: &NamespacePath) -> Option<Str
 }
 
 fn print_hint(key: &str, schemas: &[String]) {
-    if let Some(meant) = find_meant(key, schemas) {
+    let key = to_shown(key);
+    if let Some(meant) = find_meant(&key, schemas) {
         print_notice(&sanitize(&format!(
             "note: the schema does not name {key}; did you mean {meant}?"
         )));
@@ -64,7 +66,7 @@ fn find_meant(key: &str, schemas: &[String]) -> Option<String> {
     for text in schemas {
         let schema: Value = serde_json::from_str(text).unwrap_or_default();
         if let Some(properties) = schema["properties"].as_object() {
-            names.extend(properties.keys().cloned());
+            names.extend(properties.keys().map(|name| to_shown(name).into_owned()));
         }
     }
     if names.iter().any(|name| name == key) {

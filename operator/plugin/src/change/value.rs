@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::publish_request::spec_digest;
+use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::{PublishRequest, PublishRequestSpec};
 use confman_formats::export::to_json;
@@ -60,15 +61,20 @@ pub(crate) struct RequestArgs {
 }
 
 impl ChangeArgs {
-    /// Builds the `PublishRequest` for this change. Contacts Kubernetes only if the key is not given as
+    /// Builds the `PublishRequest` that gives the key at `path` this value. Contacts Kubernetes only if `path` is not
     /// `NAMESPACE/KEY`, as with an absolute path.
-    pub(crate) async fn build_request(&self, options: &Options) -> Result<PublishRequest, Failure> {
-        let by_object = self.key.split_once('/').filter(|(object, _)| !object.is_empty());
+    pub(crate) async fn build_request(
+        &self,
+        options: &Options,
+        path: &str,
+        value: Option<&ConfigValue>,
+    ) -> Result<PublishRequest, Failure> {
+        let by_object = path.split_once('/').filter(|(object, _)| !object.is_empty());
         let (object, key) = match by_object {
             Some((object, key)) => (object.to_owned(), key.to_owned()),
-            None => object_name_and_key(&ConfigLocation::find(&Connection::open(options)?, &self.key).await?)?,
+            None => object_name_and_key(&ConfigLocation::find(&Connection::open(options)?, path).await?)?,
         };
-        let mut spec = operation_spec(self.read_value(true)?.as_ref());
+        let mut spec = operation_spec(value);
         spec["namespaceRef"] = json!({"name": object});
         spec["key"] = json!(key);
         self.request.build_request(spec)
@@ -76,7 +82,7 @@ impl ChangeArgs {
 
     /// Reads the new value, or `None` for a deletion, and prints warnings about it. If `is_inline`, the value will
     /// appear in the request, so an apparent credential also gets a warning.
-    pub(crate) fn read_value(&self, is_inline: bool) -> Result<Option<ConfigValue>, Failure> {
+    pub(crate) fn read_value(&self, path: &str, is_inline: bool) -> Result<Option<ConfigValue>, Failure> {
         let bytes = match (&self.value, &self.file) {
             _ if self.delete => return Ok(None),
             (Some(value), _) => value.clone().into_bytes(),
@@ -90,7 +96,8 @@ impl ChangeArgs {
             warnings: Vec::new(),
         };
         let value = inference.infer(&bytes)?;
-        let name = self.key.rsplit('/').next().unwrap_or_default();
+        let path = to_shown(path);
+        let name = path.rsplit('/').next().unwrap_or_default();
         let text = std::str::from_utf8(&bytes).ok().filter(|_| is_inline);
         if let Some(line) = text.and_then(|text| find_credential(name, text)) {
             let advice = "--secret-ref, or --draft with a sensitive key, keeps it out of the request";

@@ -19,7 +19,7 @@ use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
-use crate::text::{comma_separated, sanitize};
+use crate::text::{sanitize, shown_keys};
 
 pub(crate) struct EffectiveView {
     pub(crate) path: NamespacePath,
@@ -93,13 +93,13 @@ impl EffectiveView {
     /// Names the keys that have a temporary change, on standard error.
     pub(crate) fn print_temporary_keys(&self) {
         if !self.temporary.is_empty() {
-            let keys = sanitize(&comma_separated(self.temporary.keys()));
+            let keys = sanitize(&shown_keys(self.temporary.keys()));
             print_notice(&format!(
                 "note: using the permanent values, without the temporary changes of {keys}"
             ));
         }
         for value in self.values.values().filter(|value| value.expires_at.is_some()) {
-            let key = sanitize(value.key.as_str());
+            let key = sanitize(&value.key.shown());
             print_notice(&format!(
                 "warning: {key} is temporary, and nodes before 0.5 cannot show its permanent value"
             ));
@@ -183,7 +183,8 @@ impl EffectiveView {
             if let Some(key) = changes.keys().find(|key| listed.contains_key(*key)) {
                 let name = set.name_any();
                 print_notice(&format!(
-                    "warning: ConfigSet {name} lists {key}, and will show Drifted until it has the new value"
+                    "warning: ConfigSet {name} lists {}, and will show Drifted until it has the new value",
+                    key.shown()
                 ));
             }
         }

@@ -2,6 +2,7 @@
 //! `/teams/payments/rate-limit` by absolute path.
 
 use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::setting_name::{FOLDER_SEPARATOR, to_shown};
 use confman_crds::{ClusterRef, ConfigNamespace};
 use kube::ResourceExt as _;
 
@@ -52,7 +53,8 @@ impl ConfigLocation {
                 format!("it has {}", known.join(", "))
             };
             return Err(FailureKind::NotFound.with_message(format!(
-                "{text}: there is no ConfigNamespace {name} in this Kubernetes namespace: {known}.\nA whole path begins with a /"
+                "{}: there is no ConfigNamespace {name} in this Kubernetes namespace: {known}.\nA whole path begins with a /",
+                to_shown(text)
             )));
         };
         Self::from_parts(text, &object.spec.path, key, Some(object))
@@ -75,7 +77,8 @@ impl ConfigLocation {
         key: Option<&str>,
         object: Option<&ConfigNamespace>,
     ) -> Result<Self, Failure> {
-        let invalid = |error: &dyn std::error::Error| FailureKind::Usage.with_message(format!("{text}: {error}"));
+        let invalid =
+            |error: &dyn std::error::Error| FailureKind::Usage.with_message(format!("{}: {error}", to_shown(text)));
         Ok(Self {
             namespace: NamespacePath::parse(path).map_err(|error| invalid(&error))?,
             key: key.map(ConfigKey::parse).transpose().map_err(|error| invalid(&error))?,
@@ -97,8 +100,13 @@ impl ConfigLocation {
         })
     }
 
-    /// Returns the absolute path, including the key if there is one.
+    /// Returns the absolute path, including the key if there is one, as people read it.
     pub(crate) fn path(&self) -> String {
+        to_shown(&self.stored_path()).into_owned()
+    }
+
+    /// Like [`Self::path`], with the stored name of a nested key.
+    pub(crate) fn stored_path(&self) -> String {
         match &self.key {
             Some(key) => self.namespace.join(key),
             None => self.namespace.to_string(),
@@ -108,8 +116,23 @@ impl ConfigLocation {
     /// Interprets the whole path as a namespace. The last segment, parsed as a key, may really be a namespace that has
     /// no `ConfigNamespace` here.
     pub(crate) fn as_namespace(&self) -> Result<NamespacePath, Failure> {
-        NamespacePath::parse(&self.path()).map_err(|error| FailureKind::Usage.with_message(error.to_string()))
+        NamespacePath::parse(&self.stored_path()).map_err(|error| FailureKind::Usage.with_message(error.to_string()))
     }
+}
+
+/// Returns each way to split an absolute path into a namespace and a key, with the longest namespace first.
+pub(crate) fn split_key_path(text: &str) -> Vec<(NamespacePath, ConfigKey)> {
+    let mut splits = Vec::new();
+    for (slash, _) in text.rmatch_indices('/') {
+        let namespace = NamespacePath::parse(&text[..slash.max(1)]);
+        let name = &text[slash + 1..];
+        splits.extend(namespace.ok().zip(ConfigKey::parse_typed(name).ok()));
+        // A stored name says where the key begins.
+        if name.contains(FOLDER_SEPARATOR) {
+            break;
+        }
+    }
+    splits
 }
 
 /// Returns the path among `namespaces` that is an ancestor of all the others, or else `/`.

@@ -10,6 +10,7 @@ use confman_api::internal::Rejection;
 use confman_api::limits;
 use confman_api::listing::{Page, Paging};
 use confman_api::login::PROBLEM_FIELD;
+use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_api::whoami::WhoamiView;
 use confman_crds::{ClusterRef, ConfmanCluster};
@@ -179,6 +180,10 @@ impl NodeConnection {
         let mut detail = error
             .problem()
             .map_or_else(|| error.to_string(), |problem| problem.detail.clone());
+        // A violation may quote a value, which must stay as it is.
+        if error.problem().is_some_and(|problem| problem.violations.is_empty()) {
+            detail = to_shown(&detail).into_owned();
+        }
         for violation in error.problem().into_iter().flat_map(|problem| &problem.violations) {
             detail += &violation_line(&violation.pointer, &violation.message);
         }
@@ -250,7 +255,7 @@ impl NodeConnection {
 fn has_role(caller: &WhoamiView, location: &ConfigLocation) -> bool {
     let mut namespaces = caller.roles.iter().map(|grant| &grant.namespace);
     caller.roles.len() >= limits::PAGE_SIZE.value
-        || namespaces.any(|namespace| *namespace == location.namespace || namespace.as_str() == location.path())
+        || namespaces.any(|namespace| *namespace == location.namespace || namespace.as_str() == location.stored_path())
 }
 
 /// Builds an anonymous client for `--url`, or else for a new port-forward.

@@ -5,6 +5,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::internal::Rejection;
 use confman_api::publish_request::PublishRequestView;
+use confman_api::setting_name::to_shown;
 use confman_api::temporary::ActivationBody;
 use serde_json::json;
 
@@ -14,7 +15,7 @@ use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::difference::RequestDiff;
 use crate::standby::{self, Standby};
-use crate::text::{comma_separated, sanitize};
+use crate::text::{comma_separated, sanitize, shown_keys};
 use crate::{backend, candidates};
 
 /// Arguments of `activate`.
@@ -103,7 +104,7 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
 fn print_effect(options: &Options, request: &PublishRequestView) {
     if !options.output.is_machine_readable() {
         let changes = request.key_changes();
-        let keys = comma_separated(changes.iter().map(|change| &change.key));
+        let keys = shown_keys(changes.iter().map(|change| &change.key));
         print_notice(&sanitize(&format!(
             "Activating changes {keys} in {}:",
             request.namespace
@@ -114,7 +115,7 @@ fn print_effect(options: &Options, request: &PublishRequestView) {
         print_notice(&sanitize(&format!(
             "warning: it does not reach {}, which overrides or does not inherit {}",
             descendant.namespace,
-            comma_separated(&descendant.keys)
+            to_shown(&comma_separated(&descendant.keys))
         )));
     }
 }

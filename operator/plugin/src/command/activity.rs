@@ -18,7 +18,7 @@ use crate::failure::Failure;
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
-use crate::text::{comma_separated, excerpt, sanitize_diff};
+use crate::text::{comma_separated, excerpt, sanitize_diff, shown_path};
 use crate::{backend, candidates};
 
 /// How much of a value or reason is shown without `-o wide`.
@@ -154,7 +154,7 @@ fn describe_places(item: &ActivityView, is_wide: bool) -> Vec<(String, String)> 
         } else {
             "(settings)".to_owned()
         };
-        (item.namespace.join(&key.key), change)
+        (shown_path(&item.namespace, &key.key), change)
     };
     item.keys.iter().map(describe).collect()
 }

@@ -40,7 +40,7 @@ pub(crate) struct Amend {
     #[arg(long, value_name = "KEY=FILE", value_parser = parse_pair)]
     set_file: Vec<(ConfigKey, String)>,
     /// Leave a key out of the request. Can be repeated.
-    #[arg(long, value_name = "KEY", value_parser = ConfigKey::parse)]
+    #[arg(long, value_name = "KEY", value_parser = ConfigKey::parse_typed)]
     drop: Vec<ConfigKey>,
     /// Do not open an editor. Implied by --set, --set-file and --drop.
     #[arg(long)]
@@ -80,7 +80,7 @@ impl Amend {
 fn parse_pair(text: &str) -> Result<(ConfigKey, String), String> {
     let (key, value) = text.split_once('=').ok_or("it has no =")?;
     Ok((
-        ConfigKey::parse(key).map_err(|error| error.to_string())?,
+        ConfigKey::parse_typed(key).map_err(|error| error.to_string())?,
         value.to_owned(),
     ))
 }
@@ -204,7 +204,7 @@ fn requested_changes(request: &PublishRequestView, live: &EffectiveView, args: &
         changes.insert(key.clone(), Change::put(base, value));
     }
     for key in &args.drop {
-        let unknown = || FailureKind::Usage.with_message(format!("the request does not change {key}"));
+        let unknown = || FailureKind::Usage.with_message(format!("the request does not change {}", key.shown()));
         changes.remove(key).ok_or_else(unknown)?;
     }
     Ok(changes)
@@ -239,12 +239,12 @@ fn editable_values(changes: &Changes) -> impl Iterator<Item = (&ConfigKey, &Conf
 
 fn render_document(changes: &Changes, conflicts: &str) -> Result<String, Failure> {
     let shown: BTreeMap<_, _> = editable_values(changes)
-        .map(|(key, value)| (key, to_json(value)))
+        .map(|(key, value)| (key.shown(), to_json(value)))
         .collect();
     let mut notes =
         vec!["The request's values, as YAML 1.2. Removing a key leaves it out; an empty file cancels.".to_owned()];
-    let hidden = changes.iter().filter(|(key, _)| !shown.contains_key(key));
-    notes.extend(hidden.map(|(key, change)| format!("Kept, and not shown: {:?} {key}", change.operation)));
+    let hidden = changes.iter().filter(|(key, _)| !shown.contains_key(&key.shown()));
+    notes.extend(hidden.map(|(key, change)| format!("Kept, and not shown: {:?} {}", change.operation, key.shown())));
     if !conflicts.is_empty() {
         notes.push("CONFLICT: what you save replaces these changes. Remove any conflict markers.".to_owned());
         notes.extend(conflicts.lines().map(str::to_owned));
@@ -274,7 +274,7 @@ fn edit(file: &Path, live: &EffectiveView, changes: &mut Changes) -> Result<(), 
     };
     let marked = editable_values(changes).find(|(_, value)| value.json_string().is_some_and(|text| has_marker(&text)));
     marked.map_or(Ok(()), |(key, _)| {
-        Err(usage(format!("{key} still has conflict markers")))
+        Err(usage(format!("{} still has conflict markers", key.shown())))
     })
 }
 
@@ -285,13 +285,20 @@ async fn to_bodies(live: &EffectiveView, changes: Changes) -> Result<Vec<KeyChan
         let mut digest = None;
         if change.operation == Operation::Put && change.value.is_none() {
             let draft = live.nodes.client.get_draft(&live.path, &key).await;
-            let draft = draft.map_err(|error| live.nodes.to_failure(&format!("read the draft of {key}"), &error))?;
+            let draft = draft.map_err(|error| {
+                live.nodes
+                    .to_failure(&format!("read the draft of {}", key.shown()), &error)
+            })?;
             let draft = draft.ok_or_else(|| {
-                let message = format!("{key} is a secret or was erased, and has no draft; give it again, or --drop it");
+                let message = format!(
+                    "{} is a secret or was erased, and has no draft; give it again, or --drop it",
+                    key.shown()
+                );
                 FailureKind::Usage.with_message(message)
             })?;
             print_notice(&sanitize(&format!(
-                "{key}: using the draft that {} saved",
+                "{}: using the draft that {} saved",
+                key.shown(),
                 draft.updated_by
             )));
             digest = Some(draft.digest);

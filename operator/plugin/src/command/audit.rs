@@ -13,18 +13,21 @@ use confman_api::client::{AuditOrder, AuditQuery, ClientError};
 use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_api::limits;
 use confman_api::listing::Paging;
+use confman_api::setting_name::to_shown;
 use confman_api::watch::ChangeKind;
 use confman_translate::pull_requests;
 use serde_json::json;
 
 use super::activity::describe_change;
+use super::key_path::{self, Purpose};
+use crate::backend::{Backend, Target};
+use crate::candidates;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::table::{Cell, DIM, SUCCESS, Table};
-use crate::text::excerpt;
-use crate::{backend, candidates};
+use crate::text::{excerpt, shown_path};
 
 /// Arguments of `audit`.
 #[derive(Clone, Debug, clap::Args)]
@@ -61,7 +64,16 @@ pub(crate) async fn run(options: &Options, args: &Audit) -> Result<(), Failure> 
         let (after, state_file) = (args.after.unwrap_or_default(), args.state_file.as_deref());
         return Box::pin(follow::run(options, path, after, state_file)).await;
     }
-    let (nodes, location) = Box::pin(backend::connect_to_location(options, path)).await?;
+    let print = async |backend: &Backend, path: &str| Box::pin(print_log(options, backend, Some(path), args)).await;
+    if let Some(text) = path {
+        return Box::pin(key_path::run(options, text, Purpose::ReadHistory, print)).await;
+    }
+    let backend = Backend::select(options, Target::Any).await?;
+    Box::pin(print_log(options, &backend, None, args)).await
+}
+
+async fn print_log(options: &Options, backend: &Backend, path: Option<&str>, args: &Audit) -> Result<(), Failure> {
+    let (nodes, location) = backend.connect(path).await?;
     if args.verify {
         return Box::pin(verify_chain(options, &nodes, &location)).await;
     }
@@ -165,7 +177,7 @@ async fn fetch_newest_events(
             .list_audit_events_with_detail(namespace, &query, AuditOrder::NewestFirst, &next)
             .await;
         let what = || match key {
-            Some(key) => namespace.join(key),
+            Some(key) => shown_path(namespace, key),
             None => namespace.to_string(),
         };
         let page = page.map_err(|error| nodes.to_failure(&format!("read the audit log of {}", what()), &error))?;
@@ -261,7 +273,7 @@ fn format_table(events: &[AuditEventWithDetail], changes: Option<&ValueChanges>,
             Cell::styled(event.time.to_string(), DIM),
             item.kind_name().into(),
             who.into(),
-            location.unwrap_or_else(|| resource.namespace.to_string()).into(),
+            to_shown(location.as_deref().unwrap_or(resource.namespace.as_str())).into(),
             Cell::optional(version),
             comment.into(),
         ];

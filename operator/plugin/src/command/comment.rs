@@ -27,7 +27,7 @@ pub(crate) struct Comment {
     #[arg(short = 'm', long = "comment", value_name = "TEXT", allow_hyphen_values = true)]
     message: Option<String>,
     /// The key of the request that the comment is about.
-    #[arg(long, value_parser = ConfigKey::parse)]
+    #[arg(long, value_parser = ConfigKey::parse_typed)]
     key: Option<ConfigKey>,
 }
 

@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
 
-use crate::backend::{self, Backend, Target, http_api};
+use super::key_path::{self, Purpose};
+use crate::backend::{Backend, Target, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
@@ -83,7 +84,12 @@ pub(crate) async fn run(options: &Options, args: &Diff) -> Result<(), Failure> {
         };
         return output.print(&json!({"diff": difference.text}), || difference.render());
     }
-    let (nodes, location) = backend::connect_to_location(options, Some(target)).await?;
+    let print = async |backend: &Backend, path: &str| Box::pin(diff_versions(output, backend, path, args)).await;
+    Box::pin(key_path::run(options, target, Purpose::ReadHistory, print)).await
+}
+
+async fn diff_versions(output: Format, backend: &Backend, path: &str, args: &Diff) -> Result<(), Failure> {
+    let (nodes, location) = backend.connect(Some(path)).await?;
     let versions = (args.from, args.to);
     let found = nodes
         .client

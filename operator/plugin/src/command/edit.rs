@@ -84,13 +84,13 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
 
 fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
     let shown = view.own_values().filter(|value| !hidden_keys.contains(&value.key));
-    let shown: BTreeMap<_, &RawValue> = shown.map(|value| (&value.key, &*value.value)).collect();
+    let shown: BTreeMap<_, &RawValue> = shown.map(|value| (value.key.shown(), &*value.value)).collect();
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
     let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
     let notes: Vec<_> = hidden_keys
         .iter()
-        .map(|key| format!("# Not shown, sensitive or binary: {key}\n"))
+        .map(|key| format!("# Not shown, sensitive or binary: {}\n", key.shown()))
         .collect();
     Ok(format!(
         "# The own values of {}, as YAML 1.2. Removing a key deletes it; an empty file cancels.\n{}{yaml}",
@@ -165,11 +165,18 @@ pub(super) fn parse_changes(
     let json = serde_json::to_string(&document).map_err(|error| error.to_string())?;
     let after = serde_json::from_str::<BTreeMap<String, Box<RawValue>>>(&json);
     let mut changes: BTreeMap<_, _> = before.keys().map(|key| (key.clone(), None)).collect();
+    let mut seen = BTreeSet::new();
     for (name, json) in after.map_err(|_| "the file must be a map of keys to values".to_owned())? {
         let invalid = |error: &dyn std::error::Error| format!("{name}: {error}");
-        let key = ConfigKey::parse(&name).map_err(|error| invalid(&error))?;
+        let key = ConfigKey::parse_typed(&name).map_err(|error| invalid(&error))?;
+        if !seen.insert(key.clone()) {
+            return Err(format!("{} is listed twice; remove one", key.shown()));
+        }
         if hidden_keys.contains(&key) {
-            return Err(format!("{key} is sensitive or binary; change it with `submit`"));
+            return Err(format!(
+                "{} is sensitive or binary; change it with `submit`",
+                key.shown()
+            ));
         }
         let (old, mut new) = (
             before.get(&key),
@@ -205,6 +212,7 @@ mod tests {
         assert_eq!(edited("# nothing\n"), Ok(BTreeMap::new()));
         for (text, error) in [
             ("a: 1\na: 2", "duplicate"),
+            ("x/y: 1\nx¦y: 2", "x/y is listed twice"),
             ("- a", "a map"),
             ("hidden: 1", "sensitive"),
             ("s: plain", "vault://"),

@@ -9,6 +9,7 @@ use confman_api::erasure::{ErasureBody, ErasureSearchBody, ErasureTarget};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 
 use super::comment::connect_to_request;
+use super::key_path;
 use crate::backend::{self, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
@@ -42,7 +43,7 @@ pub(crate) struct Erase {
     #[arg(long, value_name = "NAME|ID")]
     request: Option<String>,
     /// The request's value for this key.
-    #[arg(long, value_parser = ConfigKey::parse)]
+    #[arg(long, value_parser = ConfigKey::parse_typed)]
     key: Option<ConfigKey>,
     /// The request's reason.
     #[arg(long)]
@@ -141,7 +142,7 @@ async fn find_targets(options: &Options, args: &Erase) -> Result<(NodeConnection
         return Ok((nodes, ErasureBody { namespace, targets }));
     }
     let path = args.location.as_deref().or(args.within.as_deref());
-    let (nodes, location) = Box::pin(backend::connect_to_location(options, path)).await?;
+    let (nodes, location) = Box::pin(key_path::connect(options, path)).await?;
     let mut targets = Vec::from_iter(args.event.clone().map(|id| ErasureTarget::Event { id }));
     for version in &args.versions {
         targets.push(ErasureTarget::Version {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::{self, Values};
 use confman_formats::options::{ArrayStyle, parse_separator};
@@ -16,13 +17,14 @@ use confman_formats::{Flattening, Format};
 use serde_json::Value;
 
 use self::preview::Preview;
+use super::key_path::spelling_hint;
 use crate::backend::{Backend, Target};
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::enum_parser;
 use crate::output::{self, print_notice, to_yaml_file, write_raw};
-use crate::text::sanitize;
+use crate::text::{sanitize, shown_path};
 
 /// Arguments of `export`.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -40,7 +42,7 @@ pub(crate) struct Export {
     #[arg(long, value_name = "DIRECTORY", conflicts_with_all = ["format", "to_file", "flatten"])]
     to_directory: Option<PathBuf>,
     /// Export the value of this key as the whole file.
-    #[arg(long, value_parser = ConfigKey::parse, conflicts_with = "flatten")]
+    #[arg(long, value_parser = ConfigKey::parse_typed, conflicts_with = "flatten")]
     key: Option<ConfigKey>,
     /// Split the keys at this separator and nest them, reversing the --flatten of an import.
     #[arg(long, value_name = "SEPARATOR", value_parser = parse_separator)]
@@ -88,7 +90,8 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     for (key, value) in &values {
         if value.value_type() == ValueType::SecretRef {
             print_notice(&format!(
-                "warning: {key} is a secret reference, and is written as text; elsewhere, add it with `submit --secret-ref`"
+                "warning: {} is a secret reference, and is written as text; elsewhere, add it with `submit --secret-ref`",
+                key.shown()
             ));
         }
     }
@@ -113,13 +116,18 @@ async fn read_published(options: &Options, args: &Export) -> Result<(NamespacePa
     if args.effective && args.key.is_none() {
         view.warn_about_mixed_lists();
     }
+    let hint = args.key.as_ref().map(|key| spelling_hint(&view, key));
     let path = view.path;
     let mut selected: Vec<_> = view.values.into_values().collect();
     selected.retain(|live| args.effective || live.origin == path);
     if let Some(key) = &args.key {
         selected.retain(|live| live.key == *key);
         if selected.is_empty() {
-            let message = format!("{} has no value; --effective includes inherited ones", path.join(key));
+            let message = format!(
+                "{} has no value; --effective includes inherited ones{}",
+                shown_path(&path, key),
+                hint.unwrap_or_default()
+            );
             return Err(FailureKind::NotFound.with_message(message));
         }
     }
@@ -192,7 +200,8 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
                 .map(|key| (key.as_str(), dotenv::variable_name(key.as_str())));
             if let Some((key, name)) = names.find(|(key, name)| key != name) {
                 print_notice(&format!(
-                    "warning: keys are renamed to be variables, such as {key} to {name}"
+                    "warning: keys are renamed to be variables, such as {} to {name}",
+                    to_shown(key)
                 ));
             }
             let rendered = dotenv::render(values, args.dialect.unwrap_or_default());
@@ -211,7 +220,10 @@ fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePat
     let has_bytes = matches!(format, Format::Consul | Format::ConfigMap);
     for (key, value) in values {
         if value.value_type() == ValueType::Binary && !has_bytes {
-            print_notice(&format!("warning: {key} is binary, and is written as base64 text"));
+            print_notice(&format!(
+                "warning: {} is binary, and is written as base64 text",
+                key.shown()
+            ));
         }
     }
     Ok(text.into_bytes())
@@ -221,7 +233,7 @@ fn write_directory(directory: &Path, values: &Values, is_sensitive: bool) -> Res
     // On Windows, a valid key can still be parsed as a path with several components.
     let is_file_name = |key: &str| Path::new(key).file_name().is_some_and(|name| name == key);
     if let Some(key) = values.keys().find(|key| !is_file_name(key.as_str())) {
-        return Err(FailureKind::Rejected.with_message(format!("the key {key} cannot be a file name")));
+        return Err(FailureKind::Rejected.with_message(format!("the key {} cannot be a file name", key.shown())));
     }
     std::fs::create_dir_all(directory).map_err(|error| write_error(directory, &error))?;
     let write = |(key, value): (&ConfigKey, &ConfigValue)| {

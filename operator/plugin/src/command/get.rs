@@ -11,6 +11,9 @@ use confman_api::ids::NamespacePath;
 use confman_api::value::ValueType;
 use serde_json::json;
 
+use super::key_path::{self, Purpose};
+use crate::backend::{self, Backend};
+use crate::candidates;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
@@ -19,7 +22,6 @@ use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, DIM, Table};
 use crate::output::{print_notice, write, write_raw};
 use crate::text::{excerpt, sanitize};
-use crate::{backend, candidates};
 
 /// Arguments of `get`.
 #[derive(Clone, Debug, clap::Args)]
@@ -32,8 +34,15 @@ pub(crate) struct Get {
 /// Prints a key's bare value, so that scripts can use it, or a table for a namespace. `-o wide` also shows a key's
 /// origin.
 pub(crate) async fn run(options: &Options, args: &Get) -> Result<(), Failure> {
-    let (nodes, location) = backend::connect_to_location(options, args.location.as_deref()).await?;
-    print_location(options, &nodes, &location).await
+    let Some(text) = &args.location else {
+        let (nodes, location) = backend::connect_to_location(options, None).await?;
+        return print_location(options, &nodes, &location).await;
+    };
+    let print = async |backend: &Backend, path: &str| -> Result<(), Failure> {
+        let (nodes, location) = backend.connect(Some(path)).await?;
+        print_location(options, &nodes, &location).await
+    };
+    Box::pin(key_path::run(options, text, Purpose::ReadValue, print)).await
 }
 
 async fn print_location(options: &Options, nodes: &NodeConnection, location: &ConfigLocation) -> Result<(), Failure> {
@@ -49,11 +58,9 @@ async fn print_location(options: &Options, nodes: &NodeConnection, location: &Co
     let value = value.map_err(|error| nodes.to_failure(&what, &error))?;
     print_held_changes(nodes, &location.namespace).await;
     let Some(value) = value else {
-        return Err(FailureKind::NotFound.with_message(format!(
-            "{} has no value, or you may not read it.\n`{KUBECTL_CONFMAN} tree {}` shows what there is",
-            location.path(),
-            location.namespace
-        )));
+        return Err(
+            FailureKind::NotFound.with_message(format!("{} has no value, or you may not read it.", location.path()))
+        );
     };
     let output = options.output;
     if output.is_wide() || output.is_machine_readable() {
@@ -113,7 +120,7 @@ fn format_table(values: &[EffectiveValueView]) -> String {
     let mut table = Table::new(&headings);
     for value in values {
         table.add_row([
-            value.key.as_str().into(),
+            value.key.shown().into(),
             excerpt(value.value.get(), 60).into(),
             value.value_type.to_string().into(),
             value.version.to_string().into(),

@@ -11,15 +11,17 @@ use confman_api::listing::Page;
 use confman_api::principal::Principal;
 use serde_json::json;
 
+use super::key_path::{self, KeyFlag, Purpose};
+use crate::backend::Backend;
+use crate::candidates;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::output::table::{Cell, SUCCESS, Table};
 use crate::output::write;
 use crate::text::{comma_separated, excerpt};
-use crate::{backend, candidates};
 
 /// Arguments of `history`.
 #[derive(Clone, Debug, clap::Args)]
@@ -27,10 +29,18 @@ pub(crate) struct History {
     /// The key whose versions to list.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     key: String,
+    #[command(flatten)]
+    key_flag: KeyFlag,
 }
 
 pub(crate) async fn run(options: &Options, args: &History) -> Result<(), Failure> {
-    let (nodes, location) = Box::pin(backend::connect_to_location(options, Some(&args.key))).await?;
+    let text = args.key_flag.to_path(&args.key);
+    let print = async |backend: &Backend, path: &str| Box::pin(print_versions(options, backend, path)).await;
+    Box::pin(key_path::run(options, &text, Purpose::ReadHistory, print)).await
+}
+
+async fn print_versions(options: &Options, backend: &Backend, path: &str) -> Result<(), Failure> {
+    let (nodes, location) = backend.connect(Some(path)).await?;
     let key = location.require_key()?;
     let versions = collect_pages(async |paging| {
         let page = nodes
@@ -50,7 +60,7 @@ pub(crate) async fn run(options: &Options, args: &History) -> Result<(), Failure
                 "{} is inherited from {}, which has its versions:\n  {KUBECTL_CONFMAN} history {}",
                 location.path(),
                 inherited.origin,
-                shell_quote(&inherited.origin.join(key))
+                key_arguments(inherited.origin.as_str(), key)
             )));
         }
         return Err(FailureKind::NotFound

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_api::ids::ConfigKey;
 
+use super::key_path::spelling_hint;
 use super::submit::ChangeSetArgs;
 use crate::change::proposal::Proposal;
 use crate::change::view::EffectiveView;
@@ -12,7 +13,7 @@ use crate::client::nodes::parse_value;
 use crate::contexts::{Context, ContextPair, name_context};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
-use crate::text::sanitize;
+use crate::text::{sanitize, shown_path};
 
 /// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]
@@ -23,7 +24,7 @@ pub(crate) struct Promote {
     #[arg(required_unless_present_any = ["from_context", "to_context"])]
     to: Option<String>,
     /// The keys to copy, which follow TO. Default: all of FROM's own keys, without inherited ones.
-    #[arg(value_parser = ConfigKey::parse)]
+    #[arg(value_parser = ConfigKey::parse_typed)]
     keys: Vec<ConfigKey>,
     #[command(flatten)]
     contexts: ContextPair,
@@ -37,8 +38,14 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
     let from = from_context.read(&args.from).await?;
     let to = to_context.read(to_name).await?;
     let crosses_clusters = args.contexts.is_given() && !from.is_in_cluster_of(&to);
-    let named = |key| {
-        let missing = || FailureKind::NotFound.with_message(format!("{} has no value", from.path.join(key)));
+    let named = |key: &ConfigKey| {
+        let missing = || {
+            FailureKind::NotFound.with_message(format!(
+                "{} has no value{}",
+                shown_path(&from.path, key),
+                spelling_hint(&from, key)
+            ))
+        };
         from.values
             .get(key)
             .ok_or_else(|| name_context(from_context.name.as_deref(), missing()))
@@ -74,7 +81,7 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
             } else {
                 "is not copied"
             };
-            let why = format!("{key} is sensitive, and {why}; use `submit --draft`");
+            let why = format!("{} is sensitive, and {why}; use `submit --draft`", key.shown());
             if !args.keys.is_empty() {
                 return Err(FailureKind::Rejected.with_message(why));
             }

@@ -1,6 +1,7 @@
 //! `render`: prints a manifest to commit to Git. A `PublishRequest` is named after its content, so a different value
 //! yields a different object and reviewed objects never change.
 
+use confman_api::setting_name::to_shown;
 use confman_api::value::ValueType;
 use confman_crds::{ConfigSet, ConfigSetSpec};
 use confman_formats::export::to_json;
@@ -8,13 +9,15 @@ use confman_translate::config_set;
 use serde::Serialize;
 use serde_json::json;
 
+use super::key_path::{self, Purpose};
+use crate::backend::Backend;
 use crate::change::terms;
 use crate::change::value::{ChangeArgs, is_preserved_by_kubectl};
 use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
-use crate::output::{Format, to_yaml_file, write_raw};
+use crate::output::{Format, print_notice, to_yaml_file, write_raw};
 
 const SOURCE_ARGS: [&str; 2] = ["from_file", "from_configmap"];
 
@@ -41,7 +44,22 @@ pub(crate) async fn run(options: &Options, args: &Render) -> Result<(), Failure>
     if args.files.has_source() {
         return print_manifest(options, &build_config_set(options, args).await?);
     }
-    let mut request = args.change.build_request(options).await?;
+    let text = args.change.key.as_str();
+    let value = args.change.read_value(text, true)?;
+    let mut request = if text.starts_with('/') {
+        let build = async |_: &Backend, path: &str| args.change.build_request(options, path, value.as_ref()).await;
+        Box::pin(key_path::run(options, text, Purpose::Render, build)).await?
+    } else {
+        args.change.build_request(options, text, value.as_ref()).await?
+    };
+    // Only a key that was not looked up still has its slashes.
+    if request.spec.key.contains('/') {
+        let (key, object) = (&request.spec.key, &request.spec.namespace_ref.name);
+        print_notice(&format!(
+            "note: {key} is taken as a nested key of ConfigNamespace {object}"
+        ));
+    }
+    request.spec.key = to_shown(&request.spec.key).into_owned();
     request.metadata.namespace.clone_from(&options.namespace);
     print_manifest(options, &request)
 }
@@ -64,7 +82,7 @@ async fn build_config_set(options: &Options, args: &Render) -> Result<ConfigSet,
         |error: &dyn std::fmt::Display| FailureKind::Usage.with_message(format!("the ConfigSet is not valid: {error}"));
     let mut spec: ConfigSetSpec = serde_json::from_value(spec).map_err(|error| invalid(&error))?;
     for (key, entry) in args.files.import(options).await?.entries {
-        let (key, json) = (key.to_string(), to_json(&entry.value));
+        let (key, json) = (key.shown().into_owned(), to_json(&entry.value));
         if entry.value.value_type() == ValueType::Binary {
             spec.binary_values
                 .insert(key, json.as_str().unwrap_or_default().to_owned());

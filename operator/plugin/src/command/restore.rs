@@ -12,7 +12,7 @@ use crate::change::terms::parse_past_time;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
@@ -120,10 +120,10 @@ async fn plan_and_submit(
         let Rejection::VersionMismatch { key, .. } = rejection else {
             return None;
         };
-        let key = shell_quote(&match &location.object {
-            Some((name, _)) => format!("{name}/{key}"),
-            None => body.namespace.join(key),
-        });
+        let key = match &location.object {
+            Some((name, _)) => key_arguments(name, key),
+            None => key_arguments(body.namespace.as_str(), key),
+        };
         Some(format!(
             "It has changed since. Choose a version from `{KUBECTL_CONFMAN} history {key}`, then: {KUBECTL_CONFMAN} rollback {key} --to-version N"
         ))

@@ -20,7 +20,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::outcome::{self, TimeoutArgs, WaitStep};
-use crate::text::{comma_separated, sanitize};
+use crate::text::{sanitize, shown_keys};
 
 /// Arguments of `resubmit`.
 #[derive(Clone, Debug, clap::Args)]
@@ -90,7 +90,7 @@ async fn resubmit_config_set(connection: &Connection, name: &str, wait: TimeoutA
         return Err(FailureKind::Rejected.with_message(format!(
             "the spec of {name} has values that were erased, and would store them again: {}.\nChange or remove them there; \
              that edit submits a new request",
-            comma_separated(keys)
+            shown_keys(keys)
         )));
     }
     if let Some((nodes, request)) = &last

@@ -2,7 +2,8 @@
 
 use clap_complete::engine::ArgValueCandidates;
 
-use crate::backend::{Backend, Target};
+use super::key_path::{self, KeyFlag, Purpose};
+use crate::backend::Backend;
 use crate::candidates;
 use crate::change::proposal::Proposal;
 use crate::change::value::RequestArgs;
@@ -16,6 +17,8 @@ pub(crate) struct Rollback {
     /// The key to roll back.
     #[arg(add = ArgValueCandidates::new(candidates::keys))]
     key: String,
+    #[command(flatten)]
+    key_flag: KeyFlag,
     /// The version to roll back to; `kubectl confman history KEY` lists them.
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u32).range(1..))]
     to_version: u32,
@@ -26,8 +29,11 @@ pub(crate) struct Rollback {
 }
 
 pub(crate) async fn run(options: &Options, args: &Rollback) -> Result<(), Failure> {
-    let backend = Backend::select(options, Target::Location(&args.key)).await?;
-    let location = backend.locate(Some(&args.key)).await?;
-    let proposal = Proposal::Rollback(&location, args.to_version.into());
-    backend.submit(options, &proposal, &args.request, args.wait).await
+    let text = args.key_flag.to_path(&args.key);
+    let submit = async |backend: &Backend, path: &str| -> Result<(), Failure> {
+        let location = backend.locate(Some(path)).await?;
+        let proposal = Proposal::Rollback(&location, args.to_version.into());
+        backend.submit(options, &proposal, &args.request, args.wait).await
+    };
+    Box::pin(key_path::run(options, &text, Purpose::Rollback, submit)).await
 }

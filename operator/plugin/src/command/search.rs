@@ -9,7 +9,7 @@ use crate::candidates;
 use crate::client::connection::Options;
 use crate::failure::Failure;
 use crate::output::table::{Cell, DIM, Table};
-use crate::text::sanitize;
+use crate::text::{sanitize, shown_path};
 
 /// Arguments of `search`.
 #[derive(Clone, Debug, clap::Args)]
@@ -48,7 +48,7 @@ fn format_table(matches: &[SearchMatch]) -> String {
     for found in matches {
         let placeholder = if found.sensitive { "(secret)" } else { "(binary)" };
         table.add_row([
-            Cell::from(found.namespace.join(&found.key)),
+            Cell::from(shown_path(&found.namespace, &found.key)),
             Cell::from(found.version.to_string()),
             Cell::styled(found.published_at.to_string(), DIM),
             Cell::from(found.excerpt.as_deref().unwrap_or(placeholder)),

@@ -3,10 +3,12 @@
 use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::publish_request::PublishRequestView;
+use confman_api::value::ConfigValue;
 use confman_crds::ConfigNamespace;
 use serde_json::Value;
 
-use crate::backend::{Backend, Target, http_api, kubernetes};
+use super::key_path::{self, KeyFlag, Purpose};
+use crate::backend::{Backend, http_api, kubernetes};
 use crate::change::proposal::Proposal;
 use crate::change::terms::TermOptions;
 use crate::change::value::{ChangeArgs, RequestArgs, object_name_and_key};
@@ -24,6 +26,8 @@ use crate::request::view::is_already_live;
 pub(crate) struct Submit {
     #[command(flatten)]
     change: ChangeArgs,
+    #[command(flatten)]
+    key_flag: KeyFlag,
     /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and values over
     /// 128 KiB.
     #[arg(long, conflicts_with = "delete")]
@@ -63,31 +67,48 @@ impl ChangeSetArgs {
 }
 
 pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure> {
-    let backend = Backend::select(options, Target::Location(&args.change.key)).await?;
+    let text = args.key_flag.to_path(&args.change.key);
+    let value = args.change.read_value(&text, !args.draft)?;
+    let purpose = if args.change.delete {
+        Purpose::Delete
+    } else {
+        Purpose::Put
+    };
+    let submit =
+        async |backend: &Backend, path: &str| Box::pin(submit_at(options, backend, path, value.as_ref(), args)).await;
+    Box::pin(key_path::run(options, &text, purpose, submit)).await
+}
+
+async fn submit_at(
+    options: &Options,
+    backend: &Backend,
+    path: &str,
+    value: Option<&ConfigValue>,
+    args: &Submit,
+) -> Result<(), Failure> {
     if !args.draft
         && !args.dry_run
         && let Some(connection) = backend.kubernetes()
     {
-        return Box::pin(submit_without_nodes(connection, args)).await;
+        return Box::pin(submit_without_nodes(connection, path, value, args)).await;
     }
     backend.check_wait(args.wait)?;
-    let location = Box::pin(locate(&backend, args)).await?;
+    let location = Box::pin(locate(backend, path, args)).await?;
     // No draft is uploaded for a request that cannot be created.
     if backend.kubernetes().is_some() {
         object_name_and_key(&location)?;
     } else {
         http_api::check_co_authors(&args.change.request)?;
     }
-    let value = args.change.read_value(!args.draft)?;
     let nodes = backend.nodes(Some(&location)).await?;
     if !args.change.delete {
         Box::pin(spelling::check_on_nodes(&nodes, &location)).await;
     }
-    let proposal = match value.as_ref().filter(|_| args.draft) {
+    let proposal = match value.filter(|_| args.draft) {
         // The API server gets a placeholder, because a secret could be guessed from its unkeyed digest.
         Some(value) if args.dry_run => Proposal::Draft(&location, value, Digest::of(b"")),
         Some(value) => Proposal::Draft(&location, value, draft::upload(&nodes, &location, value).await?),
-        None => Proposal::Value(&location, value.as_ref()),
+        None => Proposal::Value(&location, value),
     };
     if args.dry_run {
         let plan = backend
@@ -102,8 +123,7 @@ pub(crate) async fn run(options: &Options, args: &Submit) -> Result<(), Failure>
 
 /// Resolves the key. [`submit_without_nodes`] leaves it to admission to reject an unknown `ConfigNamespace`, so its dry run
 /// reports a rejection too.
-async fn locate(backend: &Backend, args: &Submit) -> Result<ConfigLocation, Failure> {
-    let key = args.change.key.as_str();
+async fn locate(backend: &Backend, key: &str, args: &Submit) -> Result<ConfigLocation, Failure> {
     if !args.draft
         && key.contains('/')
         && let Some(connection) = backend.kubernetes()
@@ -115,8 +135,13 @@ async fn locate(backend: &Backend, args: &Submit) -> Result<ConfigLocation, Fail
 }
 
 /// Creates the object that `render` prints. This also works for those who cannot reach a node.
-async fn submit_without_nodes(connection: &Connection, args: &Submit) -> Result<(), Failure> {
-    let request = args.change.build_request(&connection.options).await?;
+async fn submit_without_nodes(
+    connection: &Connection,
+    path: &str,
+    value: Option<&ConfigValue>,
+    args: &Submit,
+) -> Result<(), Failure> {
+    let request = args.change.build_request(&connection.options, path, value).await?;
     if !args.change.delete
         && let Some(key) = request.spec.keys().next()
     {

@@ -61,7 +61,7 @@ fn render_subtree(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&Key
         .filter(|child| nearest_ancestor(child, branches) == Some(path))
         .collect();
     let count = keys.len() + children.len();
-    let width = keys.iter().map(|key| key.key.as_str().len()).max().unwrap_or_default();
+    let width = keys.iter().map(|key| key.key.shown().len()).max().unwrap_or_default();
     let connector = |index: usize| if index + 1 == count { "└── " } else { "├── " };
     for (index, key) in keys.iter().enumerate() {
         let details = format!("{}, version {}", key.value_type, key.version);
@@ -70,7 +70,7 @@ fn render_subtree(path: &str, indent: &str, branches: &BTreeMap<String, Vec<&Key
             text,
             "{indent}{}{:width$}   {DIM}{details}{DIM:#}",
             connector(index),
-            key.key.as_str()
+            key.key.shown()
         );
     }
     for (index, child) in (keys.len()..).zip(children) {

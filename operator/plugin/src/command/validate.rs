@@ -16,13 +16,13 @@ mod simulate;
 
 use std::path::{Path, PathBuf};
 
-use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::namespace::SchemaReference;
 use confman_api::stamp::StampedUser;
 
 use self::finding::Severity;
 use self::input::Input;
 use crate::client::connection::Options;
+use crate::client::location::split_key_path;
 use crate::failure::{Failure, FailureKind};
 
 /// Stands for the tool that applies the manifests, unless `--as` names someone.
@@ -43,18 +43,17 @@ pub(crate) struct Validate {
     schema: Vec<(SchemaReference, PathBuf)>,
     /// A key of the manifests that is final in the cluster, such as /environments/region; can be repeated.
     #[arg(long = "final", value_name = "PATH/KEY", value_parser = parse_final_key)]
-    final_keys: Vec<(NamespacePath, ConfigKey)>,
+    final_keys: Vec<String>,
     /// Exit with 7 if the manifests are valid and change something.
     #[arg(long, requires = "base")]
     exit_code: bool,
 }
 
-fn parse_final_key(text: &str) -> Result<(NamespacePath, ConfigKey), String> {
-    let (path, key) = text
-        .rsplit_once('/')
-        .ok_or("write PATH/KEY, such as /environments/region")?;
-    let path = NamespacePath::parse(if path.is_empty() { "/" } else { path }).map_err(|error| error.to_string())?;
-    Ok((path, ConfigKey::parse(key).map_err(|error| error.to_string())?))
+fn parse_final_key(text: &str) -> Result<String, &'static str> {
+    if split_key_path(text).is_empty() {
+        return Err("write PATH/KEY, such as /environments/region");
+    }
+    Ok(text.to_owned())
 }
 
 pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {

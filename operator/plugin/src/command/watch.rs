@@ -9,7 +9,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{DIM, SUCCESS, WARNING};
 use crate::output::{print_notice, write};
-use crate::text::{excerpt, sanitize};
+use crate::text::{excerpt, sanitize, shown_path};
 use crate::{backend, candidates};
 
 /// Arguments of `watch`.
@@ -57,7 +57,7 @@ pub(crate) async fn run(options: &Options, args: &Watch) -> Result<(), Failure> 
 }
 
 fn format_change(change: &ChangeView) -> String {
-    let location = change.key.as_ref().map(|key| change.namespace.join(key));
+    let location = change.key.as_ref().map(|key| shown_path(&change.namespace, key));
     let location = location.unwrap_or_else(|| change.namespace.to_string());
     let action = serde_json::to_value(change.action).unwrap_or_default();
     let action = action.as_str().unwrap_or_default();

@@ -6,6 +6,7 @@ use std::sync::OnceLock;
 
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Command};
+use confman_api::ids::ConfigKey;
 use confman_crds::PublishRequest;
 pub(crate) use confman_translate::kubectl::shell_quote;
 use kube::ResourceExt as _;
@@ -61,6 +62,16 @@ impl fmt::Display for CommandPrefix {
 pub(crate) fn prefix_for_other_user(request: &PublishRequest) -> String {
     let namespace_flag = request.namespace().map(|namespace| format!(" -n {namespace}"));
     format!("kubectl confman{}", namespace_flag.unwrap_or_default())
+}
+
+/// Returns the arguments that name exactly this key to `submit`, `history` or `rollback`.
+pub(crate) fn key_arguments(namespace: &str, key: &ConfigKey) -> String {
+    let shown = key.shown();
+    if !shown.contains('/') {
+        return shell_quote(&format!("{}/{shown}", namespace.trim_end_matches('/')));
+    }
+    let separator = if shown.starts_with('-') { '=' } else { ' ' };
+    format!("{} --key{separator}{}", shell_quote(namespace), shell_quote(&shown))
 }
 
 pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {

@@ -1,6 +1,7 @@
 //! Formats the warnings of a request for a terminal.
 
 use confman_api::ids::ConfigKey;
+use confman_api::setting_name::to_shown;
 use confman_api::warning::Warning;
 use confman_crds::PublishRequest;
 use confman_formats::lists::{summarize, trailing_items};
@@ -28,12 +29,15 @@ pub(crate) fn print_mixed_lists<'k>(
     message: &str,
 ) {
     for (list, items) in trailing_items(overrides, base) {
-        print_all(&[format_line(list, &format!("{message} {}", summarize(&items)))]);
+        print_all(&[format_line(
+            list,
+            &format!("{message} {}", to_shown(&summarize(&items))),
+        )]);
     }
 }
 
 fn format_line(key: &str, message: &str) -> String {
-    escape_unprintable(&format!("warning: {key}: {message}"))
+    escape_unprintable(&format!("warning: {}: {message}", to_shown(key)))
 }
 
 pub(crate) fn render(lines: &[String]) -> String {

@@ -17,7 +17,7 @@ use crate::failure::Failure;
 use crate::output::write;
 use crate::request::difference::format_impact;
 use crate::request::format_fields;
-use crate::text::{comma_separated, excerpt};
+use crate::text::{excerpt, shown_keys};
 
 const LATEST_COMMENTS: usize = 3;
 
@@ -67,7 +67,7 @@ pub(crate) async fn print(
     let (client, id) = (&nodes.client, &request.id);
     write(&format_fields([("Machines", format_machine_reviews(&request.steps))]))?;
     let erased = request.erasure.iter().flat_map(|it| &it.erased_keys);
-    write(&format_fields([("Erased values", comma_separated(erased))]))?;
+    write(&format_fields([("Erased values", shown_keys(erased))]))?;
     if !request.state.is_final()
         && let Ok(readers) = client
             .readers(&request.namespace, ReaderScope::Request(id.as_str()))
@@ -116,7 +116,7 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
         let terms = if since.terms_changed { "other terms, and " } else { "" };
         changes.push(format!("{}{seen}: {terms}{} of the keys", since.id, since.keys.len()));
         let diffs = since.keys.iter();
-        changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key, render_full(&it.diff).trim_end())));
+        changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key.shown(), render_full(&it.diff).trim_end())));
     }
     format_fields([("Revisions", lines.join("\n")), ("Changed since", changes.join("\n"))])
 }
@@ -183,7 +183,10 @@ fn format_comments(comments: &[CommentView], own: &RequestId, shown: Comments) -
         comment,
     } in &comments[omitted..]
     {
-        let subject = key.as_ref().map(|key| format!(" on {key}")).unwrap_or_default();
+        let subject = key
+            .as_ref()
+            .map(|key| format!(" on {}", key.shown()))
+            .unwrap_or_default();
         let revision = if request_id == own {
             String::new()
         } else {

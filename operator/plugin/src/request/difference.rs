@@ -21,7 +21,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::output::table::WARNING;
 use crate::output::to_yaml_file;
 use crate::request::{DigestCheck, colorize_diff, erasure, format_effective_changes, is_final, verify_digest};
-use crate::text::sanitize;
+use crate::text::{sanitize, shown_path};
 
 /// The diff of a publish request, as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl RequestDiff {
             let spec = translate::request_spec(&object.spec).ok()?;
             let key_diff = |change: KeyChange| {
                 let heading = if spec.is_change_set() {
-                    format!(" /{}\n", change.key)
+                    format!(" /{}\n", change.key.shown())
                 } else {
                     String::new()
                 };
@@ -183,7 +183,7 @@ async fn fetch_version(
         |error: &dyn std::error::Error| FailureKind::Runtime.with_message(format!("the value cannot be read: {error}"));
     let path = NamespacePath::parse(&namespace.spec.path).map_err(|error| unreadable(&error))?;
     let nodes = NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref)).await?;
-    let what = format!("read version {version} of {}", path.join(key));
+    let what = format!("read version {version} of {}", shown_path(&path, key));
     let found = nodes.client.get_value_at_version(&path, key, version).await;
     let found = found.map_err(|error| nodes.to_failure(&what, &error))?;
     found.ok_or_else(|| {

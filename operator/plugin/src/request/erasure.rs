@@ -10,6 +10,7 @@ use confman_api::erasure::{CopyView, ErasureBody, ErasureTarget, ErasureView, FI
 use confman_api::internal::Operation;
 use confman_api::listing::Paging;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView};
+use confman_api::setting_name::to_shown;
 use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
@@ -57,7 +58,7 @@ impl Plan {
             .body
             .targets
             .iter()
-            .map(|it| self.with_names(it.to_string()))
+            .map(|it| self.with_names(to_shown(&it.to_string()).into_owned()))
             .collect();
         let fields = format_fields([
             ("Erases", targets.join("\n")),
@@ -69,7 +70,7 @@ impl Plan {
             (false, true) => self.format_copies(self.view.copies.iter()) + "… and more\n",
         };
         let notes = self.view.beyond_reach.iter().cloned().chain(self.object_advice());
-        let notes: Vec<_> = notes.map(|it| sanitize(&it)).collect();
+        let notes: Vec<_> = notes.map(|note| sanitize(&to_shown(&note))).collect();
         format!(
             "{fields}\n{copies}\n{WARNING}Beyond reach:{WARNING:#}\n- {}\n",
             notes.join("\n- ")
@@ -89,10 +90,10 @@ impl Plan {
         let mut table = Table::new(&["NAMESPACE", "COPY", "PLAN"]);
         for copy in copies {
             let plan = match &copy.kept {
-                Some(why) => Cell::styled(self.with_names(format!("stays: {why}")), WARNING),
+                Some(why) => Cell::styled(self.with_names(format!("stays: {}", to_shown(why))), WARNING),
                 None => "erase".into(),
             };
-            let place = self.with_names(copy.place.clone());
+            let place = self.with_names(to_shown(&copy.place).into_owned());
             table.add_row([copy.namespace.as_str().into(), place.into(), plan]);
         }
         table.to_string()
@@ -143,7 +144,10 @@ fn replaces(later: &PublishRequest, earlier: &PublishRequest) -> bool {
         lines.filter_map(|it| it.strip_prefix(sign)).collect()
     }
     later.spec.namespace_ref.name == earlier.spec.namespace_ref.name
-        && later.spec.keys().any(|key| earlier.spec.keys().any(|it| it == key))
+        && later
+            .spec
+            .keys()
+            .any(|key| earlier.spec.keys().any(|other| to_shown(other) == to_shown(key)))
         && !lines(later, '-').is_disjoint(&lines(earlier, '+'))
 }
 
@@ -180,7 +184,10 @@ pub(crate) async fn await_end(
                 (Purge::Done, Some(comment)) => return Ok(comment),
                 (Purge::Unknown(why), Some(comment)) => {
                     let hidden = comment.replace(FINISHED, "the erased copies can no longer be read");
-                    return Ok(format!("{hidden}. The members' files may still have them: {why}"));
+                    return Ok(format!(
+                        "{hidden}. The members' files may still have them: {}",
+                        to_shown(why)
+                    ));
                 }
                 (Purge::Waiting(why), _) => {
                     progress.update(sanitize(&format!("{} is being carried out: {why}", request.id)));

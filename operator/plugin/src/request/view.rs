@@ -24,7 +24,7 @@ use crate::request::difference::{RequestDiff, format_impact};
 use crate::request::{
     self, approvers_clause, erasure, format_approvals, format_fields, format_target, request_age, requester, standby,
 };
-use crate::text::{comma_separated, excerpt};
+use crate::text::{comma_separated, excerpt, shown_keys, shown_path};
 
 /// The review screen of one request. Fields that are empty or `None` are not shown.
 pub(crate) struct RequestView {
@@ -94,7 +94,7 @@ impl RequestView {
         Self {
             name: request.id.to_string(),
             target: match (&request.key, request.changes.len()) {
-                (Some(key), _) => request.namespace.join(key),
+                (Some(key), _) => shown_path(&request.namespace, key),
                 (None, 0) => request.namespace.to_string(),
                 (None, count) => format!("{} ({count} keys)", request.namespace),
             },
@@ -106,7 +106,7 @@ impl RequestView {
             outdated_note: match outdated_reason(request) {
                 Some(why) if !request.key_changes().is_empty() => format!("{why}\n{}", amend_advice(&request.id)),
                 Some(why) => why.to_owned(),
-                None => comma_separated(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
+                None => shown_keys(outdated.chain(changed_key).collect::<BTreeSet<_>>()),
             },
             requester: request.requested_by.to_string(),
             co_authors: ("Contributors", comma_separated(others)),
@@ -260,7 +260,7 @@ pub(crate) fn format_response_table(items: &[PublishRequestItem]) -> String {
     format_table(items.iter().map(|item| Row {
         name: item.id.to_string(),
         target: match (&item.key, item.keys) {
-            (Some(key), _) => item.namespace.join(key),
+            (Some(key), _) => shown_path(&item.namespace, key),
             (None, Some(count)) => format!("{} ({count} keys)", item.namespace),
             (None, None) => item.namespace.to_string(),
         },

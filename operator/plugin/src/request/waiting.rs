@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use confman_api::ids::{NamespacePath, Period, Timestamp};
 use confman_api::rollout::{RolloutChangeState, RolloutChangeView, RolloutView};
+use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PublishRequest, RolloutStatus};
 use confman_translate::rollout::{bake_time, resolve_stages};
 use kube::ResourceExt as _;
@@ -200,7 +201,8 @@ fn legacy_for_projections(
         let running: Vec<_> = requests.iter().filter(is_running).collect();
         let mut running_keys = running.iter().flat_map(|it| it.spec.keys());
         // An urgent change does not wait, and neither does one that overwrites a running change.
-        let goes_first = object.spec.urgent || running_keys.any(|key| object.spec.keys().any(|own| own == key));
+        let goes_first =
+            object.spec.urgent || running_keys.any(|key| object.spec.keys().any(|own| to_shown(own) == to_shown(key)));
         let is_newer = rollout.revision < index && !rollout.delivered_early.contains(&index);
         if !(rollout.deferred.contains(&index) || (is_newer && !goes_first)) {
             return None;

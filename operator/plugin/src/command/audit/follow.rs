@@ -13,8 +13,8 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::source::Source;
 use super::state::State;
-use crate::backend;
 use crate::client::connection::Options;
+use crate::command::key_path;
 use crate::failure::{Failure, FailureKind};
 use crate::output::write_raw;
 
@@ -58,8 +58,8 @@ async fn follow(
     after: AuditBookmark,
     state_file: Option<&Path>,
 ) -> Result<(), Failure> {
-    let (nodes, location) = Box::pin(backend::connect_to_location(options, path)).await?;
-    let mut state = State::load(state_file, &location.path(), after)?;
+    let (nodes, location) = Box::pin(key_path::connect(options, path)).await?;
+    let mut state = State::load(state_file, &location.stored_path(), after)?;
     let mut source = Source::open(options, nodes, location).await?;
     loop {
         let after = state.after();

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::ConfigKey;
+use confman_api::setting_name::to_shown;
 use confman_api::value::ConfigValue;
 use serde_json::{Value, json};
 
@@ -66,7 +67,10 @@ impl<'a> Comparison<'a> {
     pub(super) fn not_compared_note(&self) -> String {
         match comma_separated(&self.not_compared).as_str() {
             "" => String::new(),
-            keys => sanitize(&format!("Sensitive values are not compared between clusters: {keys}\n")),
+            keys => sanitize(&format!(
+                "Sensitive values are not compared between clusters: {}\n",
+                to_shown(keys)
+            )),
         }
     }
 }

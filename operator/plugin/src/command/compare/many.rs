@@ -117,7 +117,7 @@ fn render_comparison(names: &[&str], comparison: &Comparison<'_>, is_wide: bool)
             Some(_) if difference.is_sensitive => Cell::styled("(sensitive)", DIM),
             Some(value) => format_value(value, is_wide).into(),
         });
-        table.add_row([difference.key.as_str().into()].into_iter().chain(cells));
+        table.add_row([difference.key.shown().into()].into_iter().chain(cells));
     }
     format!("\n{table}{note}")
 }

@@ -49,7 +49,7 @@ impl Report {
             };
             let [a, b] = [0, 1].map(|side| difference.to_json(side));
             items.push(json!({"key": key, "a": a, "b": b, "sensitive": is_sensitive}));
-            lines.push(format!("@ {key}\n{diff}"));
+            lines.push(format!("@ {}\n{diff}", key.shown()));
         }
         if !items.is_empty() {
             self.sections.push(colorize_diff(&lines.concat()));

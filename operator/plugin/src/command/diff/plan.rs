@@ -10,6 +10,7 @@ use confman_api::ids::NamespacePath;
 use confman_api::internal::{Operation, RequestSpec, RequestState};
 use confman_api::publish_request::{ImpactView, KeyChange, PublishRequestView};
 use confman_api::review_rules::PullRequestSource;
+use confman_api::setting_name::to_shown;
 use confman_api::value::ValueType;
 use confman_api::warning::Warning;
 use confman_crds::{ConfigNamespace, ConfigSet, PublishRequest, PublishRequestSpec};
@@ -163,7 +164,10 @@ async fn request_for_manifest(
                 if let Some(stored) = &stored {
                     let keys = config_set::overwritten_keys(stored, &set.spec);
                     if !keys.is_empty() {
-                        let note = format!("It overwrites changes from elsewhere: {}", code_span(&keys.join(", ")));
+                        let note = format!(
+                            "It overwrites changes from elsewhere: {}",
+                            code_span(&to_shown(&keys.join(", ")))
+                        );
                         planned.notes.push(note);
                     }
                     if let Some(at) = config_set::expired_schedule(stored, &set.spec, now) {
@@ -198,7 +202,7 @@ async fn dry_run(
         if objects.any(|object| object["kind"] == "ConfigNamespace" && object["metadata"]["name"] == **name) {
             let added = |change: KeyChange| {
                 let lines = changes::render_between(None, change.value.as_ref());
-                format!(" /{}\n{lines}", change.key)
+                format!(" /{}\n{lines}", change.key.shown())
             };
             planned.diff = spec.changes().map(added).collect();
             planned
@@ -288,7 +292,8 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     for KeyChange { key, value, .. } in spec.changes() {
         if sensitive.contains(&key) && value.is_some_and(|value| value.value_type() != ValueType::SecretRef) {
             planned.errors.push(format!(
-                "{key} is sensitive, so no manifest may hold its value; use a secret reference"
+                "{} is sensitive, so no manifest may hold its value; use a secret reference",
+                key.shown()
             ));
         }
     }
@@ -311,7 +316,10 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned.approver_rules = rules.map(|rule| rule.message.clone()).collect();
     planned.needs_admin = review.is_some_and(|review| review.needs_admin);
     let diff = review.and_then(|review| review.diff.as_ref());
-    let heading = request.key.map(|key| format!(" /{key}\n")).unwrap_or_default();
+    let heading = request
+        .key
+        .map(|key| format!(" /{}\n", key.shown()))
+        .unwrap_or_default();
     planned.diff = heading + &diff.map(changes::render_full).unwrap_or_default();
     if diff.is_some_and(|diff| diff.truncated) {
         planned
@@ -345,14 +353,14 @@ fn rejection_reasons(error: &ClientError) -> Option<Vec<String>> {
     let violations = problem
         .violations
         .iter()
-        .map(|it| format!("{}: {}", it.pointer, it.message));
+        .map(|it| format!("{}: {}", to_shown(&it.pointer), it.message));
     let denied = problem
         .warnings
         .iter()
-        .map(|it| format!("{}: {} (workflow.warnings is deny)", it.key, it.message));
+        .map(|it| format!("{}: {} (workflow.warnings is deny)", it.key.shown(), it.message));
     let violations: Vec<_> = violations.chain(denied).collect();
     Some(if violations.is_empty() {
-        vec![problem.detail.clone()]
+        vec![to_shown(&problem.detail).into_owned()]
     } else {
         violations
     })

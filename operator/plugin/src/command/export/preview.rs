@@ -13,6 +13,7 @@ use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::request::check_reviewed_digest;
+use crate::text::shown_path;
 
 /// What to read.
 pub(super) struct Preview<'a> {
@@ -50,7 +51,7 @@ impl Preview<'_> {
         if let Some(key) = self.key.filter(|_| values.is_empty()) {
             let message = format!(
                 "{} has no value after {}, or you hold no role there",
-                path.join(key),
+                shown_path(&path, key),
                 self.request
             );
             return Err(FailureKind::NotFound.with_message(message));

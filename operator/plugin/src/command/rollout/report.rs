@@ -10,7 +10,7 @@ use crate::output::actions;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::waiting::is_returning;
-use crate::text::{comma_separated, excerpt, format_age, sanitize};
+use crate::text::{comma_separated, excerpt, format_age, sanitize, shown_keys};
 
 /// How many pods and readers are listed without `-o wide`.
 const MAX_ROWS: usize = 20;
@@ -171,7 +171,7 @@ impl Report<'_> {
                 RolloutChangeState::Failed => ("Failed", ERROR),
                 RolloutChangeState::Unknown => ("Unknown", WARNING),
             };
-            let (name, keys) = (self.change_name(change), comma_separated(&change.keys));
+            let (name, keys) = (self.change_name(change), shown_keys(&change.keys));
             if let Some(message) = &change.message {
                 messages.push_str(&line(&format!("{name}: {message}")));
             }

@@ -6,7 +6,7 @@ use crate::client::nodes::NodeConnection;
 use crate::output::table::{BOLD, ERROR, WARNING};
 use crate::output::{actions, print_notice};
 use crate::request::waiting::to_line;
-use crate::text::{comma_separated, sanitize};
+use crate::text::{sanitize, shown_keys};
 
 /// A failure is only a warning, so that the cluster's health is still shown.
 pub(super) async fn fetch(nodes: &NodeConnection) -> Vec<NowItem> {
@@ -34,7 +34,7 @@ pub(super) fn render(items: &[NowItem], has_kubernetes: bool) -> Option<String> 
 }
 
 fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
-    let mut facts = vec![item.namespace.to_string(), comma_separated(&item.keys)];
+    let mut facts = vec![item.namespace.to_string(), shown_keys(&item.keys)];
     facts.extend(item.who.as_ref().map(|who| format!("by {who}")));
     facts.extend(item.until.map(|end| format!("until {end}")));
     facts.extend(item.request.as_ref().map(ToString::to_string));

@@ -149,7 +149,7 @@ fn to_spec_change(change: &KeyChangeBody, plan: &PublishRequestView) -> Result<V
     if is_secret && (change.value.is_some() || change.text.is_some() || change.binary.is_some()) {
         let detail = format!(
             "{} is a secret, which must not be stored in a Kubernetes object; submit it as a draft",
-            change.key
+            change.key.shown()
         );
         return Err(Problem::new(ProblemType::ValidationFailed, detail).field("changes"));
     }

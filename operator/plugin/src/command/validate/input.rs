@@ -1,6 +1,6 @@
 //! Everything that `validate` is given, and how an object differs from the base.
 
-use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
+use confman_api::ids::Timestamp;
 use confman_api::stamp::StampedUser;
 
 use super::manifest::{Content, Manifest, Revision};
@@ -11,7 +11,7 @@ pub(super) struct Input {
     pub(super) base: Revision,
     pub(super) has_base: bool,
     pub(super) stored_schemas: StoredSchemas,
-    pub(super) final_keys: Vec<(NamespacePath, ConfigKey)>,
+    pub(super) final_keys: Vec<String>,
     pub(super) author: StampedUser,
     pub(super) now: Timestamp,
 }

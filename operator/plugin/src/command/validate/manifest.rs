@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{NamespaceSettings, Rejection, RequestSpec};
+use confman_api::setting_name::{to_shown, to_stored};
 use confman_crds::{ConfigNamespaceSpec, ConfigSet};
 use confman_formats::config_set::objects::Object;
 use confman_translate::FieldError;
@@ -90,14 +91,15 @@ impl Manifest {
         Some(self.id.sibling(Kind::ConfigNamespace, name))
     }
 
-    /// Returns the keys that this object changes.
-    pub(super) fn keys(&self) -> Vec<&str> {
+    /// Returns the stored names of the keys that this object changes.
+    pub(super) fn keys(&self) -> Vec<String> {
         let spec = self.spec();
         let maps = VALUE_MAPS.into_iter().filter_map(|map| spec[map].as_object());
         let listed = maps.flat_map(serde_json::Map::keys).map(String::as_str);
         let changes = spec["changes"].as_array().into_iter().flatten().chain([spec]);
         listed
             .chain(changes.filter_map(|change| change["key"].as_str()))
+            .map(|name| to_stored(name).into_owned())
             .collect()
     }
 
@@ -115,7 +117,11 @@ impl Manifest {
     }
 
     pub(super) fn at_key(&self, severity: Severity, key: &str, message: &str) -> Finding {
-        self.at(severity, &self.value_pointer(key), format!("{key}: {message}"))
+        self.at(
+            severity,
+            &self.value_pointer(key),
+            format!("{}: {message}", to_shown(key)),
+        )
     }
 
     /// Places a schema violation, whose `pointer` starts with the key.
@@ -126,7 +132,7 @@ impl Manifest {
         self.at(
             severity,
             &(self.value_pointer(&key) + inside),
-            format!("{pointer}: {message}"),
+            format!("{}: {message}", to_shown(pointer)),
         )
     }
 
@@ -177,19 +183,23 @@ impl Manifest {
             Rejection::NameTaken { path } => self.value_pointer(path.rsplit('/').next().unwrap_or_default()),
             _ => "/spec".to_owned(),
         };
-        vec![self.at(Severity::Error, &pointer, rejection.to_string())]
+        vec![self.at(Severity::Error, &pointer, to_shown(&rejection.to_string()))]
     }
 
     /// Returns the pointer to the value of `key`, or to the spec if that does not have the key.
     fn value_pointer(&self, key: &str) -> String {
         let spec = self.spec();
-        if let Some(map) = VALUE_MAPS.into_iter().find(|map| spec[*map].get(key).is_some()) {
-            return format!("/spec/{map}/{}", escape_token(key));
+        let is_key = |name: &str| to_stored(name) == to_stored(key);
+        for map in VALUE_MAPS {
+            let mut names = spec[map].as_object().into_iter().flat_map(serde_json::Map::keys);
+            if let Some(name) = names.find(|name| is_key(name)) {
+                return format!("/spec/{map}/{}", escape_token(name));
+            }
         }
         let mut changes = spec["changes"].as_array().into_iter().flatten().enumerate();
-        let (parent, change) = match changes.find(|(_, change)| change["key"] == key) {
+        let (parent, change) = match changes.find(|(_, change)| change["key"].as_str().is_some_and(is_key)) {
             Some((index, change)) => (format!("/spec/changes/{index}"), change),
-            None if spec["key"] == key => ("/spec".to_owned(), spec),
+            None if spec["key"].as_str().is_some_and(is_key) => ("/spec".to_owned(), spec),
             None => return "/spec".to_owned(),
         };
         let field = VALUE_FIELDS.into_iter().find(|field| change.get(*field).is_some());

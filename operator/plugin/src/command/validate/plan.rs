@@ -43,7 +43,7 @@ pub(super) fn for_values(
         let keys: Vec<_> = report
             .changes
             .iter()
-            .map(|change| format!(" /{}\n", change.key))
+            .map(|change| format!(" /{}\n", change.key.shown()))
             .collect();
         plan.diff = keys.concat();
         plan.notes.push(
@@ -52,7 +52,7 @@ pub(super) fn for_values(
         return plan;
     };
     if !spec.is_change_set() {
-        plan.diff = format!(" /{}\n", spec.key);
+        plan.diff = format!(" /{}\n", spec.key.shown());
     }
     plan.diff.push_str(&changes::render_full(diff));
     if diff.truncated {
@@ -66,8 +66,11 @@ pub(super) fn for_values(
             .chain(&change.after)
             .any(|side| side.namespace != report.namespace)
         {
-            plan.effective
-                .push(escape_unprintable(&format!("{}: {}", change.key, change.summary)));
+            plan.effective.push(escape_unprintable(&format!(
+                "{}: {}",
+                change.key.shown(),
+                change.summary
+            )));
         }
     }
     plan

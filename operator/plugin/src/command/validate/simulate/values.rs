@@ -80,7 +80,7 @@ impl<'a> Simulation<'a> {
             for &manifest in target.writers.iter().filter(|manifest| input.is_changed(manifest)) {
                 let earlier_keys = input.before(manifest).map(Manifest::keys).unwrap_or_default();
                 let prunable = earlier_keys.into_iter().filter(|key| !listed.contains_key(key));
-                match self.prepare(manifest, prunable.map(str::to_owned).collect()) {
+                match self.prepare(manifest, prunable.collect()) {
                     Some(spec) => submissions.push(Submission { target, manifest, spec }),
                     None => {
                         self.refused.insert(&manifest.id);
@@ -92,7 +92,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Returns the name of the `ConfigSet` that lists each key, and warns about a key that two of them list.
-    fn keys_of_sets(&mut self, target: &Declared<'a>) -> BTreeMap<&'a str, &'a str> {
+    fn keys_of_sets(&mut self, target: &Declared<'a>) -> BTreeMap<String, &'a str> {
         let mut listed = BTreeMap::new();
         for &manifest in target
             .writers
@@ -101,9 +101,9 @@ impl<'a> Simulation<'a> {
         {
             let name = manifest.id.name.as_str();
             for key in manifest.keys() {
-                if let Some(other) = listed.insert(key, name).filter(|other| *other != name) {
+                if let Some(other) = listed.insert(key.clone(), name).filter(|other| *other != name) {
                     let message = format!("ConfigSet {other} lists this key too; remove it from one");
-                    self.report(manifest.at_key(Severity::Warning, key, &message));
+                    self.report(manifest.at_key(Severity::Warning, &key, &message));
                 }
             }
         }

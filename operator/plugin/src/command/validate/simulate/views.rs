@@ -3,6 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_api::setting_name::to_stored;
+
 use super::state::Simulation;
 use crate::command::validate::finding::Severity;
 use crate::command::validate::manifest::{Manifest, split_key};
@@ -12,10 +14,13 @@ use crate::command::validate::requests::is_missing_key;
 pub(super) type Violations<'a> = BTreeMap<&'a str, BTreeSet<String>>;
 
 /// The object that writes each key, by path and key.
-type Owners<'a> = BTreeMap<&'a str, BTreeMap<&'a str, &'a Manifest>>;
+type Owners<'a> = BTreeMap<&'a str, BTreeMap<String, &'a Manifest>>;
 
 fn find_owner<'a>(owners: &Owners<'a>, lineage: &[&str], key: &str) -> Option<&'a Manifest> {
-    lineage.iter().find_map(|path| owners.get(*path)?.get(key)).copied()
+    lineage
+        .iter()
+        .find_map(|path| owners.get(*path)?.get(&*to_stored(key)))
+        .copied()
 }
 
 /// Leaves out the numbers of the message, so that a violation stays the same when its line moves.
