@@ -1,8 +1,10 @@
 //! Flattens nested objects into keys with joined names for an import, and nests them again for an export.
 
 use confman_core::ids::ConfigKey;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 use serde_json::{Map, Value as Json};
 
+use crate::folders::{self, stored_name};
 use crate::limits;
 use crate::lists::{self, ListNames};
 use crate::message::{Message, Report, excerpt};
@@ -19,10 +21,14 @@ pub struct Flattening<'a> {
 impl Flattening<'_> {
     /// Returns one member per leaf. Empty objects, empty arrays and nulls are leaves, and so is an object with a member
     /// name that cannot be part of a key. Adds the names of the arrays to `lists`.
+    ///
+    /// Folders hold only text. There an empty object or array becomes empty text and a null member is left out, which
+    /// is how Traefik reads them from a file.
     pub(crate) fn flatten(self, members: Members, lists: &mut ListNames, report: &mut Report) -> Members {
         let (mut flat, mut message) = (Members::new(), None);
         for (name, node) in members {
             self.check_separator(&name, node.line, &mut message);
+            let name = stored_name(&name, self.separator);
             self.flatten_node(name, node, &mut flat, &mut message, lists, report);
         }
         report.add_if_some(message);
@@ -44,10 +50,14 @@ impl Flattening<'_> {
         }
     }
 
+    fn join(self, name: &str, inner: &str) -> String {
+        format!("{name}{}{}", self.separator, stored_name(inner, self.separator))
+    }
+
     /// Returns `true` if every member name of the object `name` can be joined into a valid key; otherwise reports a
     /// warning. Names such as `kubernetes.io/name` cannot.
     fn can_split(self, name: &str, members: &Members, report: &mut Report) -> bool {
-        let is_key = |inner: &str| ConfigKey::parse(&format!("{name}{}{inner}", self.separator)).is_ok();
+        let is_key = |inner: &str| ConfigKey::parse(&self.join(name, inner)).is_ok();
         let Some((inner, node)) = members.iter().find(|(inner, _)| !is_key(inner)) else {
             return true;
         };
@@ -73,7 +83,19 @@ impl Flattening<'_> {
             let has_indexes = self.arrays == ArrayStyle::Index || value != Value::Null;
             lists.add_list(&name, has_indexes.then_some(separator));
         }
+        let makes_folders = separator == FOLDER_SEPARATOR;
+        if makes_folders && let Value::List(items) = &value {
+            let warning = folders::check_list(&name, items, self.arrays);
+            report.add_if_some(warning.map(|warning| warning.at_line(line).for_key(&name)));
+        }
+        let empty_text = Node::new(line, Value::Text(String::new()));
         match value {
+            Value::Null if makes_folders => {
+                let text = r#"left out, because folders have no null; write "" for an empty value"#;
+                report.add(Message::warning(text).at_line(line).for_key(&name));
+            }
+            Value::Map(members) if makes_folders && members.is_empty() => flat.push((name, empty_text)),
+            Value::List(items) if makes_folders && items.is_empty() => flat.push((name, empty_text)),
             Value::Map(members)
                 if is_within_limits && !members.is_empty() && self.can_split(&name, &members, report) =>
             {
@@ -82,16 +104,13 @@ impl Flattening<'_> {
                     let text = "the members are numbered from 0, so a nested export writes a list";
                     report.add(Message::note(text).at_line(line).for_key(&name));
                 }
+                // The object is there even if all its members are left out.
+                if makes_folders && members.iter().all(|(_, member)| member.value == Value::Null) {
+                    flat.push((name.clone(), empty_text));
+                }
                 for (inner, member) in members {
                     self.check_separator(&inner, member.line, message);
-                    self.flatten_node(
-                        format!("{name}{separator}{inner}"),
-                        member,
-                        flat,
-                        message,
-                        lists,
-                        report,
-                    );
+                    self.flatten_node(self.join(&name, &inner), member, flat, message, lists, report);
                 }
             }
             Value::List(items) if is_within_limits && !items.is_empty() && self.arrays != ArrayStyle::Keep => {
@@ -100,6 +119,9 @@ impl Flattening<'_> {
                         ArrayStyle::Brackets => format!("{name}[{index}]"),
                         ArrayStyle::Index | ArrayStyle::Keep => format!("{name}{separator}{index}"),
                     };
+                    // Leaving an item out would make a gap in the list.
+                    let is_gap = makes_folders && item.value == Value::Null;
+                    let item = if is_gap { empty_text.clone() } else { item };
                     self.flatten_node(joined, item, flat, message, lists, report);
                 }
             }

@@ -7,6 +7,7 @@ use confman_core::ids::ConfigKey;
 use confman_core::value::ConfigValue;
 
 use crate::credentials::{Findings, holds_credential, is_translation};
+use crate::folders;
 use crate::format::Format;
 use crate::limits;
 use crate::lists::{self, ListNames};
@@ -232,7 +233,10 @@ impl Importer<'_> {
 
     fn add_entry(&mut self, name: &str, node: &Node, format: Format, is_translation: bool) -> Result<(), Message> {
         let key = ConfigKey::parse(name).map_err(|error| {
-            let message = Message::error(format!("this name cannot be a key: {error}"));
+            let mut message = Message::error(format!("this name cannot be a key: {error}"));
+            if folders::is_path(name) && format != Format::ConfigMap {
+                message = message.suggest("flatten", "/", "makes it a nested key");
+            }
             match format {
                 Format::Raw | Format::Consul | Format::ConfigMap => message,
                 Format::Json | Format::Yaml | Format::Toml | Format::Ini | Format::Dotenv | Format::Properties => {

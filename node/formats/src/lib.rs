@@ -1,9 +1,10 @@
 //! Converts between configuration files and Confman keys, for the node and the kubectl plugin. Pure: no I/O, clock or
 //! randomness.
 //!
-//! [`import()`] reads dotenv, properties, JSON, YAML, TOML and INI files, Consul exports and `ConfigMap` manifests, and
-//! reports anything ambiguous or lost. [`export`] and [`mod@write`] turn keys back into files, and [`spring`] builds
-//! the property sources of a Spring application. [`config_set`] reads the manifests that a pull request changes.
+//! [`import()`] reads dotenv, properties, JSON, YAML, TOML and INI files, Consul and Azure exports and `ConfigMap`
+//! manifests, and reports anything ambiguous or lost. [`export`] and [`mod@write`] turn keys back into files, and
+//! [`spring`] builds the property sources of a Spring application.
+//! [`config_set`] reads the manifests that a pull request changes.
 //! [`content`] parses a value that holds a file, for schemas.
 
 #[doc(hidden)]
@@ -12,9 +13,11 @@ pub mod config_set;
 pub mod content;
 mod credentials;
 mod decode;
+mod documents;
 pub mod dotnet;
 pub mod export;
 mod flatten;
+mod folders;
 mod format;
 mod import;
 pub mod key_vault;

@@ -5,9 +5,10 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::ids::ConfigKey;
+use confman_core::setting_name::FOLDER_SEPARATOR;
 
 /// The separators that usually surround an index. Such a number may also be a name, so it only justifies a warning.
-const USUAL_SEPARATORS: [&str; 3] = [":", "__", "."];
+const USUAL_SEPARATORS: [&str; 4] = [":", "__", ".", FOLDER_SEPARATOR];
 
 /// Returns the name and index of each list that `key` is in, outermost first. An index is in brackets, or is a whole
 /// segment between one of `separators`.
@@ -82,7 +83,7 @@ pub fn trailing_items<'k>(
 
 /// Names the first three of `items` for a message, and counts the rest.
 pub fn summarize(items: &BTreeSet<&ConfigKey>) -> String {
-    let first: Vec<&str> = items.iter().take(3).map(|key| key.as_str()).collect();
+    let first: Vec<_> = items.iter().take(3).map(|key| key.shown()).collect();
     match items.len() - first.len() {
         0 => first.join(", "),
         more => format!("{} and {more} more", first.join(", ")),

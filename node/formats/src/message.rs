@@ -1,5 +1,7 @@
 //! The diagnostics of an import: what was found, where, and which options resolve it.
 
+use confman_core::setting_name::to_shown;
+
 use crate::limits;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
@@ -21,7 +23,7 @@ pub struct Message {
     pub file: String,
     /// Line number, starting at 1; `None` if the message is about the whole file.
     pub line: Option<usize>,
-    /// The key or nested member that the message is about.
+    /// The key or nested member that the message is about, with slashes.
     pub key: Option<String>,
     pub text: String,
     /// Suggested options. Setting any one of them resolves the message.
@@ -38,27 +40,27 @@ pub struct Fix {
 }
 
 impl Message {
-    fn new(severity: Severity, text: String) -> Self {
+    fn new(severity: Severity, text: &str) -> Self {
         Self {
             severity,
             file: String::new(),
             line: None,
             key: None,
-            text,
+            text: to_shown(text).into_owned(),
             fixes: Vec::new(),
         }
     }
 
     pub(crate) fn error(text: impl Into<String>) -> Self {
-        Self::new(Severity::Error, text.into())
+        Self::new(Severity::Error, &text.into())
     }
 
     pub(crate) fn warning(text: impl Into<String>) -> Self {
-        Self::new(Severity::Warning, text.into())
+        Self::new(Severity::Warning, &text.into())
     }
 
     pub(crate) fn note(text: impl Into<String>) -> Self {
-        Self::new(Severity::Note, text.into())
+        Self::new(Severity::Note, &text.into())
     }
 
     /// Sets the line number. 0 means that the message is about the whole file.
@@ -68,7 +70,7 @@ impl Message {
     }
 
     pub(crate) fn for_key(self, key: &str) -> Self {
-        let key = Some(excerpt(key));
+        let key = Some(to_shown(&excerpt(key)).into_owned());
         Self { key, ..self }
     }
 
@@ -134,7 +136,7 @@ impl Report {
         for severity in [Severity::Note, Severity::Warning, Severity::Error] {
             let more = self.counts[severity as usize].saturating_sub(limits::MAX_MESSAGES);
             if more > 0 {
-                self.messages.push(Message::new(severity, format!("and {more} more")));
+                self.messages.push(Message::new(severity, &format!("and {more} more")));
             }
         }
         self.messages.sort_by_key(|message| message.severity);

@@ -25,8 +25,10 @@ pub struct Options {
     /// Joins nested names, and Consul folders, with this separator.
     pub flatten: Option<String>,
     pub arrays: ArrayStyle,
-    /// The Consul folder to read; by default the one that holds all keys.
+    /// The Consul folder to read; by default the one that holds all keys. For Azure, the start to remove from names.
     pub prefix: Option<String>,
+    /// The label to read from an Azure export; empty or `\0` for the keys without one.
+    pub label: Option<String>,
     /// Which value to keep when a name is repeated.
     pub duplicates: Option<DuplicatePolicy>,
     /// How to read ambiguous numbers such as `1.10`.
@@ -106,10 +108,11 @@ impl Options {
                 let numbers = value.split(',').map(str::parse).collect::<Result<_, _>>();
                 self.documents = numbers.map_err(|_| "must be numbers from 1, separated by commas")?;
             }
-            "key" => self.key = Some(ConfigKey::parse(value).map_err(|error| error.to_string())?),
+            "key" => self.key = Some(ConfigKey::parse_typed(value).map_err(|error| error.to_string())?),
             "flatten" => self.flatten = Some(parse_separator(value)?),
             "arrays" => self.arrays = parse_choice(value)?,
             "prefix" => self.prefix = Some(value.to_owned()),
+            "label" => self.label = Some(value.to_owned()),
             "duplicates" => self.duplicates = Some(parse_choice(value)?),
             "numbers" => self.numbers = Some(parse_choice(value)?),
             "booleans" => self.booleans = Some(parse_choice(value)?),

@@ -6,14 +6,16 @@ use std::borrow::Cow;
 use confman_core::ids::ConfigKey;
 
 use crate::decode::{DecodeError, decode, guess_charset};
+use crate::documents::{check_repeated_properties, merge, take_conditions};
 use crate::flatten::Flattening;
+use crate::folders::stored_name;
 use crate::format::{Format, base_name};
 use crate::limits;
 use crate::lists::ListNames;
 use crate::message::{Message, Report};
 use crate::options::Options;
-use crate::read::{config_map, consul, dotenv, ini, json, properties, toml, yaml};
-use crate::resolve::{check_order, deduplicate, deduplicate_ini, merge_documents};
+use crate::read::{azure, config_map, consul, dotenv, ini, json, properties, toml, yaml};
+use crate::resolve::{check_order, deduplicate, deduplicate_ini};
 use crate::syntax::wrappers::{find_wrapper, leading_wrapper, wrapper_read_as_key};
 use crate::syntax::{self, check_syntax};
 use crate::tree::{Members, Node, Path, Value};
@@ -51,6 +53,17 @@ pub(crate) fn parse(
     let Some(mut document) = select_documents(documents, format, options, report)? else {
         return Ok((format, Members::new()));
     };
+    if options.key.is_none()
+        && matches!(format, Format::Json | Format::Yaml)
+        && let Some(items) = azure::find_items(&document, options, report)
+    {
+        return Ok((format, azure::read_members(items, options, report)?));
+    }
+    if options.label.is_some() {
+        report.add(Message::warning(
+            "the label is ignored, because the file is not read as an export from Azure",
+        ));
+    }
     let format = refine_format(format, &document, options);
     if format == Format::Consul {
         return Ok((format, consul::read_members(&document, options, report)?));
@@ -61,6 +74,9 @@ pub(crate) fn parse(
     if format.is_typed() {
         report.add_if_some(check_order(&document));
     }
+    if format == Format::Yaml && options.flatten.is_none() && options.key.is_none() {
+        check_repeated_properties(&mut document, report);
+    }
     if let Some(key) = &options.key {
         if Format::from_extension(key.as_str()).is_some_and(|named| named != Format::Json) {
             let text = "the key is named like a file, but gets the parsed value: a projection writes JSON, and Spring \
@@ -69,15 +85,21 @@ pub(crate) fn parse(
         }
         document.value = Value::Map(vec![(key.to_string(), document.clone())]);
     }
-    let Value::Map(members) = document.value else {
+    let Value::Map(mut members) = document.value else {
         let message = Message::error("the top level is not an object, so it has no keys").at_line(document.line);
         return Err(message
             .suggest_option("key", "makes it the value of one key")
             .suggest_raw());
     };
-    let Some(separator) = options.flatten.as_deref().filter(|_| format.supports_nesting()) else {
+    let Some(separator) = options.flatten.as_deref() else {
         return Ok((format, members));
     };
+    if !format.supports_nesting() {
+        for (name, _) in &mut members {
+            *name = stored_name(name, separator);
+        }
+        return Ok((format, members));
+    }
     let arrays = options.arrays;
     Ok((format, Flattening { separator, arrays }.flatten(members, lists, report)))
 }
@@ -184,7 +206,7 @@ fn parse_documents(text: &str, format: Format, options: &Options, report: &mut R
 
 /// Returns the only document, or merges those that the `document` option selects.
 fn select_documents(
-    documents: Vec<Node>,
+    mut documents: Vec<Node>,
     format: Format,
     options: &Options,
     report: &mut Report,
@@ -192,7 +214,7 @@ fn select_documents(
     let mut numbers: Vec<usize> = options.documents.iter().map(|number| number.get()).collect();
     let count = documents.len();
     if numbers.is_empty() && count > 1 {
-        let lines: Vec<_> = documents.iter().take(20).map(|it| it.line.to_string()).collect();
+        let lines: Vec<_> = documents.iter_mut().take(20).map(describe_start).collect();
         let text = format!(
             "the file has {count} documents, which start at lines {}",
             lines.join(", ")
@@ -211,7 +233,7 @@ fn select_documents(
         numbers.extend(1..=count);
     }
     let mut documents: Vec<_> = documents.into_iter().map(Some).collect();
-    let mut merged: Option<Node> = None;
+    let mut selected = Vec::new();
     for number in numbers {
         let Some(mut document) = documents.get_mut(number - 1).and_then(Option::take) else {
             let text = format!("document {number} is missing or named twice: the file has {count}");
@@ -222,12 +244,24 @@ fn select_documents(
         } else {
             deduplicate(&mut document, Path::Root(""), options, report);
         }
-        match &mut merged {
-            Some(base) => merge_documents(base, document),
-            None => merged = Some(document),
+        // A condition would otherwise switch off all the merged keys, for a reader with other profiles.
+        if !options.documents.is_empty()
+            && let Some(conditions) = take_conditions(&mut document)
+        {
+            let text = format!("document {number} is for {conditions}; every reader of the namespace gets its keys");
+            report.add(Message::note(text).at_line(document.line));
         }
+        selected.push(document);
     }
-    Ok(merged)
+    Ok(merge(selected, options, report))
+}
+
+/// Returns the first line of a document and its Spring profiles, as in `5 (prod)`.
+fn describe_start(document: &mut Node) -> String {
+    match take_conditions(document) {
+        Some(conditions) => format!("{} ({conditions})", document.line),
+        None => document.line.to_string(),
+    }
 }
 
 /// Narrows JSON or YAML to the Consul or `ConfigMap` format if `document` is such an export or manifest, because its

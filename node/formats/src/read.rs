@@ -1,5 +1,6 @@
 //! One reader per format. Each turns text, or an already parsed document, into the common `Node` tree.
 
+pub(crate) mod azure;
 pub(crate) mod config_map;
 pub(crate) mod consul;
 pub(crate) mod dotenv;

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_core::value::{ConfigValue, ValueError, canonical_json_text};
 
 use crate::credentials::Findings;
-use crate::lists::ListNames;
 use crate::message::{Message, Report, excerpt};
 use crate::options::{BooleanMode, DuplicatePolicy, NumberMode, Options};
 use crate::tree::{Members, Node, Number, NumberSpelling, Path, Value};
@@ -80,30 +79,6 @@ pub(crate) fn should_replace_duplicate(
         report.add(message.at_line(line).for_key(name));
     }
     options.duplicates == Some(DuplicatePolicy::Last)
-}
-
-/// Merges a later document into `base`. Objects merge by member; any other value is replaced, and so is a list
-/// that is written as `name[0]`, `name[1]`.
-pub(crate) fn merge_documents(base: &mut Node, later: Node) {
-    match (&mut base.value, later.value) {
-        (Value::Map(members), Value::Map(overrides)) => {
-            let mut lists = ListNames::default();
-            for (name, _) in &overrides {
-                lists.add_key(name, None);
-            }
-            let overridden: BTreeSet<&String> = overrides.iter().map(|(name, _)| name).collect();
-            members.retain(|(name, _)| overridden.contains(name) || lists.owner(name).is_none());
-            let names = members.iter().map(|(name, _)| name.clone());
-            let positions: BTreeMap<_, usize> = names.zip(0..).collect();
-            for (name, node) in overrides {
-                match positions.get(&name) {
-                    Some(position) => merge_documents(&mut members[*position].1, node),
-                    None => members.push((name, node)),
-                }
-            }
-        }
-        (_, value) => *base = Node::new(later.line, value),
-    }
 }
 
 /// Returns a message that member order is lost, or `None` if the members are already sorted. The message is a warning

@@ -71,6 +71,12 @@ impl Node {
         Self { line, value }
     }
 
+    /// Returns `true` for an object that has no members but `names`, in any case.
+    pub(crate) fn has_only(&self, names: &[&str]) -> bool {
+        let is_known = |name: &str| names.iter().any(|known| known.eq_ignore_ascii_case(name));
+        matches!(&self.value, Value::Map(members) if members.iter().all(|(name, _)| is_known(name)))
+    }
+
     pub(crate) fn member(&self, name: &str) -> Option<&Self> {
         let Value::Map(members) = &self.value else {
             return None;

@@ -178,7 +178,14 @@ pub(super) const PARSE_PARAMS: &[Parameter] = &[
     parameter("key", "make the whole file the value of this key"),
     parameter("flatten", "separator that joins nested names"),
     parameter("arrays", "with flatten: keep (default), brackets or index"),
-    parameter("prefix", "the Consul folder to read"),
+    parameter(
+        "prefix",
+        "the Consul folder to read, or the start to remove from Azure's names",
+    ),
+    parameter(
+        "label",
+        "the label to read from an Azure export; empty for the keys without one",
+    ),
     parameter(
         "duplicates",
         "first or last: which value to keep when a name is repeated",

@@ -386,6 +386,18 @@ a.yaml | name:~shop\nport: 80 | - | error 1 : a no-break space
 a.yaml | port: 80\nname:~shop\nb: 1 | - | error 2 : a no-break space
 a.yaml | db:\n  name:~shop | - | warning 2 : a no-break space
 a.yaml | a: b~\nc: d: e | - | error 2 : mapping values
+a.yml | a: {b: [1]} | flatten=/ | warning 1 a/b: Consul's readers get this list as JSON
+a.yml | http: {b: ['x,z']} | flatten=/&arrays=index | warning 1 http/b: Traefik splits
+a.yml | http: {b: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]} | flatten=/&arrays=index | warning 1 http/b: Traefik puts item 10
+a.yml | a.b: 1\na: {b: 2} | - | warning 2 a.b: line 1 sets the same Spring property
+a.yml | a: 1\n---\na: {b: 2} | document=1,2 | warning 3 a: this replaces the value of line 1
+a.yml | a: 1\n---\nspring.profiles: prod | - | error 3 : the file has 2 documents, which start at lines 1, 3 (prod)
+a.properties | a=1\n# c\n#---\na=2 | document=1 | warning 3 : Spring ignores a document separator
+a.json | [{"key": "a", "value": "blue"}] | - | warning 1 a: read as Consul's base64
+a.json | {"items": [{"key": "a", "value": "b"}]} | - | warning 1 items: read as an ordinary list
+a.json | [{"key": "a/b", "value": "", "label": null}] | flatten=/ | warning 1 a/b: Azure's clients get such names with :
+a.json | [{"key": "/a/b", "value": "", "label": null}] | - | error 1 /a/b: a key cannot start with /
+a.json | [{"key": "a", "value": "{", "contentType": "application/json"}] | - | warning 1 a: kept as text
 a.toml | a = 1\nb =~2 | - | error 2 : a no-break space
 "#;
 
@@ -481,6 +493,7 @@ const LIST_CASES: &str = "
 a.yml | a: [x] | flatten=.&arrays=brackets | a[0] a[1] a[2] ab[1] a.b a[b] | a[1] a[2] | note
 a.yml | a: [] | flatten=.&arrays=brackets | a[0] a[1] | a[0] a[1] | note
 a.yml | a: [x] | flatten=.&arrays=brackets | a | a | note
+a.yml | a: {b: null, c: []} | flatten=/&arrays=index | a¦b a¦c¦0 a¦d | a¦b a¦c¦0 | note
 a.yml | a: [x] | - | a[0] | a[0] | note
 a.yml | a: [{b: [x]}] | flatten=_&arrays=index | a_0_b_0 a_0_b_1 a_0_c a_1_b a_1st | a_0_b_1 a_0_c a_1_b | note
 a.yml | exit: {0: ok} | flatten=:&arrays=index | exit:0 exit:137 |  | -
@@ -549,4 +562,93 @@ fn placeholder_never_replaces_live_credential() {
         let messages = imported.keep_live_credentials(|_| Some((ConfigValue::from_text(live).ok()?, is_secret)));
         assert_eq!((messages.len(), imported.entries.len()), (kept, 1 - kept), "{live}");
     }
+}
+
+#[test]
+fn empty_values_in_folders_mean_what_they_do_to_traefik() {
+    let text = "r: {a: {}, b: [], c: null, d: {e: null}, f: [null, {}]}";
+    let query = "flatten=/&arrays=index";
+    let expected = json!({"r¦a": "", "r¦b": "", "r¦d": "", "r¦f¦0": "", "r¦f¦1": ""});
+    assert_eq!(values("a.yml", text, query), expected);
+    assert_eq!(findings("a.yml", text, query), ["warning 1", "warning 1"]);
+}
+
+#[test]
+fn names_with_slashes_become_nested_keys() {
+    let text = r#"{"db/url": "x", "db/pool": {"size/max": 1}, "cors": {"/api": 1}, "types": {"[a/b]": 1}}"#;
+    let expected = json!({"db¦url": "x", "db¦pool¦size¦max": 1, "cors": {"/api": 1}, "types": {"[a/b]": 1}});
+    assert_eq!(values("a.json", text, "flatten=/"), expected);
+    assert_eq!(values("a.properties", "db/url=x", "flatten=/"), json!({"db¦url": "x"}));
+    assert_eq!(values("a.txt", "x", "format=raw&key=db/url"), json!({"db¦url": "x"}));
+    assert_eq!(findings("a.yml", "db/url: x", ""), ["error 1 flatten format key"]);
+    assert_eq!(
+        findings("a.yml", "a: {b: 1}\na/b: 2", "flatten=/"),
+        ["error 2 duplicates"]
+    );
+}
+
+/// Each row: two YAML documents, options, and the keys that they are merged into.
+const MERGE_CASES: &str = r#"
+{db: {port: 1}, db.host: a} | db: {host: b} | - | {"db": {"host": "b", "port": 1}}
+{db: {port: 1}, db.host: a} | db: {host: b} | flatten=. | {"db.host": "b", "db.port": 1}
+db: {host: a} | db.host: b | - | {"db.host": "b"}
+pool: {max_size: 1} | pool.maxSize: 2 | - | {"pool.maxSize": 2}
+a: {b: [1, 2]} | a.b[0]: 3 | flatten=.&arrays=brackets | {"a.b[0]": 3}
+{"a.b[0].c": 1, "a.b[1].c": 2} | a: {b: []} | - | {"a": {"b": []}}
+codes[404]: a | codes[500]: b | - | {"codes[404]": "a", "codes[500]": "b"}
+a: {b: 1} | a: null | - | {"a": {"b": 1}}
+a: {b: 1} | a: {} | flatten=. | {"a.b": 1}
+a: 1 | a: {b: 2} | flatten=. | {"a": 1, "a.b": 2}
+a: 1 | spring: {config.activate: {onProfile: [x, z], on-cloud-platform: kubernetes}} | - | {"a": 1}
+spring.profiles.active: x | spring.profiles: x | - | {"spring.profiles.active": "x"}
+"#;
+
+#[test]
+fn later_document_wins_in_any_spelling() {
+    for row in MERGE_CASES.trim().lines() {
+        let cells: Vec<&str> = row.split(" | ").collect();
+        let text = format!("{}\n---\n{}\n", cells[0], cells[1]);
+        let query = format!("document=1,2&{}", cells[2]);
+        let expected: Value = serde_json::from_str(cells[3]).expect("JSON");
+        assert_eq!(values("a.yml", &text, &query), expected, "{row}");
+        assert_eq!(findings("a.yml", &text, &query), [""; 0], "{row}");
+    }
+}
+
+#[test]
+fn consul_listing_and_export_without_flags_are_read() {
+    for export in [
+        json!([{"key": "shop/db/"}, {"key": "shop/db/url", "value": "eA=="}]),
+        json!([{"Key": "shop/db/", "Flags": 0, "Value": null}, {"Key": "shop/db/url", "Value": "eA==", "LockIndex": 0}]),
+    ] {
+        let imported = values("-", export.to_string(), "prefix=shop&flatten=/");
+        assert_eq!(imported, json!({"db¦": "", "db¦url": "x"}));
+    }
+}
+
+#[test]
+fn azure_export_is_read_by_label_and_content_type() {
+    let vault = "application/vnd.microsoft.appconfig.keyvaultref+json;charset=utf-8";
+    let items = json!([
+        {"key": "App:Size", "value": "3", "label": null, "content_type": "", "tags": {}},
+        {"key": "App:Size", "value": "4", "label": "prod", "content_type": null},
+        {"key": "App:Pool", "value": r#"{"max": 5}"#, "content_type": "application/json; charset=utf-8"},
+        {"key": "Unset", "value": null},
+        {"key": "Password", "value": r#"{"uri": "https://shop.vault.azure.net/secrets/db"}"#, "content_type": vault},
+        {"key": ".appconfig.featureflag/Beta", "value": "{}"},
+    ]);
+    let expected = json!({"App:Size": "3", "App:Pool": {"max": 5}, "Unset": null,
+        "Password": "keyvault://shop.vault.azure.net/secrets/db"});
+    let listing = items.to_string().replace("content_type", "contentType");
+    for text in [json!({"items": items}).to_string(), listing] {
+        for query in ["", "label=typo"] {
+            assert_eq!(findings("-", &text, query), ["error 0 label"]);
+        }
+        assert_eq!(values("-", &text, r"label=\0&flatten=:"), expected);
+        assert_eq!(findings("-", &text, "label="), ["warning 1"]);
+        assert_eq!(values("-", &text, "label=prod&prefix=App:"), json!({"Size": "4"}));
+        assert!(import_file("-", text.replace("vault.azure.net", "example"), "label=").has_errors());
+    }
+    let one_label = r#"{"items": [{"key": "a", "value": "b", "label": null, "content_type": ""}]}"#;
+    assert_eq!(values("-", one_label, ""), json!({"a": "b"}));
 }

@@ -1,4 +1,4 @@
-//! Reads the output of `consul kv export`: a JSON array of keys with base64 values.
+//! Reads the output of `consul kv export` or of `GET /v1/kv/?recurse`: a JSON array of keys with base64 values.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -11,11 +11,34 @@ use crate::tree::{Members, Node, Value};
 
 const KEEPS_FOLDERS: &str = "keeps the folders for Consul's readers";
 const FOLDER_VALUE_LEFT_OUT: &str = "the value of a folder is left out";
+const FIELDS: [&str; 9] = [
+    "key",
+    "value",
+    "flags",
+    "namespace",
+    "partition",
+    "session",
+    "LockIndex",
+    "CreateIndex",
+    "ModifyIndex",
+];
+
+/// Finds a field in any case, as `consul kv import` does. The HTTP API writes `Key`, and the command `key`.
+fn find_field<'n>(entry: &'n Node, name: &str) -> Option<&'n Value> {
+    let Value::Map(members) = &entry.value else {
+        return None;
+    };
+    let (_, field) = members.iter().find(|(known, _)| known.eq_ignore_ascii_case(name))?;
+    Some(&field.value)
+}
 
 pub(crate) fn is_export(document: &Node) -> bool {
-    let fields = ["key", "flags", "value"];
-    let is_entry = |entry: &Node| fields.iter().all(|name| entry.member(name).is_some());
-    matches!(&document.value, Value::List(entries) if !entries.is_empty() && entries.iter().all(is_entry))
+    let Value::List(entries) = &document.value else {
+        return false;
+    };
+    let has = |entry: &Node, name: &str| find_field(entry, name).is_some();
+    let is_entry = |entry: &Node| has(entry, "key") && (has(entry, "flags") || entry.has_only(&FIELDS));
+    entries.iter().all(is_entry) && entries.iter().any(|entry| has(entry, "value"))
 }
 
 /// Returns the keys in the selected Consul folder, named relative to it.
@@ -27,11 +50,21 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
     let keeps_folders = options.flatten.as_deref() == Some(FOLDER_SEPARATOR);
     let mut keys = Vec::new();
     for entry in entries {
-        let field = |name| entry.member(name).and_then(|node| node.value.scalar_text());
-        let (path, value) = field("key").zip(field("value")).ok_or_else(|| malformed(entry.line))?;
+        let field = |name| find_field(entry, name).and_then(Value::scalar_text);
+        let value = find_field(entry, "value").map_or(Some(""), Value::scalar_text);
+        let (path, value) = field("key").zip(value).ok_or_else(|| malformed(entry.line))?;
         let locate = |message: Message| message.at_line(entry.line).for_key(path);
-        let bytes = STANDARD.decode(value);
-        let bytes = bytes.map_err(|_| locate(Message::error("the value is not base64")))?;
+        let Ok(bytes) = STANDARD.decode(value) else {
+            let message = locate(Message::error(
+                "the value is not base64, as it is in an export from Consul",
+            ));
+            return Err(suggest_other_lists(message));
+        };
+        // Without flags, this may be another list of keys, and a word such as `blue` is base64 by chance.
+        if field("flags").is_none() && std::str::from_utf8(&bytes).is_err() {
+            let message = locate(Message::warning("read as Consul's base64, which gives a binary value"));
+            report.add(suggest_other_lists(message));
+        }
         if field("flags").is_some_and(|flags| flags != "0") {
             report.add(locate(Message::warning("Consul's flags are not kept")));
         }
@@ -56,14 +89,12 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
             continue;
         }
         if name.contains('/') && options.flatten.is_none() {
-            return Err(
-                Message::error("the key is in a subfolder, and a key name cannot contain /")
-                    .at_line(node.line)
-                    .for_key(path)
-                    .suggest("flatten", "/", KEEPS_FOLDERS)
-                    .suggest("flatten", ".", "joins folders with a dot")
-                    .suggest_option("prefix", "imports one folder"),
-            );
+            return Err(Message::error("the key is in a subfolder")
+                .at_line(node.line)
+                .for_key(path)
+                .suggest("flatten", "/", KEEPS_FOLDERS)
+                .suggest("flatten", ".", "joins folders with a dot")
+                .suggest_option("prefix", "imports one folder"));
         }
         if name.contains('/') && !keeps_folders && warning.is_none() {
             let message =
@@ -86,6 +117,12 @@ pub(crate) fn read_members(document: &Node, options: &Options, report: &mut Repo
         report.add(Message::note(text));
     }
     Ok(members)
+}
+
+fn suggest_other_lists(message: Message) -> Message {
+    message
+        .suggest_option("label", r"reads a listing from Azure; '\0' is the keys without a label")
+        .suggest_option("key", "makes the list the value of one key")
 }
 
 /// Returns the `prefix` option or else the keys' common folder. The result is empty or ends with `/`.

@@ -14,8 +14,15 @@ const BLANK: [char; 3] = [' ', '\t', '\u{c}'];
 pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Vec<Node>, SyntaxError> {
     let (mut documents, mut members, mut budget) = (Vec::new(), Members::new(), ParseBudget::default());
     let mut lines = (1..).zip(text.split('\n'));
+    let mut previous = "";
     while let Some((line, first)) = lines.next() {
-        if matches!(first.trim_end(), "#---" | "!---") && !members.is_empty() {
+        if (is_separator(first) || is_separator(previous)) && first.chars().next() == previous.chars().next() {
+            let text =
+                "Spring ignores a document separator next to a comment, but Confman does not; remove one of them";
+            report.add(Message::warning(text).at_line(line));
+        }
+        previous = first;
+        if is_separator(first) && !members.is_empty() {
             documents.push(std::mem::take(&mut members));
         }
         let mut part = first.trim_start_matches(BLANK);
@@ -39,6 +46,10 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
         Some(Node::new(line, Value::Map(members)))
     });
     Ok(documents.collect())
+}
+
+fn is_separator(line: &str) -> bool {
+    matches!(line.trim_end(), "#---" | "!---")
 }
 
 fn parse_member(

@@ -21,7 +21,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::{Files, print_messages};
-use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::output::{print_notice, warnings, write};
 use crate::request::{colorize_diff, format_effective_changes};
 
@@ -92,6 +92,7 @@ fn check_fits_object(backend: &Backend, view: &EffectiveView, changes: &Changes)
         .iter()
         .find(|(key, value)| is_sensitive(view, key) && value.is_some())
     {
+        let key = key.shown();
         return Err(FailureKind::Rejected.with_message(format!(
             "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
         )));
@@ -134,7 +135,10 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
         return Ok(());
     };
     let (what, limit) = if size > RequestSpec::MAX_VALUE_BYTES {
-        (format!("{key} has {size} bytes"), RequestSpec::MAX_VALUE_BYTES)
+        (
+            format!("{} has {size} bytes", key.shown()),
+            RequestSpec::MAX_VALUE_BYTES,
+        )
     } else if total > RequestSpec::MAX_OBJECT_BYTES {
         (format!("the values have {total} bytes"), RequestSpec::MAX_OBJECT_BYTES)
     } else {
@@ -144,7 +148,7 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
         "{what}, and the limit through Kubernetes is {limit}; nothing was submitted.\n\
          Import into {path} with --url and --token instead, or leave the largest value out and submit it alone:\n  \
          {KUBECTL_CONFMAN} submit {} --draft --file FILE",
-        shell_quote(&path.join(key))
+        key_arguments(&path.to_string(), key)
     )))
 }
 
@@ -198,7 +202,7 @@ async fn plan_changes(
             let replaced = effective.filter(|effective| Some(effective) != after.as_ref());
             changes::render_between(replaced.as_ref(), after.as_ref())
         };
-        diff.extend(["@ ", key.as_str(), "\n", &lines]);
+        diff.extend(["@ ", &*key.shown(), "\n", &lines]);
         let kind = match (before, after) {
             (None, _) => "added",
             (Some(_), Some(_)) => "changed",
@@ -211,7 +215,7 @@ async fn plan_changes(
         let is_urgent = args.change_set.terms.urgent;
         for key in Box::pin(add_withheld_values(view, imported, is_urgent, &mut listed)).await? {
             let lines = changes::render_between(None, live(key)?.as_ref());
-            diff.extend(["@ ", key.as_str(), "\n", REPUBLISHED_NOTE, &lines]);
+            diff.extend(["@ ", &*key.shown(), "\n", REPUBLISHED_NOTE, &lines]);
             keys.entry("changed").or_default().push(key);
             unchanged -= 1;
         }
