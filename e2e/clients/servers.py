@@ -100,10 +100,14 @@ class Node:
             {"key": f"{name}/{key}", "flags": 0, "value": base64.b64encode(value.encode()).decode()}
             for key, value in values.items()
         ]
-        command = ["kubectl-confman", "import", f"/{name}", "--from-file=-", f"--prefix={name}", "--flatten=/"]
+        self.import_file(name, json.dumps(export).encode(), f"--prefix={name}")
+
+    def import_file(self, name: str, content: bytes, *flags: str) -> None:
+        """Replaces the keys of a top-level namespace with the nested keys of a file, and approves that."""
+        command = ["kubectl-confman", "import", f"/{name}", "--from-file=-", "--flatten=/", *flags]
         command += ["--prune", "--output=json", "--no-kubernetes", f"--url=http://{self.address}"]
         environment = {"PATH": os.environ["PATH"], "CONFMAN_TOKEN": self.author}
-        request = subprocess.check_output(command, input=json.dumps(export).encode(), env=environment)
+        request = subprocess.check_output(command, input=content, env=environment)
         self.approve(json.loads(request))
 
 

@@ -36,6 +36,7 @@ public class Probe {
         }
         rules();
         precedence();
+        mergedDocuments();
         System.out.printf("Spring Boot %s: %d starts, %d properties compared, %d failures%n",
                 SpringBootVersion.getVersion(), starts, compared, failures);
         System.exit(failures == 0 && compared > 0 ? 0 : 1);
@@ -91,6 +92,38 @@ public class Probe {
         names.addAll(actual.keySet());
         for (String name : names) check(what + ": " + name, expected.get(name), actual.get(name));
         compared += names.size();
+    }
+
+    record Pool(Integer maxSize, Integer minSize) {}
+
+    record Route(String id, String uri) {}
+
+    record Database(String host, Integer port, String user) {}
+
+    record Settings(Database db, Pool pool, List<String> hosts, List<String> zones, List<String> tags,
+            List<Route> routes, TreeMap<Integer, String> codes) {}
+
+    /** Documents that are merged into one namespace bind as the file does with their profiles active. */
+    static void mergedDocuments() throws Exception {
+        var documents = new TreeMap<>(Map.of("prod", "1,2", "eu", "1,3", "prod,eu", "1,2,3"));
+        namespace("/team-a/merged");
+        for (String format : List.of("yml", "properties")) {
+            Path file = Path.of("profiles/application." + format);
+            for (var profiles : documents.entrySet()) {
+                var expected = settings(start("app", profiles.getKey(), "--spring.cloud.config.enabled=false",
+                        "--spring.config.location=file:" + file));
+                for (String layout : List.of("", " --flatten .", " --flatten . --arrays brackets")) {
+                    String name = "app" + starts, flags = "--document " + profiles.getValue() + layout;
+                    importFile("/team-a/merged/" + name, file, flags);
+                    check(file + " " + flags, expected, settings(fromNode("team--a-merged", name, "default")));
+                    compared++;
+                }
+            }
+        }
+    }
+
+    static Settings settings(Environment environment) {
+        return Binder.get(environment).bind("app", Settings.class).get();
     }
 
     /** What has no counterpart in files: final keys, lists, labels and refusals. */
