@@ -52,6 +52,8 @@ pub enum Feature {
     TeamSchemas,
     /// A schema binding records its [`BindingVersion`], and the schema sees inside text through its content keywords.
     SchemaContent,
+    /// A schema names nested keys with slashes, and applies to every spelling of a setting.
+    SchemaSpellings,
     /// A publication by the last approval records the approver's IP address.
     PublisherAddress,
     /// A rollout that begins to wait for a publisher records an audit event and sends a webhook.
@@ -59,6 +61,8 @@ pub enum Feature {
     /// An approver rule can be for machines, and a machine that is a publisher can reject. Repeating an approval
     /// completes a request whose unmet rule was removed.
     MachineReviews,
+    /// An ancestor keeps a Consul folder until it has deleted its keys there, and cannot write there afterwards.
+    FolderOwners,
 }
 
 impl Feature {
@@ -83,9 +87,11 @@ impl Feature {
             | Self::OneRollout
             | Self::RolloutWaits
             | Self::MachineReviews
+            | Self::FolderOwners
             | Self::SpiffeMachines
             | Self::TeamSchemas
             | Self::SchemaContent
+            | Self::SchemaSpellings
             | Self::PublisherAddress => 5,
         }
     }

@@ -59,8 +59,12 @@ impl Warning {
     pub const CERTIFICATES_ARE_PEOPLE: &str = "CertificatesArePeople";
     /// A keyword of a schema never applies, or does not apply to the type of a key's value.
     pub const INEFFECTIVE_KEYWORD: &str = "IneffectiveKeyword";
+    /// A schema makes an existing key secret, which takes it out of projections.
+    pub const BECOMES_SECRET: &str = "BecomesSecret";
     /// A schema would check more if it were bound again.
     pub const OLD_SCHEMA_BINDING: &str = "OldSchemaBinding";
+    /// A namespace has keys in the Consul folder of a namespace below it, or a change hands that folder over.
+    pub const SHARED_FOLDER: &str = "SharedFolder";
     /// A placeholder for the warnings that were left out.
     pub const TOO_MANY: &str = "TooManyWarnings";
 

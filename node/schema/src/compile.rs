@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::key_names::{KeyNames, NamePatterns};
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_COMPILED_PATTERN_BYTES, MAX_PATTERNS, MAX_SUBSCHEMAS};
 use jsonschema::error::ValidationErrorKind;
@@ -63,6 +64,7 @@ pub(super) struct SchemaSummary {
     /// Digest of the canonical text.
     pub(super) digest: Digest,
     pub(super) rule_tables: Vec<KeyRuleTable>,
+    pub(super) key_names: KeyNames,
     pub(super) is_property_only: bool,
     pub(super) cluster_version: u16,
     /// Whether the schema has a content keyword that can be enforced.
@@ -96,7 +98,7 @@ type Patterns = BTreeMap<String, String>;
 #[derive(Default)]
 pub(super) struct KeyRuleTable {
     by_name: BTreeMap<String, KeyRules>,
-    by_pattern: Vec<(Validator<MeteredJson>, KeyRules)>,
+    by_pattern: Vec<(Arc<Validator<MeteredJson>>, KeyRules)>,
     additional: KeyRules,
     pub(super) memory_bytes: usize,
 }
@@ -282,9 +284,11 @@ impl Analysis {
         let rules = analysis::effective_rules(&graph, &order.leaves_first);
         let reachable = analysis::reachable_subschemas(&graph);
         let compile_name_pattern = |pattern: &str| compile_pattern(pattern, "", CompileMode::Strict).ok();
-        let summary = build_rule_tables(&graph, &root_subschemas, &rules, mode).map(|rule_tables| SchemaSummary {
+        let built = build_rule_tables(&graph, &root_subschemas, &rules, mode);
+        let summary = built.map(|(rule_tables, compiled)| SchemaSummary {
             digest,
             rule_tables,
+            key_names: KeyNames::find(&graph, &order.leaves_first, &rules, compiled, &compile_name_pattern),
             is_property_only: !root_subschemas.iter().any(relates_keys),
             cluster_version: if is_version_one { 1 } else { 2 },
             has_content: reachable
@@ -442,7 +446,8 @@ fn build_rule_tables(
     root_subschemas: &BTreeSet<usize>,
     rules: &[KeyRules],
     mode: CompileMode,
-) -> Result<Vec<KeyRuleTable>, SchemaError> {
+) -> Result<(Vec<KeyRuleTable>, NamePatterns), SchemaError> {
+    let mut compiled = NamePatterns::new();
     let (mut tables, mut patterns) = (Vec::new(), 0);
     for subschema in root_subschemas.iter().map(|index| &graph.subschemas[*index]) {
         let edges = || subschema.edges.iter().filter(|edge| !edge.applies.is_in_place());
@@ -467,7 +472,9 @@ fn build_rule_tables(
                 let pointer = &graph.subschemas[edge.target].pointer;
                 table.memory_bytes +=
                     usize::try_from(regex_bytes(pattern, mode.pattern_size_limit())).unwrap_or_default();
-                table.by_pattern.push((compile_pattern(pattern, pointer, mode)?, rules));
+                let matcher = Arc::new(compile_pattern(pattern, pointer, mode)?);
+                compiled.insert(pattern.to_owned(), Arc::clone(&matcher));
+                table.by_pattern.push((matcher, rules));
             } else if edge.applies == AppliesTo::AdditionalProperties {
                 table.additional = rules;
             }
@@ -482,5 +489,5 @@ fn build_rule_tables(
         table.memory_bytes += table.rules().map(entry_bytes).chain(names).sum::<usize>();
         tables.push(table);
     }
-    Ok(tables)
+    Ok((tables, compiled))
 }

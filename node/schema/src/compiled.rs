@@ -9,11 +9,13 @@ use confman_core::digest::Digest;
 use confman_core::ids::ConfigKey;
 use confman_core::schema::KeyRules;
 use confman_core::schema_text::StoredSchemaTexts;
+use confman_core::setting_name::to_stored;
 use confman_core::warning::Warning;
 use serde_json::Value;
 
 use super::compile::{self, KeyRuleTable, SchemaSummary, SizedValidator};
 use super::error::SchemaError;
+use super::key_names::KeyNames;
 use super::source::SchemaSource;
 use super::validator_cache::ValidatorCache;
 
@@ -90,10 +92,68 @@ impl CompiledSchema {
             .get_or_init(|| compile::parse_root(&self.source).unwrap_or_default())
     }
 
-    /// Returns the combined `x-confman-*` rules of all subschemas that apply to `key` unconditionally.
+    /// Returns the combined `x-confman-*` rules of all subschemas that apply unconditionally to exactly the name `key`.
+    /// A [`SchemaSet`](crate::SchemaSet) also knows its other spellings.
     pub fn key_rules(&self, key: &str) -> KeyRules {
         let rules = self.summary.rule_tables.iter().map(|table| table.rules_for(key));
         rules.fold(KeyRules::default(), KeyRules::merge)
+    }
+
+    /// Returns `None` if a binding of that version takes names literally.
+    pub(super) fn key_names(&self, bound_at: BindingVersion) -> Option<&KeyNames> {
+        bound_at
+            .has(Feature::SchemaSpellings)
+            .then_some(&self.summary.key_names)
+    }
+
+    pub(super) fn bound_key_rules(&self, key: &str, bound_at: BindingVersion) -> KeyRules {
+        if bound_at.has(Feature::SchemaSpellings) {
+            self.rules_of_all_spellings(key)
+        } else {
+            self.key_rules(key)
+        }
+    }
+
+    fn rules_of_all_spellings(&self, key: &str) -> KeyRules {
+        if self.summary.rule_tables.is_empty() {
+            return KeyRules::default();
+        }
+        let names = &self.summary.key_names;
+        let own = names.own_name(key);
+        let mut rules = self.key_rules(&own).merge(names.overlapping_secrets(&own));
+        for alias in names.aliases(&own) {
+            rules = rules.merge(self.key_rules(&alias));
+        }
+        rules
+    }
+
+    /// Returns the schema's name for `key`, if the key is immutable only as another spelling of that name.
+    pub(super) fn immutable_alias(&self, key: &str, bound_at: BindingVersion) -> Option<String> {
+        let names = self.key_names(bound_at)?;
+        let own = names.own_name(key);
+        if self.key_rules(&own).immutable {
+            return None;
+        }
+        let mut aliases = names.aliases(&own).into_iter();
+        aliases.find(|alias| to_stored(alias) != key && self.key_rules(alias).immutable)
+    }
+
+    /// Returns whether keywords for another spelling reach `key`, which they do not in a binding from before cluster version 5.
+    pub fn has_other_spelling_of(&self, key: &str) -> bool {
+        let names = &self.summary.key_names;
+        let own = names.own_name(key);
+        !names.aliases(&own).is_empty()
+            || names.may_hold_listed(&own)
+            || self.rules_of_all_spellings(key) != self.key_rules(key)
+    }
+
+    /// Builds the warning that a schema has `problem` until it is bound again.
+    pub fn old_binding_warning(problem: &str) -> Option<Warning> {
+        let message = format!(
+            "{problem}, because the schema was bound before cluster version 5; from that version on, bind it again with \
+             any change, such as a new \"$comment\""
+        );
+        schema_warning(Warning::OLD_SCHEMA_BINDING, message)
     }
 
     /// Returns true if each key can be validated on its own, because no keyword relates several keys.
@@ -111,10 +171,19 @@ impl CompiledSchema {
     pub fn warnings(&self, bound_at: BindingVersion) -> Vec<Warning> {
         let mut warnings = Vec::new();
         if self.summary.has_content && !bound_at.has(Feature::SchemaContent) {
-            let message = "contentMediaType, contentEncoding and contentSchema are not enforced, because the schema was \
-                           bound before cluster version 5; from that version on, bind it again with any change, such as a \
-                           new \"$comment\"";
-            warnings.extend(schema_warning(Warning::OLD_SCHEMA_BINDING, message.to_owned()));
+            let problem = "contentMediaType, contentEncoding and contentSchema are not enforced";
+            warnings.extend(Self::old_binding_warning(problem));
+        }
+        if self.summary.key_names.has_slash && !bound_at.has(Feature::SchemaSpellings) {
+            warnings.extend(Self::old_binding_warning(
+                "names with slashes do not apply to nested keys",
+            ));
+        }
+        if let Some(name) = self.key_names(bound_at).and_then(KeyNames::find_listed_twice) {
+            let message = format!(
+                "{name} is also listed with a broken bar, under which required does not find it; use only slashes"
+            );
+            warnings.extend(schema_warning(Warning::INEFFECTIVE_KEYWORD, message));
         }
         let broken = self
             .content_error()
@@ -166,7 +235,8 @@ impl CompiledSchema {
     /// Approximate memory, excluding the validator.
     pub(super) fn memory_bytes(&self) -> usize {
         let tables = self.summary.rule_tables.iter().map(|table| table.memory_bytes);
-        size_of::<Self>() + self.source.memory_bytes() + self.summary.ineffective.memory_bytes + tables.sum::<usize>()
+        let names = self.summary.key_names.memory_bytes() + self.summary.ineffective.memory_bytes;
+        size_of::<Self>() + self.source.memory_bytes() + names + tables.sum::<usize>()
     }
 
     pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {

@@ -16,6 +16,7 @@ use super::compiled::CompiledSchema;
 use super::fault::Fault;
 use super::metered::MeteredNode;
 use super::object::{NamespaceDocument, ValueForm};
+use super::readings::Reading;
 
 /// The keyword reported when validation exceeds its budget.
 const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
@@ -128,8 +129,16 @@ impl Validation<'_> {
         self.bound_at.has(Feature::SchemaContent) && self.schema.summary().has_content
     }
 
-    fn root<'o>(&self, object: &'o NamespaceDocument) -> MeteredNode<'o> {
-        MeteredNode::at_content_depth(object.json(), self.checks_content().then_some(0))
+    fn root<'o>(&self, reading: &'o Reading<'_>) -> MeteredNode<'o> {
+        MeteredNode::at_content_depth(reading.json(), self.checks_content().then_some(0))
+    }
+
+    /// This must run within a budget.
+    fn readings<'o>(&self, object: &'o NamespaceDocument) -> Vec<Reading<'o>> {
+        match self.schema.key_names(self.bound_at) {
+            Some(names) => Reading::find_all(object.entries(), names, self.schema.is_property_only()),
+            None => vec![Reading::as_stored(object.entries())],
+        }
     }
 
     /// Lists all findings in `object` with the quick budget, and again with the full one if that is exceeded.
@@ -144,18 +153,24 @@ impl Validation<'_> {
         object: &NamespaceDocument,
         max_errors: u64,
     ) -> Result<Vec<Finding>, Exhausted> {
-        let (validator, root) = (&self.validator.inner, self.root(object));
-        let validate = || budget.run(|| validator.is_valid(root));
+        let validator = &self.validator.inner;
+        let find_invalid = || {
+            let mut readings = self.readings(object);
+            readings.retain(|reading| !validator.is_valid(self.root(reading)));
+            readings
+        };
+        let validate = || budget.run(find_invalid);
         // A parsed file takes many times the memory of its text.
-        let is_valid = if budget == Budget::Full && self.checks_content() {
+        let invalid = if budget == Budget::Full && self.checks_content() {
             self.schema.run_exclusive(validate)
         } else {
             validate()
         };
-        if is_valid.map_err(|BudgetExhausted| Exhausted::Validating)? {
+        let invalid = invalid.map_err(|BudgetExhausted| Exhausted::Validating)?;
+        if invalid.is_empty() {
             return Ok(Vec::new());
         }
-        let found = self.collect(budget, object, max_errors, || validator.iter_errors(root));
+        let found = self.collect(budget, object, &invalid, max_errors, |root| validator.iter_errors(root));
         found.map_err(|BudgetExhausted| Exhausted::Listing)
     }
 
@@ -165,27 +180,34 @@ impl Validation<'_> {
         if existing.is_empty() && !object.forms().any(is_placeholder) {
             return true;
         }
-        let first_error = || self.validator.inner.validate(self.root(object)).err();
-        let found = self.collect(Budget::Full, object, MAX_LISTED_ERRORS, first_error);
+        let Ok(readings) = Budget::Full.run(|| self.readings(object)) else {
+            return false;
+        };
+        let found = self.collect(Budget::Full, object, &readings, MAX_LISTED_ERRORS, |root| {
+            self.validator.inner.validate(root).err()
+        });
         found.is_ok_and(|found| found.iter().any(|it| !existing.contains(&it.fingerprint)))
     }
 
-    /// Converts the `errors` in `object` into findings.
+    /// Converts the `errors` in the `readings` of `object` into findings.
     fn collect<'e, I: IntoIterator<Item = ValidationError<'e>>>(
         &self,
         budget: Budget,
         object: &NamespaceDocument,
+        readings: &'e [Reading<'_>],
         max_errors: u64,
-        errors: impl Fn() -> I + Sync,
+        errors: impl Fn(MeteredNode<'e>) -> I + Sync,
     ) -> Result<Vec<Finding>, BudgetExhausted> {
         let list_findings = || {
             budget::start_collecting_errors(max_errors);
             let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
-            for error in errors() {
-                let key = key_from_pointer(error.instance_path().as_str());
-                let look_up_rules = || key.as_deref().map(self.rules).unwrap_or_default();
-                let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
-                found.extend(to_findings(object, key.as_deref(), rules, &error));
+            for reading in readings {
+                for error in errors(self.root(reading)) {
+                    let key = reading.key_at(error.instance_path().as_str());
+                    let look_up_rules = || key.as_deref().map(self.rules).unwrap_or_default();
+                    let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
+                    found.extend(to_findings(object, reading, key.as_deref(), rules, &error));
+                }
             }
             found
         };
@@ -210,6 +232,7 @@ fn too_large_violation(message: &str) -> Violation {
 /// single one. Returns none if the key's JSON is only a placeholder for a secret, unless the schema forbids the key.
 fn to_findings(
     object: &NamespaceDocument,
+    reading: &Reading<'_>,
     key: Option<&str>,
     rules: &KeyRules,
     error: &ValidationError<'_>,
@@ -224,8 +247,10 @@ fn to_findings(
         fingerprint: fault.fingerprint,
         violation: build_violation(fault, rules),
     };
-    Fault::from_error(object.json(), error)
+    Fault::from_error(reading.json(), error)
         .into_iter()
+        .filter(|fault| key.is_some() || !reading.ignores(fault))
+        .map(|fault| reading.locate(fault))
         .map(to_finding)
         .collect()
 }
@@ -256,10 +281,4 @@ fn truncate_text(mut text: String) -> String {
         text.push(end);
     }
     text
-}
-
-/// Returns the config key that `pointer` starts with, unescaped, or `None` for the namespace root.
-fn key_from_pointer(pointer: &str) -> Option<String> {
-    let token = pointer.strip_prefix('/')?.split('/').next()?;
-    Some(token.replace("~1", "/").replace("~0", "~"))
 }

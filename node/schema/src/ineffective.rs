@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::key_names::KeyNames;
 use confman_core::ids::ConfigKey;
 use confman_core::schema::MAX_COMPILED_PATTERN_BYTES;
 use confman_core::value::ValueType;
@@ -17,7 +18,7 @@ use super::compact::CompactJson;
 use super::content_schemas::{ContentFormat, content_schema};
 use super::error::truncate_for_error;
 use super::measure::{regex_bytes, regex_steps_per_char};
-use super::metered::{MeteredJson, MeteredNode};
+use super::metered::{MeteredJson, MeteredNode, PatternCompiler};
 use super::object::{NamespaceDocument, ValueForm};
 use super::subschemas::{SchemaGraph, Subschema};
 use super::vocabulary::AppliesTo;
@@ -53,8 +54,6 @@ const HOW_TO_TYPE_TEXT: &str = "put it in a contentSchema, as in {\"type\": \"st
     \"application/json\", \"contentSchema\": {\"type\": \"integer\", \"maximum\": 100}}";
 const MEDIA_TYPES: &str =
     "application/json, application/yaml, application/toml, text/x-java-properties or text/x-dotenv";
-
-type PatternCompiler<'c> = &'c dyn Fn(&str) -> Option<Validator<MeteredJson>>;
 
 /// What `type` says about text. Of several, the last variant counts.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -234,19 +233,31 @@ impl IneffectiveKeywords {
     }
 
     /// Returns no warnings if finding them exceeds the budget of a validation.
-    pub(super) fn value_warnings(&self, object: &NamespaceDocument) -> Vec<Warning> {
-        let warnings = object.forms().filter_map(|(key, form)| self.value_warning(key, form));
+    pub(super) fn value_warnings(&self, object: &NamespaceDocument, names: Option<&KeyNames>) -> Vec<Warning> {
+        let warnings = object
+            .forms()
+            .filter_map(|(key, form)| self.value_warning(key, form, names));
         Budget::Full
             .run(|| warnings.take(MAX_WARNINGS).collect::<Vec<_>>())
             .unwrap_or_default()
     }
 
-    fn value_warning(&self, key: &str, form: ValueForm) -> Option<Warning> {
+    fn value_warning(&self, key: &str, form: ValueForm, names: Option<&KeyNames>) -> Option<Warning> {
         let ValueForm::Plain(value_type) = form else {
             return None;
         };
-        let expectations = self.tables.iter().map(|table| table.expectation(key));
-        let message = expectations.reduce(Expectation::merge)?.describe_gap(value_type)?;
+        let mut spellings = vec![key.to_owned()];
+        if let Some(names) = names {
+            let own = names.own_name(key);
+            charge(names.lookup_steps(&own));
+            spellings = names.aliases(&own).into_iter().chain([own.into_owned()]).collect();
+        }
+        let mut expected = Expectation::default();
+        for name in &spellings {
+            let expectations = self.tables.iter().map(|table| table.expectation(name));
+            expected = expectations.fold(expected, Expectation::merge);
+        }
+        let message = expected.describe_gap(value_type)?;
         Some(Warning::new(
             Warning::INEFFECTIVE_KEYWORD,
             &ConfigKey::parse(key).ok()?,

@@ -5,7 +5,8 @@
 //!
 //! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds
 //! the work: `subschemas` and `analysis` reject schemas that would loop or take too much time or memory to compile, and
-//! validation runs within a `budget`. `content` applies schemas to the files that values hold.
+//! validation runs within a `budget`. `content` applies schemas to the files that values hold. `key_names` and
+//! `readings` apply them to nested keys and to other spellings of a setting.
 
 mod analysis;
 mod budget;
@@ -24,11 +25,13 @@ mod fault;
 mod findings;
 mod ineffective;
 mod instrument;
+mod key_names;
 mod measure;
 mod metered;
 mod object;
 mod pinned;
 mod pointer;
+mod readings;
 mod schema_set;
 mod source;
 mod stopwatch;

@@ -2,8 +2,8 @@
 
 use std::borrow::Cow;
 
-use jsonschema::JsonType;
 use jsonschema::json::{Array, Json, Node, NodeIdentity, Object, SerdeJson};
+use jsonschema::{JsonType, Validator};
 use serde_json::{Number, Value, json};
 
 use super::budget::{charge, charge_if_collecting, check_stack, count_error};
@@ -72,6 +72,8 @@ impl SubschemaSurcharge {
 
 /// Marker type that makes `jsonschema` build validators over [`MeteredNode`].
 pub(super) struct MeteredJson;
+
+pub(super) type PatternCompiler<'c> = &'c dyn Fn(&str) -> Option<Validator<MeteredJson>>;
 
 /// A part of the value under validation. Each access to it is charged to the budget.
 #[derive(Clone, Copy)]

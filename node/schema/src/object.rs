@@ -8,7 +8,7 @@ use confman_core::schema::KeyRules;
 use confman_core::value::{ConfigValue, ValueType};
 use serde_json::Value;
 
-use super::compact::{CompactJson, Entry, JsonRef, search};
+use super::compact::{CompactJson, Entry, search};
 
 /// Whether a key's JSON is its real value or a placeholder for a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -169,8 +169,8 @@ impl NamespaceDocument {
         after
     }
 
-    pub(super) fn json(&self) -> JsonRef<'_> {
-        JsonRef::Document(&self.entries)
+    pub(super) fn entries(&self) -> &[Entry] {
+        &self.entries
     }
 
     pub(super) fn forms(&self) -> impl Iterator<Item = (&str, ValueForm)> {

@@ -32,3 +32,10 @@ pub(super) fn encode_fragment(reference: &str) -> String {
         Some(_) | None => reference.to_owned(),
     }
 }
+
+/// Returns the unescaped first token of `pointer` and the rest, or `None` for the root.
+pub(super) fn split_key(pointer: &str) -> Option<(String, &str)> {
+    let tokens = pointer.strip_prefix('/')?;
+    let (first, rest) = tokens.split_at(tokens.find('/').unwrap_or(tokens.len()));
+    Some((first.replace("~1", "/").replace("~0", "~"), rest))
+}

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use confman_core::cluster_version::BindingVersion;
 use confman_core::ids::{ConfigKey, RequestId};
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
+use confman_core::setting_name::to_shown;
 use confman_core::warning::Warning;
 
 use super::compiled::CompiledSchema;
@@ -74,10 +75,10 @@ impl SchemaSet {
 
     /// Warns about each key in `object` whose value escapes a keyword, because that is for another type.
     pub fn value_warnings(&self, object: &NamespaceDocument) -> Vec<Warning> {
-        let warnings = self
-            .schemas
-            .iter()
-            .flat_map(|schema| schema.summary().ineffective.value_warnings(object));
+        let warnings = self.bindings().flat_map(|(schema, bound_at)| {
+            let names = schema.key_names(bound_at);
+            schema.summary().ineffective.value_warnings(object, names)
+        });
         warnings.take(Warning::MAX_LISTED).collect()
     }
 
@@ -98,7 +99,9 @@ impl SchemaSet {
     }
 
     pub fn key_rules(&self, key: &str) -> KeyRules {
-        let rules = self.schemas.iter().map(|schema| schema.key_rules(key));
+        let rules = self
+            .bindings()
+            .map(|(schema, bound_at)| schema.bound_key_rules(key, bound_at));
         rules.fold(KeyRules::default(), KeyRules::merge)
     }
 
@@ -246,12 +249,23 @@ impl SchemaSet {
             let change = if new.is_some() { "changed" } else { "deleted" };
             let message = format!("is set once: it has a value, which cannot be {change}");
             violations.push(key_violation(key.as_str(), confman::IMMUTABLE, message));
+        } else if rules.immutable
+            && let Some(name) = self.immutable_alias(key)
+        {
+            // A second spelling would override the first, which a key that is validated on its own cannot see.
+            let message = format!("is set once, and only as {}", to_shown(&name));
+            violations.push(key_violation(key.as_str(), confman::IMMUTABLE, message));
         }
         if let (Some(deprecation_message), Some(_)) = (&rules.deprecated, new) {
             let message = format!("is deprecated and takes no new values: {deprecation_message}");
             violations.push(key_violation(key.as_str(), confman::DEPRECATED, message));
         }
         violations
+    }
+
+    fn immutable_alias(&self, key: &ConfigKey) -> Option<String> {
+        self.bindings()
+            .find_map(|(schema, bound_at)| schema.immutable_alias(key.as_str(), bound_at))
     }
 
     /// Returns a violation for each key that must hold a secret reference but does not.

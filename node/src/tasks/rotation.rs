@@ -180,11 +180,11 @@ impl RotationTracker {
                 continue;
             };
             match state.read(|view| compile_with_references(&self.inner.schemas, view, &text))? {
-                Ok(schema) => schemas.push(schema),
+                Ok(schema) => schemas.push((schema, namespace.schema_bound_at)),
                 Err(error) => tracing::warn!(namespace = %namespace.path, %error, "a schema cannot be used"),
             }
         }
-        Ok(SchemaSet::new(schemas))
+        Ok(SchemaSet::from_bindings(schemas))
     }
 
     /// Proposes a `NoteRotation` for each overdue version that has not been reported yet. Call only on the leader.

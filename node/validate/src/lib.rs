@@ -10,6 +10,7 @@
 
 mod active_schemas;
 pub mod baseline;
+mod binding_keys;
 pub mod changes;
 mod deadline;
 mod gate;

@@ -9,13 +9,14 @@ use confman_core::snapshot::Snapshot;
 use confman_core::warning::Warning;
 use confman_schema::{NamespaceDocument, ParsedValue, SchemaSet};
 
+use super::binding_keys::old_binding_warning;
 use super::namespaces::{lineage_with_schema, validated_layers};
 use super::schemas::invalid_schema_rejection;
 use super::view_object::ViewObject;
 use super::{ValidationError, Validator, compile_with_references, own_schema_text};
 
 impl Validator {
-    /// Warns about the schema that `namespace` itself binds, whatever its values are. This may compile the schema.
+    /// Warns about the schema that `namespace` itself binds. This reads no values, but may compile the schema.
     pub fn schema_warnings<V: Snapshot>(
         &self,
         view: &V,
@@ -24,13 +25,22 @@ impl Validator {
         let Some(text) = own_schema_text(view, namespace)? else {
             return Ok(Vec::new());
         };
-        let compiled = compile_with_references(&self.schemas, view, &text)?;
-        Ok(compiled
-            .map(|schema| schema.warnings(namespace.schema_bound_at))
-            .unwrap_or_default())
+        let Ok(schema) = compile_with_references(&self.schemas, view, &text)? else {
+            return Ok(Vec::new());
+        };
+        let mut warnings = schema.warnings(namespace.schema_bound_at);
+        // One reason to bind again is enough, and looking for another lists keys.
+        if !warnings
+            .iter()
+            .any(|warning| warning.code == Warning::OLD_SCHEMA_BINDING)
+        {
+            warnings.extend(old_binding_warning(view, namespace, &schema)?);
+        }
+        Ok(warnings)
     }
 
-    /// Warns about `schema` as the binding of `path`, and about the effective values there that escape a keyword.
+    /// Warns about `schema` as the binding of `path`, and about the effective values there that become secret or escape a
+    /// keyword.
     pub fn binding_warnings<V: Snapshot>(
         &self,
         view: &V,
@@ -56,6 +66,7 @@ impl Validator {
         let schemas = self.compile_schema_set(view, &lineage)?;
         if let Some(own) = lineage.first() {
             warnings.extend(self.schema_warnings(view, own)?);
+            warnings.extend(self.new_secret_warnings(view, own)?);
         }
         warnings.extend(self.escaping_value_warnings(view, path, &schemas)?);
         Ok(())

@@ -71,6 +71,8 @@ impl Bindings {
                 inputs.extend(path.as_str().bytes());
                 inputs.extend([0, governance.inherit.into(), digest.is_some().into()]);
                 inputs.extend(digest.iter().flat_map(|digest| *digest.as_bytes()));
+                // The same text marks more keys once it is bound again.
+                inputs.extend(namespace.schema_bound_at.0.into_iter().flat_map(u16::to_be_bytes));
             }
             digests.extend(digest.map(|digest| (path.clone(), (namespace.revision, digest))));
         }
@@ -128,16 +130,16 @@ impl Validator {
         for namespace in schema_lineage(iter_lineage(&lineage)).chain(descendants.iter().map(AsRef::as_ref)) {
             let digest = bindings.digests.get(&namespace.path).map(|(_, digest)| *digest);
             // Many namespaces bind the same schema.
-            if digest.is_none_or(|digest| seen.insert(digest))
+            if digest.is_none_or(|digest| seen.insert((digest, namespace.schema_bound_at)))
                 && let Some(text) = own_schema_text(view, namespace)?
             {
-                let schema = self.compile_supported(view, &text)?;
-                if SchemaSet::new(vec![Arc::clone(&schema)]).has_secrets() {
-                    marking.push(schema);
+                let binding = (self.compile_supported(view, &text)?, namespace.schema_bound_at);
+                if SchemaSet::from_bindings([binding.clone()]).has_secrets() {
+                    marking.push(binding);
                 }
             }
         }
-        let found = Arc::new(SchemaSet::new(marking));
+        let found = Arc::new(SchemaSet::from_bindings(marking));
         let entries = &mut *self.secret_schemas.entries.write();
         if entries.bindings.fingerprint == bindings.fingerprint {
             // Clear only for a set that adds something, or a large one would be evicted by each of its subsets.

@@ -171,3 +171,32 @@ async fn direct_write_warns_when_child_makes_key_secret() {
     written.assert_status(200);
     assert_eq!(warnings(&written.json()), ["SecretInDescendant"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn schema_with_slashes_hides_every_spelling() {
+    let tree = Tree::parent(json!({})).await;
+    let path = &tree.parent;
+    tree.publish(path, json!({"db¦dsn": "swordfish"})).await;
+    let keys = json!({"db/dsn": {"x-confman-sensitive": true}, "db/pool/size": {"pattern": "^[0-9]+$"}});
+    let ada = tree.user("ada");
+    let bound = ada
+        .put(
+            &format!("/namespaces{path}:schema"),
+            schema(json!({"properties": keys})),
+        )
+        .await;
+    assert_eq!(warnings(&bound.json()), ["BecomesSecret"]);
+    tree.publish(path, json!({"DB.Dsn": "swordfish", "db": {"dsn": "swordfish"}}))
+        .await;
+    for query in [
+        format!("/history{path}/db%C2%A6dsn?values=true"),
+        format!("/history{path}/DB.Dsn?values=true"),
+        format!("/history{path}/db?values=true"),
+        format!("/search{path}?q=sword"),
+    ] {
+        let response = ada.get(&query).await;
+        response.assert_status(200);
+        response.assert_omits("swordfish");
+    }
+    assert_violates(&tree.write(path, "db.pool.size", json!("many")).await, "pattern");
+}

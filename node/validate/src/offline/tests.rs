@@ -158,3 +158,43 @@ fn declaring_namespaces_never_copies_their_map() {
         assert_eq!(Arc::as_ptr(Snapshot::namespaces(cluster.state())), map);
     }
 }
+
+#[test]
+fn old_binding_is_reported_and_spares_other_spellings_until_bound_again() {
+    let marking = |comment: &str| {
+        with_schema(&format!(
+            r#"{{"$comment":"{comment}","properties":{{"db.pin":{{"x-confman-sensitive":true}}}}}}"#
+        ))
+    };
+    let is_secret = |cluster: &Cluster| {
+        crate::Gate::new(&cluster.state, &cluster.validator).is_secret_key(&path("/a"), &key("db¦pin"))
+    };
+    let mut cluster = start("ada");
+    declare(&mut cluster, "a", marking("old"));
+    declare(&mut cluster, "a.b", Governance::inherited());
+    assert!(is_secret(&cluster));
+    let Ok(stored) = cluster.state.namespace(&path("/a"));
+    let mut old = Arc::unwrap_or_clone(stored.expect("a namespace"));
+    old.schema_bound_at.0 = None;
+    cluster.state.commit(vec![Change::PutNamespace(Box::new(old))]);
+    assert!(!is_secret(&cluster));
+
+    put(&mut cluster, "a", "db.host", "1").expect("a valid value");
+    assert!(cluster.schema_warnings(&path("/a")).is_empty());
+    for (object, name, subject) in [("a.b", "DB.PIN", "a descendant"), ("a", "db¦pin", "db/pin")] {
+        put(&mut cluster, object, name, "1").expect("a valid value");
+        let warnings = cluster.schema_warnings(&path("/a"));
+        assert_eq!(warnings[0].code, Warning::OLD_SCHEMA_BINDING);
+        assert!(warnings[0].message.contains(subject), "{warnings:?}");
+    }
+
+    let report = declare(&mut cluster, "a", marking("new")).expect("it needs approval");
+    let secrets = report
+        .warnings
+        .iter()
+        .filter(|warning| warning.code == Warning::BECOMES_SECRET);
+    let mut named: Vec<_> = secrets.map(|warning| warning.key.as_str()).collect();
+    named.sort_unstable();
+    assert_eq!(named, ["db¦pin", "schema"]);
+    assert!(is_secret(&cluster) && cluster.schema_warnings(&path("/a")).is_empty());
+}

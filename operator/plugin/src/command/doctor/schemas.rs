@@ -70,3 +70,29 @@ fn how_to_bind(namespace: &NamespaceView) -> String {
         Some(SchemaBinding::Inline(_)) | None => bind,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use confman_api::namespace::Governance;
+    use confman_schema::CompiledSchema;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn old_binding_is_listed_with_the_way_to_bind_again() {
+        let warning = CompiledSchema::old_binding_warning("db/dsn is not covered");
+        let time = "2026-01-02T03:04:05.000Z";
+        let view = json!({"path": "/shop", "settings": {"governance": Governance::inherited()}, "revision": 1,
+            "createdAt": time, "createdBy": "user:ada", "updatedAt": time, "updatedBy": "user:ada",
+            "effective": {"workflow": {"requireApproval": true, "minApprovers": 1}, "inheritsFrom": [], "warnings": [warning]}});
+        let namespace: NamespaceView = serde_json::from_value(view).expect("a namespace");
+        let findings = json!(check_namespace(&namespace));
+        assert_eq!(
+            findings[0]["message"],
+            "/shop: db/dsn is not covered, because the schema was bound before cluster version 5"
+        );
+        let fix = findings[0]["fix"].as_str().expect("a fix");
+        assert!(fix.contains("PUT /api/v1/namespaces/shop:schema"), "{fix}");
+    }
+}

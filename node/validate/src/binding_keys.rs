@@ -1,0 +1,110 @@
+//! Tells which existing keys a schema reaches once it is bound, or bound again.
+
+use std::sync::Arc;
+
+use confman_core::cluster_version::Feature;
+use confman_core::effect::inheriting_descendants;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::namespace::ConfigNamespace;
+use confman_core::schema::KeyRules;
+use confman_core::snapshot::{Snapshot, inheritance_layers};
+use confman_core::warning::Warning;
+use confman_schema::{CompiledSchema, SchemaSet};
+
+use super::plain_secrets::find_unprotected;
+use super::{MAX_KEYS, ValidationError, Validator, own_schema_text};
+
+const MAX_NAMED_SECRETS: usize = 20;
+
+/// Warns if `namespace` bound `schema` before it applied to other spellings, and an existing key has such a spelling.
+pub(super) fn old_binding_warning<V: Snapshot>(
+    view: &V,
+    namespace: &ConfigNamespace,
+    schema: &CompiledSchema,
+) -> Result<Option<Warning>, V::Error> {
+    if namespace.schema_bound_at.has(Feature::SchemaSpellings) {
+        return Ok(None);
+    }
+    let is_missed = |key: &ConfigKey| schema.has_other_spelling_of(key.as_str());
+    for layer in inheritance_layers(view.namespaces(), &namespace.path) {
+        if let Some(key) = view.live_keys(&layer, "", MAX_KEYS)?.into_iter().find(is_missed) {
+            let problem = format!("keywords for another spelling do not apply to {}", key.shown());
+            return Ok(CompiledSchema::old_binding_warning(&problem));
+        }
+    }
+    if !keys_below(view, &namespace.path)?.iter().any(is_missed) {
+        return Ok(None);
+    }
+    let problem = "keywords for another spelling do not apply to a key of a descendant";
+    Ok(CompiledSchema::old_binding_warning(problem))
+}
+
+/// Lists up to [`MAX_KEYS`] keys of the descendants that inherit from `path`. No warning names them, since its reader may have
+/// no role there.
+fn keys_below<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<Vec<ConfigKey>, V::Error> {
+    let mut keys = Vec::new();
+    for descendant in inheriting_descendants(view, path)? {
+        if keys.len() >= MAX_KEYS {
+            break;
+        }
+        keys.extend(view.live_keys(&descendant.path, "", MAX_KEYS - keys.len())?);
+    }
+    Ok(keys)
+}
+
+impl Validator {
+    /// Names the keys that become secret if `proposed` replaces its namespace. Once it has, this still names those that its
+    /// schema marks under another spelling, until their values are stored as secrets.
+    pub(super) fn new_secret_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        proposed: &ConfigNamespace,
+    ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
+        let Some(text) = own_schema_text(view, proposed)? else {
+            return Ok(Vec::new());
+        };
+        let schema = self.compile_supported(view, &text)?;
+        let marking = SchemaSet::from_bindings([(Arc::clone(&schema), proposed.schema_bound_at)]);
+        if !marking.has_secrets() {
+            return Ok(Vec::new());
+        }
+        let stored = view.namespace(&proposed.path)?;
+        let is_bound =
+            stored.is_some_and(|stored| stored.settings.governance.schema == proposed.settings.governance.schema);
+        let current = self.schema_set_in(view, &proposed.path)?;
+        let is_new = |key: &ConfigKey| {
+            marking.key_rules(key.as_str()).is_masked() && !current.key_rules(key.as_str()).is_masked()
+        };
+        let layers = inheritance_layers(view.namespaces(), &proposed.path);
+        let mut keys = Vec::new();
+        for owner in &layers {
+            keys.extend(find_unprotected(view, &layers, owner, &marking, KeyRules::is_masked)?);
+        }
+        let mut unnamed = 0;
+        if is_bound {
+            keys.retain(|key| !schema.key_rules(key.as_str()).is_masked());
+        } else {
+            // `PlainSecret` says enough about a key that the schema encrypts under its very name.
+            keys.retain(|key| is_new(key) && !schema.key_rules(key.as_str()).encrypted);
+            unnamed = keys_below(view, &proposed.path)?.into_iter().filter(is_new).count();
+        }
+        Ok(describe_secrets(&keys, unnamed))
+    }
+}
+
+fn describe_secrets(keys: &[ConfigKey], in_descendants: usize) -> Vec<Warning> {
+    let message = "is a secret under this schema, so it is masked and left out of ConfigMaps; if that is not meant, list the \
+                   key in the schema's properties without a mark";
+    let mut warnings = Vec::new();
+    for key in keys.iter().take(MAX_NAMED_SECRETS) {
+        warnings.push(Warning::new(Warning::BECOMES_SECRET, key, message.to_owned()));
+    }
+    let more = keys.len() - warnings.len() + in_descendants;
+    if more > 0
+        && let Ok(setting) = ConfigKey::parse("schema")
+    {
+        let message = format!("other keys that become secret and leave ConfigMaps, here or in descendants: {more}");
+        warnings.push(Warning::new(Warning::BECOMES_SECRET, &setting, message));
+    }
+    warnings
+}
