@@ -183,6 +183,7 @@ impl NamespaceView {
             pull_request_ledger: _,
             rollout: _,
             schema_bound_at: _,
+            created_over_keys: _,
         } = namespace;
         Self {
             path: path.clone(),

@@ -388,6 +388,8 @@ routes! {
         protocol: Protocol::Consul;
     ConsulServices: Public Get "/v1/catalog/services", Open, "Health check for Consul clients; lists no services",
         CONSUL_STATUS_PARAMS, protocol: Protocol::Consul;
+    ConsulAgent: Public Get "/v1/agent/self", Open, "Connection check for Consul clients; gives only a node name",
+        CONSUL_STATUS_PARAMS, protocol: Protocol::Consul;
     AzureList: Public Get "/azure/{root}/kv", Known, "Lists effective values for Azure App Configuration clients",
         AZURE_LIST_PARAMS, protocol: Protocol::Azure;
     AzureKey: Public Get "/azure/{root}/kv/{*key}", Known, "Reads an effective value for Azure App Configuration clients",

@@ -15,6 +15,7 @@ pub mod assumed;
 mod caller;
 mod commands;
 mod context;
+mod folders;
 mod governance;
 mod idempotency;
 mod inheritance;

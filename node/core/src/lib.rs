@@ -28,6 +28,7 @@ pub mod effect;
 pub mod effective;
 pub mod entry;
 mod erasure;
+pub mod folder_owner;
 pub mod hold;
 pub mod idempotency;
 pub mod identity;

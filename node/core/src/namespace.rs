@@ -530,6 +530,10 @@ pub struct ConfigNamespace {
     /// When the schema was bound. It is not a setting, so no client can set or lose it.
     #[serde(skip)]
     pub schema_bound_at: BindingVersion,
+    /// True if an ancestor had nested keys at this path when the namespace was created, from cluster version 5 on. The
+    /// ancestor then answers Consul's readers for as long as it has any.
+    #[serde(skip)]
+    pub created_over_keys: bool,
 }
 
 impl ConfigNamespace {

@@ -61,6 +61,11 @@ pub trait StateView {
     fn list_keys(&self, _namespace: &NamespacePath, _limit: usize) -> Result<Vec<ConfigKey>, Self::Error> {
         Ok(Vec::new())
     }
+    /// Returns whether a published key of the namespace starts with `prefix`. A store should not list them all.
+    fn has_key_with_prefix(&self, namespace: &NamespacePath, prefix: &str) -> Result<bool, Self::Error> {
+        let keys = self.list_keys(namespace, usize::MAX)?;
+        Ok(keys.iter().any(|key| key.as_str().starts_with(prefix)))
+    }
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, Self::Error>;
     /// Like [`Self::version`], but for a temporary version returns the one that it returns to.
     fn permanent_version(

@@ -270,7 +270,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::EffectiveRoot | RouteId::Effective => effective::read(app, ctx).boxed(),
         RouteId::Spring | RouteId::SpringLabelled | RouteId::SpringFile => spring::read(app, ctx).boxed(),
         RouteId::ConsulRoot | RouteId::ConsulKv => consul::read(app, ctx).boxed(),
-        RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices => {
+        RouteId::ConsulLeader | RouteId::ConsulPeers | RouteId::ConsulServices | RouteId::ConsulAgent => {
             async move { consul::read_status(app, ctx) }.boxed()
         }
         RouteId::AzureList | RouteId::AzureKey => azure::read(app, ctx).boxed(),

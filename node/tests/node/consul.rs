@@ -176,7 +176,7 @@ async fn nested_keys_are_listed_and_read_as_folders() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn nested_key_follows_changes_and_yields_to_a_namespace() {
+async fn nested_key_follows_changes_and_no_namespace_hides_an_inherited_one() {
     let tree = Tree::new(encrypted("http¦r¦rule"), json!({})).await;
     let (child, shadow) = (&tree.child, format!("{}/http", tree.child));
     let mut last = 0;
@@ -191,10 +191,93 @@ async fn nested_key_follows_changes_and_yields_to_a_namespace() {
     tree.publish(&tree.parent, json!({"http¦r¦rule": 1})).await;
     expect("1").await;
     tokio::join!(expect("2"), tree.publish(child, json!({"http¦r¦rule": 2})));
-    tree.create(&shadow, json!({})).await.assert_status(200);
-    expect("").await;
-    tree.delete_namespace(&shadow).await;
-    expect("2").await;
+    tree.create(&shadow, json!({})).await.assert_field("path");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn folder_is_handed_over_and_taken_back_without_a_failed_read() {
+    for (folder, namespace) in [("orders", "orders"), ("Orders,prod", "orders/prod"), ("a/b", "a/b")] {
+        let tree = Tree::parent(json!({})).await;
+        let parent = &tree.parent;
+        let child = format!("{parent}/{namespace}");
+        let key = format!("{folder}/limit").replace('/', "¦");
+        let get = async |rest: &str| {
+            tree.user("pat")
+                .get_from_root(&format!("/v1/kv{parent}/{folder}{rest}"))
+                .await
+        };
+        let expect = async |value: &str| {
+            let name = format!("{}/{folder}/limit", &parent[1..]);
+            assert_eq!(get("/?keys").await.json(), json!([name]));
+            assert_eq!(field_values(&get("?recurse").await.json(), "Key"), [name]);
+            let response = get("/limit?raw").await;
+            assert_eq!(response.text, value, "{folder}");
+            index(&response)
+        };
+        tree.publish(parent, json!({&key: 1})).await;
+        tree.create(&child, json!({})).await.assert_contains("SharedFolder");
+        tree.publish(&child, json!({"limit": 2})).await;
+        let kept = expect("1").await;
+
+        let blocking = format!("/limit?raw&index={kept}");
+        let (woken, handover) = tokio::join!(get(&blocking), tree.publish_undoable(parent, json!({&key: null})));
+        assert_eq!(woken.text, "2");
+        let handed_over = expect("2").await;
+        assert!(handed_over > kept);
+        let refused = tree.submit(parent, json!({"key": key, "value": 3})).await;
+        refused.assert_contains(&format!("write limit in {child} instead"));
+
+        tree.undo(&handover).await.assert_status(200);
+        assert!(expect("1").await > handed_over);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn handover_warns_about_what_readers_would_lose() {
+    let tree = Tree::parent(encrypted("child¦pin")).await;
+    let (parent, child) = (&tree.parent, &tree.child);
+    tree.publish(parent, json!({"child¦a": 1, "child¦b": 1, "child¦pin": 1}))
+        .await;
+    tree.approve_if_pending(tree.create(child, json!({})).await).await;
+    tree.publish(child, json!({"a": 2, "pin": 1})).await;
+    let settings = tree.namespace(parent).await;
+    assert_eq!(
+        field_values(&settings["effective"]["warnings"], "code"),
+        ["SharedFolder"]
+    );
+    let delete = async |names: &[&str]| {
+        let deletion = |name: &&str| json!({"key": format!("child¦{name}"), "operation": "Delete"});
+        let changes: Vec<_> = names.iter().map(deletion).collect();
+        tree.dry_run(parent, json!({"changes": changes})).await
+    };
+    delete(&["a", "b"]).await.assert_contains("also deletes child/pin");
+    let handover = delete(&["a", "b", "pin"]).await;
+    for warning in [
+        "another value for a",
+        "has not published b",
+        "does not protect the secret in pin",
+    ] {
+        handover.assert_contains(warning);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn namespace_without_inheritance_neither_takes_nor_reveals_a_folder() {
+    let tree = Tree::parent(json!({})).await;
+    tree.publish(&tree.parent, json!({"child¦a": 1})).await;
+    let governance = json!({"inherit": false, "roles": {"viewer": ["user:corp/zoe"]}});
+    tree.approve_if_pending(tree.create(&tree.child, governance).await)
+        .await;
+    let path = format!("/v1/kv{}/a?raw", tree.child);
+    assert_eq!(tree.user("pat").get_from_root(&path).await.text, "1");
+    assert_eq!(tree.user("zoe").get_from_root(&path).await.status, 404);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn agent_has_the_node_name_that_consul_watch_asks_for() {
+    let tree = Tree::parent(json!({})).await;
+    let agent = tree.user("pat").get_from_root("/v1/agent/self").await;
+    assert_eq!(agent.json(), json!({"Config": {"NodeName": "confman"}}));
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -224,7 +307,7 @@ async fn final_key_is_overridden_by_no_nested_spelling_and_no_namespace() {
 
     let hiding = tree.create(&format!("{}/http", tree.child), json!({})).await;
     assert!(
-        hiding.text.contains("would hide the final key http¦rule"),
+        hiding.text.contains("would hide the final key http/rule"),
         "{}",
         hiding.text
     );
@@ -234,7 +317,7 @@ async fn final_key_is_overridden_by_no_nested_spelling_and_no_namespace() {
     tree.publish(&tree.parent, json!({"HTTPS¦rule": 3})).await;
     let hidden = tree.set_final("HTTPS%C2%A6rule", true).await;
     hidden.assert_field("final");
-    hidden.assert_contains("/child/https hides HTTPS¦rule");
+    hidden.assert_contains("/child/https hides HTTPS/rule");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,6 +2,7 @@
 
 mod decisions;
 mod delivery;
+mod folders;
 mod histories;
 mod joined;
 mod observations;

@@ -223,6 +223,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ConsulLeader
         | RouteId::ConsulPeers
         | RouteId::ConsulServices
+        | RouteId::ConsulAgent
         | RouteId::AzureList
         | RouteId::AzureKey
         | RouteId::Readers

@@ -3,6 +3,7 @@
 
 mod advisory;
 mod cost;
+mod folders;
 mod lists;
 mod rendering;
 mod spellings;
@@ -23,6 +24,7 @@ use confman_core::warning::Warning;
 use confman_formats::check_syntax;
 
 pub use self::advisory::may_warn_about_write;
+pub use self::folders::shared_folder_warnings;
 pub use self::rendering::projection_layout;
 use super::baseline::Baseline;
 use super::verdict::validates_effective_views;
@@ -84,6 +86,7 @@ impl Validator {
                     effect,
                     may_read,
                 )?);
+                warnings.extend(folders::request_warnings(&Gate::new(view, self), request, may_read)?);
                 warnings.extend(self.blocking_warnings(view, &edit, effect, may_read)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read)
             }

@@ -134,6 +134,7 @@ pub fn stored_namespace(path: NamespacePath, governance: Governance) -> ConfigNa
         pull_requests_merged_after: None,
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
+        created_over_keys: false,
         rollout: None,
     }
 }

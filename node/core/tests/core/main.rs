@@ -9,6 +9,7 @@ mod descendants;
 mod diffs;
 mod effective;
 mod final_folders;
+mod folder_owners;
 mod governance;
 mod guarantees;
 mod history_coverage;

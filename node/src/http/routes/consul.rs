@@ -2,6 +2,7 @@
 //! namespace, and holds that namespace's effective keys; [`folders`] serves the other folders.
 
 mod folders;
+mod handover;
 
 use std::time::Duration;
 
@@ -24,6 +25,7 @@ use serde::Serialize;
 use serde_json::json;
 use tokio::time::{Instant, timeout_at};
 
+use self::handover::Handover;
 use super::adapter::{self, NamePattern, WHOLE_VIEW};
 use super::view_index::current_index;
 use super::watch::acquire_permit;
@@ -56,8 +58,10 @@ struct KvQuery {
     pattern: NamePattern,
     shape: Shape,
     served: Served,
-    /// The missing namespace that the path names, if `namespace` answers in its place.
+    /// The namespace that the path names, if it is missing or waits for its folder, and `namespace` answers in its place.
     missing: Option<NamespacePath>,
+    /// The ancestors that can hand the folder over or take it back, with the reader's view of each.
+    deciders: Vec<(NamespacePath, Served)>,
 }
 
 impl KvQuery {
@@ -84,7 +88,7 @@ impl KvQuery {
             Some(namespace) if !path.is_empty() && !path.ends_with('/') => (namespace, format!("{path}/"), ""),
             Some(_) | None => split_path(path),
         };
-        adapter::authorize(ctx, &namespaces, &namespace)?;
+        let Handover { keeper, deciders } = Handover::find(app, ctx, &namespaces, &namespace, &folder)?;
         let pattern = NamePattern {
             text: name.to_owned(),
             is_prefix,
@@ -96,8 +100,14 @@ impl KvQuery {
             shape,
             served: Served::default(),
             missing: None,
+            deciders,
         };
-        if !namespaces.contains_key(&query.namespace) {
+        if let Some(keeper) = keeper {
+            query.move_to_keeper(keeper, path);
+        }
+        adapter::authorize(ctx, &namespaces, &query.namespace)?;
+        // After a comma comes a profile that no namespace can be named after.
+        if !namespaces.contains_key(&query.namespace) || query.folder.ends_with(',') {
             query.move_to_holder(&namespaces, ctx.authenticated()?);
         }
         query.served = Served::find(app, ctx, &query.namespace);
@@ -112,13 +122,14 @@ impl KvQuery {
 
     /// Returns the `X-Consul-Index`, given the change index of the view. It is never 0, on which clients would spin.
     async fn consul_index(&self, app: &App, changed: u64) -> Result<u64, Problem> {
-        Ok(changed
-            .max(self.served.switched_at)
-            .max(1)
-            .max(match self.outermost_missing() {
-                Some(child) => current_index(app, &child).await?.changed,
-                None => 0,
-            }))
+        let mut index = changed.max(self.served.switched_at).max(1);
+        if let Some(child) = self.outermost_missing() {
+            index = index.max(current_index(app, &child).await?.changed);
+        }
+        for (ancestor, served) in &self.deciders {
+            index = index.max(served.adjust(current_index(app, ancestor).await?).changed);
+        }
+        Ok(index)
     }
 }
 
@@ -160,6 +171,10 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     // Boxed only if it runs: most reads are cached, and would copy this large future for nothing.
     let render = async { Box::pin(load_and_render(app, &query, separator, index)).await };
     let rendered = adapter::cached(app, ctx, &inputs, render).await?;
+    if !query.deciders.is_empty() && KvQuery::resolve(app, ctx)?.namespace != query.namespace {
+        // The folder changed hands during this read, which may have found it empty.
+        return Box::pin(read(app, ctx)).await;
+    }
     let mut response = if query.shape == Shape::Raw {
         let mut response = rendered.to_response(HeaderValue::from_static("text/plain; charset=utf-8"));
         // The console shares this origin, so a browser must not take a value for a page.
@@ -381,6 +396,9 @@ pub(in crate::http) fn read_status(app: &App, ctx: &RequestContext) -> Result<Re
         json!(if has_leader(app) { address } else { "" })
     } else if ctx.route.id == RouteId::ConsulPeers {
         json!([address])
+    } else if ctx.route.id == RouteId::ConsulAgent {
+        // `consul watch` asks for the name to test its connection.
+        json!({"Config": {"NodeName": "confman"}})
     } else {
         json!({})
     })?;

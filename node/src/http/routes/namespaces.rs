@@ -104,15 +104,16 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     let namespaces = app.reader.state().namespaces();
     check(&namespaces)?;
     let namespace = namespaces.get(&path).ok_or_else(not_found)?;
-    let schema_warnings = if subresource == Subresource::Whole && namespace.settings.governance.schema.is_some() {
+    let stored_warnings = if subresource == Subresource::Whole {
+        let caller = actor.clone();
         let validator = app.validator().clone();
         let namespace = Arc::clone(namespace);
-        app.read_blocking(move |view| validator.schema_warnings(view, &namespace))
+        app.read_blocking(move |view| warnings::on_read(view, &validator, &caller, &namespace))
             .await?
     } else {
         Vec::new()
     };
-    let mut response = subresource::read(app, ctx, subresource, namespace, schema_warnings)?;
+    let mut response = subresource::read(app, ctx, subresource, namespace, stored_warnings)?;
     schemas::set_revision_etag(&mut response, namespace.revision);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)

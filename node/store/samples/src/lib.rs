@@ -180,6 +180,7 @@ pub fn namespace(namespace_path: &str) -> ConfigNamespace {
         pull_requests_merged_after: None,
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
+        created_over_keys: false,
         rollout: None,
     }
 }

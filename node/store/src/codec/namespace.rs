@@ -244,6 +244,7 @@ impl Record for ConfigNamespace {
             pull_request_ledger,
             rollout,
             schema_bound_at,
+            created_over_keys,
         } = self;
         ConfigNamespaceBody {
             path: path.to_string(),
@@ -259,6 +260,7 @@ impl Record for ConfigNamespace {
             pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
             pull_request_ledger: pull_request_ledger.as_deref().map(DocumentBody::from_value),
             schema_bound_at: schema_bound_at.0.map(u32::from),
+            created_over_keys: *created_over_keys,
             rollout: rollout.as_deref().map(DocumentBody::from_value),
         }
     }
@@ -282,6 +284,7 @@ impl Record for ConfigNamespace {
             )?
             .map(std::sync::Arc::new),
             schema_bound_at: BindingVersion(decode_optional_u16(body.schema_bound_at, "namespace.schemaBoundAt")?),
+            created_over_keys: body.created_over_keys,
             rollout: decode_optional_json(body.rollout.as_ref(), "namespace.rollout")?.map(std::sync::Arc::new),
         })
     }

@@ -337,6 +337,10 @@ impl<R: RowSource> StateView for View<R> {
         Ok(keys)
     }
 
+    fn has_key_with_prefix(&self, namespace: &NamespacePath, prefix: &str) -> Result<bool, ReadError> {
+        Ok(!self.live_keys(namespace, prefix, 1)?.is_empty())
+    }
+
     fn version(&self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Option<Version>, ReadError> {
         self.0
             .get_record(Family::History, &keys::version_key(namespace, key, number))

@@ -29,6 +29,10 @@ impl Validator {
             && self.cached_schemas(view.namespaces(), namespace).is_some()
             && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
             && view.namespaces_below(namespace)?.is_empty()
+            && view
+                .namespaces()
+                .get(namespace)
+                .is_none_or(|own| !own.created_over_keys)
             && Withheld::around(view, namespace)?.changes().is_empty();
         if !is_simple {
             return Ok(false);

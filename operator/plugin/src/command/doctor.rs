@@ -4,6 +4,7 @@
 mod admission;
 mod bindings;
 mod finding;
+mod folders;
 mod identity;
 mod inheritance;
 mod install;

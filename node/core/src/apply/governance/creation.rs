@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::access::Action;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, authorize, granting_groups};
+use crate::apply::folders;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::search;
 use crate::audit::AuditAction;
@@ -71,6 +72,7 @@ pub(crate) fn create_namespace<V: StateView>(
         pull_requests_merged_after: None,
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
+        created_over_keys: false,
     };
     let lineage_of = |own: &ConfigNamespace| [&[Arc::new(own.clone())], ancestors].concat();
     rules::check_new_approver_rules(context, None, &lineage_of(&namespace))?;
@@ -99,6 +101,7 @@ pub(crate) fn create_namespace<V: StateView>(
         namespace.schema_bound_at = BindingVersion::at(context.cluster()?.version);
     }
     final_folders::check_new_namespace(context, &namespace, ancestors)?;
+    namespace.created_over_keys = folders::check_new_namespace(context, desired.path, ancestors)?;
     if reason.is_some() {
         // The claim and stamp take effect only with the approval, as they do when an object adopts an existing
         // namespace.

@@ -7,10 +7,11 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_f
 use crate::cluster_version::Feature;
 use crate::effect::inheriting_descendants;
 use crate::entry::ConfigEntry;
+use crate::folder_owner;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
-use crate::setting_name::{FOLDER_SEPARATOR, parse_folder};
+use crate::setting_name::FOLDER_SEPARATOR;
 use crate::state::StateView;
 
 /// Rejects marking `entry` as final while a namespace hides it.
@@ -114,10 +115,7 @@ fn find_hiding_namespace<'e, V: StateView>(
 /// The namespaces that would answer for `key` instead of `holder`, if they existed. The last one, named after the whole
 /// key, would answer a listing of that prefix.
 fn folder_paths(holder: &NamespacePath, key: &ConfigKey) -> Vec<NamespacePath> {
-    let mut folder = holder.as_str().to_owned();
-    let paths = key.as_str().split(FOLDER_SEPARATOR).map_while(|name| {
-        folder = format!("{folder}/{name}");
-        parse_folder(folder.trim_start_matches('/'))
-    });
-    paths.filter(|it| it.is_below(holder)).collect()
+    let as_folder = format!("{}{FOLDER_SEPARATOR}", key.as_str());
+    let folders = folder_owner::folder_paths(holder, &as_folder);
+    folders.into_iter().map(|(path, _)| path).collect()
 }

@@ -10,6 +10,7 @@ use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_not_erased, granting_groups, invalid_field, live_digest,
     load_retained_version,
 };
+use crate::apply::folders::check_folder_owners;
 use crate::apply::inheritance::compute_effect;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::steps::{new_step, submission_step};
@@ -419,6 +420,8 @@ fn validate_changes<V: StateView>(
         live_version: keys.first().map_or(0, ProposedChange::live_version),
         effect: effect.as_ref(),
     };
+    let changes = changed_keys(keys).map(|key| (&key.change.key, key.value()));
+    check_folder_owners(context, submission.namespace, changes)?;
     check_verdict(context, &target, submission.verdict)?;
     for (key, value) in changed_keys(keys).filter_map(|key| Some((&key.change.key, key.value()?))) {
         check_not_final(context, submission.lineage, key)?;

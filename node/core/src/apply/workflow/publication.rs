@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use crate::access::Action;
 use crate::apply::caller::Caller;
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, granting_groups, invalid_field};
+use crate::apply::folders::check_folder_owners;
 use crate::apply::governance::change::GovernanceAudit;
 use crate::apply::governance::enact;
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -120,6 +121,8 @@ fn publish_keys<V: StateView>(
     } = publication;
     check_replaces_nothing_unseen(context, request)?;
     check_urgent_carries_no_new_failure(context, request)?;
+    let values = request.effective_changes().map(|change| (change.key, change.value));
+    check_folder_owners(context, &request.namespace, values)?;
     record_passed_rules(journal, request, lineage, &context.cluster()?.identity);
     let reviewed_bases = bases_for_audit(context, request)?;
     rebase(context, request)?;

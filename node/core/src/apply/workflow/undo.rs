@@ -8,6 +8,7 @@ use crate::apply::caller::Caller;
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, check_not_erased, load_retained_version,
 };
+use crate::apply::folders::check_restored_keys;
 use crate::apply::inheritance::{effect_of_edit, final_override_reason, path_or_placeholder};
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::unsettled::search;
@@ -200,6 +201,10 @@ pub(crate) fn check_undo_effect<V: StateView>(
     if request.awaits_expiry() {
         // Nobody has approved the temporary values for longer, whatever rules have come since.
         return Ok(Some(effect));
+    }
+    if let Some((index, time)) = request.published_index().zip(request.published_at()) {
+        let restored = edit.new_values().map(|(key, _)| key);
+        check_restored_keys(context, &request.namespace, restored, index, time)?;
     }
     let cluster = context.cluster()?;
     let required = request.required_approvals_for(&effect, cluster);

@@ -3,6 +3,7 @@
 
 use confman_core::access::Action;
 use confman_core::entry::Version;
+use confman_core::folder_owner::Keeper;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::setting_name::{FOLDER_SEPARATOR, parse_folder};
 
@@ -25,6 +26,15 @@ impl KvQuery {
             self.pattern.text.insert_str(0, &subfolders);
             self.missing = Some(std::mem::replace(&mut self.namespace, holder));
         }
+    }
+
+    /// Moves the query for `path` to the ancestor that has not handed its folder over.
+    pub(super) fn move_to_keeper(&mut self, keeper: Keeper, path: &str) {
+        self.folder.truncate(keeper.folder_length);
+        path.get(keeper.folder_length..)
+            .unwrap_or_default()
+            .clone_into(&mut self.pattern.text);
+        self.missing = Some(std::mem::replace(&mut self.namespace, keeper.namespace));
     }
 
     /// The outermost missing namespace that would answer this query if it existed. Deleting it must raise the index.

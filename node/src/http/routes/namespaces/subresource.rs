@@ -65,7 +65,7 @@ pub(super) fn read(
     ctx: &RequestContext,
     subresource: Subresource,
     namespace: &ConfigNamespace,
-    schema_warnings: Vec<Warning>,
+    stored_warnings: Vec<Warning>,
 ) -> Result<Response<Body>, Problem> {
     let governance = &namespace.settings.governance;
     match subresource {
@@ -77,7 +77,7 @@ pub(super) fn read(
             let hidden = below.filter(|path| !is_allowed(&namespaces, caller, Action::ReadPublished, path));
             if let Some(effective) = &mut view.effective {
                 effective.hidden_descendants = Some(hidden.count()).filter(|count| *count > 0);
-                effective.warnings.extend(schema_warnings);
+                effective.warnings.extend(stored_warnings);
             }
             reply::json(&view)
         }

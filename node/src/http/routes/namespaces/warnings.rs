@@ -13,6 +13,7 @@ use confman_core::obstacles::find_obstacles;
 use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
+use confman_validate::shared_folder_warnings;
 
 use crate::auth::access::{is_allowed, lineage};
 use crate::auth::caller::AuthenticatedCaller;
@@ -62,6 +63,7 @@ pub(super) fn after_write(
     let requested = requested_schema(view, &namespace)?;
     warnings.extend(validator.binding_warnings(view, path, requested.as_ref())?);
     warnings.extend(withdrawn_requests(view, path, index)?);
+    warnings.extend(shared_folders(view, caller, path)?);
     let descendants = view.namespaces_below(path)?;
     let readable = descendants.iter().map(|it| &it.path);
     let readable = readable.filter(|it| is_allowed(view.namespaces(), caller, Action::ReadPublished, it));
@@ -69,6 +71,30 @@ pub(super) fn after_write(
     let unmeetable = unmeetable.flat_map(|it| unmeetable_rules(&lineage(view.namespaces(), it), &cluster));
     warnings.extend(unmeetable.take(Warning::MAX_LISTED));
     Ok(warnings)
+}
+
+/// The warnings about `namespace` that need stored rows, and that a listing therefore lacks.
+pub(super) fn on_read(
+    view: &SnapshotView<'_>,
+    validator: &Validator,
+    caller: &AuthenticatedCaller,
+    namespace: &ConfigNamespace,
+) -> Result<Vec<Warning>, ReadError> {
+    let mut warnings = shared_folders(view, caller, &namespace.path)?;
+    if namespace.settings.governance.schema.is_some() {
+        warnings.extend(validator.schema_warnings(view, namespace)?);
+    }
+    Ok(warnings)
+}
+
+fn shared_folders(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    path: &NamespacePath,
+) -> Result<Vec<Warning>, ReadError> {
+    let namespaces = view.namespaces();
+    let may_read = |other: &NamespacePath| is_allowed(namespaces, caller, Action::ReadPublished, other);
+    shared_folder_warnings(view, path, &may_read)
 }
 
 /// The schema that `namespace` has once its last governance request, if that is open, is approved.

@@ -22,10 +22,12 @@ pub(super) async fn check(nodes: Option<&NodeConnection>) -> Vec<Finding> {
         return vec![Finding::skipped(CHECK_NAME, "this check needs the nodes")];
     };
     match collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await {
-        Ok(namespaces) => check_namespaces(&namespaces)
-            .into_iter()
-            .chain(unmeetable_rules(&namespaces))
-            .collect(),
+        Ok(namespaces) => {
+            let mut findings = check_namespaces(&namespaces);
+            findings.extend(unmeetable_rules(&namespaces));
+            findings.extend(Box::pin(super::folders::check(nodes, &namespaces)).await);
+            findings
+        }
         Err(_) => vec![Finding::skipped(
             CHECK_NAME,
             "the nodes do not list the config namespaces for you",

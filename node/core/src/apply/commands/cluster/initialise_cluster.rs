@@ -101,6 +101,7 @@ fn root_namespace<V: StateView>(context: &Context<'_, V>, command: &InitialiseCl
         pull_requests_merged_after: None,
         pull_request_ledger: None,
         schema_bound_at: BindingVersion::default(),
+        created_over_keys: false,
         rollout: None,
         governance_request: None,
     }

@@ -6,6 +6,7 @@ use crate::apply::caller::{Caller, check_channel};
 use crate::apply::context::{
     ApplyError, ApplyResult, Context, Lineage, authorize, check_key_is_not_namespace, granting_groups, live_digest,
 };
+use crate::apply::folders::check_folder_owners;
 use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::{check_replaces_no_activation, check_reveals_settled_values};
@@ -143,6 +144,7 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     check_not_frozen(context, None, effect, caller)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);
+    check_folder_owners(context, namespace, [(key, new.value.as_ref())])?;
     check_reveals_settled_values(context, lineage, &Edit::single_value(key, new.value.as_ref()))?;
     let version = publish_version(context, &mut journal, lineage, new)?;
     check_replaces_no_activation(context, namespace, key, version.number - 1)?;

@@ -7,6 +7,7 @@ use crate::apply::caller::Caller;
 use crate::apply::commands::entry::put_entry::written_outcome;
 use crate::apply::commands::request::undo_rollout::{check_is_monitored, check_restores_no_secret};
 use crate::apply::context::{ApplyResult, Context, check_key_is_not_namespace, check_length, load_retained_version};
+use crate::apply::folders::check_restored_keys;
 use crate::apply::inheritance::{check_undo_needs_no_approval, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_schemas};
@@ -59,6 +60,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     if value.is_some() {
         check_key_is_not_namespace(context, namespace, key)?;
         check_not_final(context, &lineage, key)?;
+        check_restored_keys(context, namespace, [key], written.position.index, written.published_at)?;
     }
     let operator = Caller {
         actor: Actor::new(Principal::operator()),
