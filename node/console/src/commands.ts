@@ -1,5 +1,6 @@
 // Commands and manifests for what this login cannot do in the console. People paste them into a shell.
 import type { KeyChange, KubernetesObject, PublishRequest, ReviewAction } from "./api/types";
+import { shownKey } from "./keys";
 import type { Terms } from "./terms";
 import { hexOf, INVISIBLE } from "./text";
 
@@ -81,7 +82,7 @@ export function kubectlSubmit(
     ...(expectedRevision == null ? [] : [`  expectedRevision: ${expectedRevision}`]),
     ...(amends ? [`  amends: ${quoted(amends)}`] : []),
     "  changes:",
-    ...changes.map((change) => `    - {${members(change)}}`),
+    ...changes.map((change) => `    - {${members({ ...change, key: shownKey(change.key) })}}`),
     "EOF",
   ].join("\n");
 }
@@ -108,8 +109,9 @@ export function configSetYaml(set: KubernetesObject, changes: KeyChange[], terms
   const removals: string[] = [];
   for (const change of changes) {
     const entry = configSetEntry(change);
-    if (entry) sections.set(entry[0], [...(sections.get(entry[0]) ?? []), `    ${quoted(change.key)}: ${entry[1]}`]);
-    else removals.push(`  # Remove ${quoted(change.key)}; with prune: true that deletes it.`);
+    if (entry)
+      sections.set(entry[0], [...(sections.get(entry[0]) ?? []), `    ${quoted(shownKey(change.key))}: ${entry[1]}`]);
+    else removals.push(`  # Remove ${quoted(shownKey(change.key))}; with prune: true that deletes it.`);
   }
   return [
     "apiVersion: confman.io/v1alpha1",

@@ -8,6 +8,7 @@ import { useValues } from "./api/queries";
 import type { Draft, EffectiveValue, KeyChange } from "./api/types";
 import { jsonError } from "./api/writes";
 import { useLogin } from "./auth/login";
+import { shownKey } from "./keys";
 import { load, save } from "./storage";
 import type { TermsInput } from "./terms";
 import { count } from "./text";
@@ -198,7 +199,7 @@ export function confirmReplacing(edits: Edit[], added: Edit[]): boolean {
   const content = (edit: Edit): string => JSON.stringify({ ...changeOf(edit), expectedVersion: 0 });
   const incoming = new Map(added.map((edit) => [edit.key, content(edit)]));
   const lost = edits.filter((edit) => incoming.has(edit.key) && incoming.get(edit.key) !== content(edit));
-  const names = lost.slice(0, MAX_NAMED_KEYS).map(({ key }) => key);
+  const names = lost.slice(0, MAX_NAMED_KEYS).map(({ key }) => shownKey(key));
   if (lost.length > MAX_NAMED_KEYS) names.push("…");
   return (
     lost.length === 0 || confirm(`Replace your unsent edits of ${count(lost.length, "key")}?\n\n${names.join("\n")}`)

@@ -1,6 +1,7 @@
 // What an erasure names, and how to tell its requests and traces from others.
 import type { ErasureRow, ErasureTarget, Namespace, PublishRequest, Schemas } from "./api/types";
-import { ancestorsOf, isWithin, joinPath } from "./paths";
+import { shownKey, shownPath } from "./keys";
+import { ancestorsOf, isWithin } from "./paths";
 import { formatBytes } from "./text";
 
 const NODES = "user:system:confman-node";
@@ -16,9 +17,9 @@ export function isErasableText(text: string, author: string): boolean {
 }
 
 function describeRow(row: ErasureRow): string {
-  if (row.version) return `version ${row.version[2]} of ${joinPath(row.version[0], row.version[1])}`;
+  if (row.version) return `version ${row.version[2]} of ${shownPath(row.version[0], row.version[1])}`;
   if (row.request) return `request ${row.request}`;
-  if (row.draft) return `the draft of ${joinPath(...row.draft)}`;
+  if (row.draft) return `the draft of ${shownPath(...row.draft)}`;
   if (row.comment) return `comment ${row.comment[1]} on request ${row.comment[0]}`;
   if (row.event) return `the comment of audit event evt_${row.event.join("_")}`;
   if (row.namespace) return `the cause of a failure in the rollout of ${row.namespace}`;
@@ -31,15 +32,15 @@ function describePlace({ row, part }: Extract<ErasureTarget, { kind: "place" }>)
   if (part === "undo") return `the comment on the undo of ${name}`;
   if (typeof part === "string") return `the ${part} of ${name}`;
   if (part.step !== undefined) return `the comment on step ${part.step} of ${name}`;
-  return part.value ? `the value of ${part.value} in ${name}` : `${JSON.stringify(part)} of ${name}`;
+  return part.value ? `the value of ${shownKey(part.value)} in ${name}` : `${JSON.stringify(part)} of ${name}`;
 }
 
 export function describeTarget(target: ErasureTarget): string {
   switch (target.kind) {
     case "version":
-      return `version ${target.version} of ${joinPath(target.namespace, target.key)}`;
+      return `version ${target.version} of ${shownPath(target.namespace, target.key)}`;
     case "values":
-      return `${target.key ? `the value of ${target.key} in` : "the values of"} request ${target.requestId}`;
+      return `${target.key ? `the value of ${shownKey(target.key)} in` : "the values of"} request ${target.requestId}`;
     case "reason":
       return `the reason of request ${target.requestId}`;
     case "comment":

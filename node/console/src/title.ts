@@ -1,4 +1,5 @@
 import { isErasure } from "./erasure";
+import { shownKey } from "./keys";
 import { capitalized, count } from "./text";
 
 interface Summary {
@@ -16,12 +17,12 @@ const VERBS: Record<string, string> = { Delete: "Delete", Rollback: "Roll back" 
 /** As in "Delete 3 keys". */
 export function subjectOf({ operation, key, keys, reason }: Summary): string {
   if (operation === "Govern") return isErasure({ operation, reason }) ? "Erase history" : "Change governance";
-  return `${VERBS[operation] ?? "Change"} ${key ?? count(keys ?? 0, "key")}`;
+  return `${VERBS[operation] ?? "Change"} ${key ? shownKey(key) : count(keys ?? 0, "key")}`;
 }
 
-/** The nodes' wording for a changed schema is part of a request's digest, so it is put into plain words only here. */
+/** The nodes' wording is part of a request's digest, so it gets plain words and slashes only here. */
 export function plainLoosening(text: string): string {
-  return text
+  return shownKey(text)
     .replace("schema is another one", "the schema changes")
     .replace("schema is taken away", "the schema is removed");
 }

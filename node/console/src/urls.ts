@@ -2,6 +2,8 @@
 import { useMemo } from "react";
 import { navigate, useSearch } from "wouter/use-browser-location";
 
+import { shownKey } from "./keys";
+
 export const BASE = "/ui";
 
 type Query = Record<string, string | number | null | undefined>;
@@ -9,7 +11,7 @@ type Query = Record<string, string | number | null | undefined>;
 function withQuery(path: string, query: Query, parameters = new URLSearchParams()): string {
   for (const [name, value] of Object.entries(query)) {
     if (value == null || value === "") parameters.delete(name);
-    else parameters.set(name, String(value));
+    else parameters.set(name, name === "key" ? shownKey(String(value)) : String(value));
   }
   const search = parameters.toString().replaceAll("%2F", "/");
   return search ? `${path}?${search}` : path;

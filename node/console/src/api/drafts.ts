@@ -1,6 +1,7 @@
 // A key has one draft, which all editors of its namespace share. So every write names the draft that it replaces.
 import { useQuery, type UseQueryResult } from "@tanstack/react-query";
 
+import { shownKey } from "../keys";
 import { keyTarget, namespaceTarget } from "../paths";
 import { formatJson, putOf } from "../values";
 import { api, ApiError, dataOf, fresh, hasStatus } from "./client";
@@ -42,7 +43,7 @@ function precondition(digest: string | undefined): Record<string, string> {
 
 function explainConflict(key: string, cause: unknown): never {
   if (!(cause instanceof ApiError && hasStatus(cause, 412))) throw cause;
-  const detail = `The draft of ${key} was changed in another tab or by another editor.`;
+  const detail = `The draft of ${shownKey(key)} was changed in another tab or by another editor.`;
   throw new ApiError({ ...cause.problem, title: "Draft conflict", detail });
 }
 
@@ -100,11 +101,13 @@ export async function withDrafts(submission: Submission, secrets: Set<string>, m
     drafts ??= await readDrafts(submission.namespace);
     const existing = drafts.get(change.key);
     if (existing && !existing.submittedIn && existing.updatedBy !== me) {
-      throw new Error(`This would replace the draft of ${change.key} by ${existing.updatedBy}. See it in the editor.`);
+      throw new Error(
+        `This would replace the draft of ${shownKey(change.key)} by ${existing.updatedBy}. See it in the editor.`,
+      );
     }
     const losesDraft = existing && !existing.submittedIn && !hasSameValue(existing, change);
-    if (losesDraft && !confirm(`Replace your saved draft of ${change.key}?`)) {
-      throw new Error(`Nothing was submitted, and your draft of ${change.key} is unchanged.`);
+    if (losesDraft && !confirm(`Replace your saved draft of ${shownKey(change.key)}?`)) {
+      throw new Error(`Nothing was submitted, and your draft of ${shownKey(change.key)} is unchanged.`);
     }
     changes.push({ ...rest, draft: await putDraft(submission.namespace, change, existing?.digest) });
   }

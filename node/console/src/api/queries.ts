@@ -10,6 +10,7 @@ import {
 } from "@tanstack/react-query";
 
 import { onSessionChange } from "../auth/session";
+import { storedKey } from "../keys";
 import { keyTarget, namespaceTarget } from "../paths";
 import { isOnStandby } from "../terms";
 import { type Content, contentOf } from "../values";
@@ -275,7 +276,8 @@ export function useConfigSets(namespace: string, enabled: boolean): ConfigSet[] 
     enabled,
     queryFn: async () => {
       const response = await send(new Request(`/ui/config-sets?${new URLSearchParams({ namespace })}`));
-      return ((await response.json()) as { items: ConfigSet[] }).items;
+      const { items } = (await response.json()) as { items: ConfigSet[] };
+      return items.map((set) => ({ ...set, keys: set.keys.map(storedKey) }));
     },
   });
   return data ?? [];

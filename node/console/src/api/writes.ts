@@ -1,5 +1,6 @@
 import { keepPreviousData, useQuery, type UseQueryResult } from "@tanstack/react-query";
 
+import { shownKey } from "../keys";
 import { keyTarget } from "../paths";
 import { api, dataOf, isRefusal } from "./client";
 import type { KeyChange, PublishRequest, ReviewAction, Schemas, Submission } from "./types";
@@ -22,7 +23,7 @@ export function serialize({ changes, ...rest }: Submission): string {
   const withMember = (object: object, member: string): string => `${JSON.stringify(object).slice(0, -1)},${member}}`;
   const change = ({ json, ...fields }: KeyChange): string => {
     if (json === undefined) return JSON.stringify(fields);
-    if (jsonError(json)) throw new Error(`The value of ${fields.key} is not JSON.`);
+    if (jsonError(json)) throw new Error(`The value of ${shownKey(fields.key)} is not JSON.`);
     return withMember(fields, `"value":${json}`);
   };
   return changes ? withMember(rest, `"changes":[${changes.map(change).join(",")}]`) : JSON.stringify(rest);

@@ -3,7 +3,7 @@ import { Fragment, type ReactNode } from "react";
 import type { Schemas } from "../api/types";
 import { count } from "../text";
 import { Principal } from "./Principal";
-import { Name } from "./Visible";
+import { KeyName } from "./Visible";
 
 export function Joined({ by, children }: { by: string; children: ReactNode[] }): ReactNode {
   return children.map((child, index) => (
@@ -27,7 +27,7 @@ export function ApproverRule({ rule }: { rule: Omit<Schemas["EffectiveRuleView"]
       for{" "}
       <Joined by=", ">
         {rule.keys.map((key) => (
-          <Name key={key} text={key} />
+          <KeyName key={key} name={key} />
         ))}
       </Joined>
     </>

@@ -1,5 +1,6 @@
 import type { ReactNode } from "react";
 
+import { shownKey } from "../keys";
 import { hexOf, INVISIBLE } from "../text";
 
 /** Users' text, with invisible and bidirectional control characters replaced by their code points. */
@@ -18,7 +19,16 @@ export function Visible({ text }: { text: string }): ReactNode {
   return [...parts, text.slice(end)];
 }
 
-/** A key or a path within a sentence. */
+export function KeyText({ name }: { name: string }): ReactNode {
+  return <Visible text={shownKey(name)} />;
+}
+
+/** A key within a sentence. */
+export function KeyName({ name }: { name: string }): ReactNode {
+  return <Name text={shownKey(name)} />;
+}
+
+/** A path, a subject or a short value within a sentence. */
 export function Name({ text }: { text: string }): ReactNode {
   return (
     <code>

@@ -4,13 +4,14 @@ import { Link } from "wouter";
 
 import { useNamespace } from "../api/queries";
 import type { PublishRequest, Schemas, Warning } from "../api/types";
-import { count, shortId } from "../text";
+import { requestedChanges } from "../diff/changes";
+import { capitalized, count, shortId } from "../text";
 import { urls } from "../urls";
 import { ApproverRule } from "./ApproverRule";
 import { Label, NamespaceLink } from "./page";
 import { ShowMore } from "./ShowMore";
 import { Notice } from "./states";
-import { Name, Visible } from "./Visible";
+import { KeyName, Name, Visible } from "./Visible";
 
 /** For an open request or a dry run. */
 export function Consequences({ request }: { request: PublishRequest }): ReactNode {
@@ -38,7 +39,7 @@ export function Consequences({ request }: { request: PublishRequest }): ReactNod
         </Notice>
       )}
       <OtherValues request={request} />
-      <Warnings warnings={request.warnings} />
+      <RequestWarnings request={request} />
     </>
   );
 }
@@ -53,7 +54,7 @@ function OtherValues({ request: { review } }: { request: PublishRequest }): Reac
       <ul>
         {notes.slice(0, shown).map(({ key, requestId, message }, index) => (
           <li key={index}>
-            <Name text={key} /> <Visible text={message} />{" "}
+            <KeyName name={key} /> <Visible text={message} />{" "}
             {requestId && !requestId.startsWith("write-") && (
               <Link href={urls.request(requestId)}>See {shortId(requestId)}</Link>
             )}
@@ -111,6 +112,31 @@ function UnmetRules({ request: { review } }: { request: PublishRequest }): React
   );
 }
 
+export function isSharedFolder({ code }: Warning): boolean {
+  return code === "SharedFolder";
+}
+
+/** The diff of a handover has only deletions. Its warnings say what they mean, for the folder and not for one key. */
+function RequestWarnings({ request }: { request: PublishRequest }): ReactNode {
+  const { warnings = [] } = request;
+  const deletions = requestedChanges(request).filter(({ operation }) => operation === "Delete");
+  const handover = warnings.filter(isSharedFolder).filter(({ key }) => deletions.some((change) => change.key === key));
+  return (
+    <>
+      {handover.length > 0 && (
+        <Notice tone="warning" title="Handing a folder over">
+          {handover.map(({ message }, index) => (
+            <p key={index}>
+              <Visible text={capitalized(message)} />
+            </p>
+          ))}
+        </Notice>
+      )}
+      <Warnings warnings={warnings.filter((warning) => !handover.includes(warning))} />
+    </>
+  );
+}
+
 export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined }): ReactNode {
   const [shown, setShown] = useState(10);
   if (warnings.length === 0) return null;
@@ -119,7 +145,7 @@ export function Warnings({ warnings = [] }: { warnings: Warning[] | undefined })
       <ul>
         {warnings.slice(0, shown).map(({ code, key, message }, index) => (
           <li key={index}>
-            {key && <Name text={key} />} <Visible text={message} /> <Label>{code}</Label>
+            {key && <KeyName name={key} />} <Visible text={message} /> <Label>{code}</Label>
           </li>
         ))}
       </ul>

@@ -7,6 +7,7 @@ import { ApiError } from "../api/client";
 import { useHasRecovered } from "../api/connection";
 import type { Pages } from "../api/queries";
 import type { Problem, Violation } from "../api/types";
+import { shownPointer } from "../keys";
 import { Name, Visible } from "./Visible";
 
 export function Loading(): ReactNode {
@@ -61,7 +62,7 @@ export function Violations({ violations }: { violations: Pick<Violation, "pointe
     <ul>
       {violations.map(({ pointer, message }, index) => (
         <li key={index}>
-          {pointer.length > 1 && <Name text={pointer.slice(1)} />} <Visible text={message} />
+          {pointer.length > 1 && <Name text={shownPointer(pointer)} />} <Visible text={message} />
         </li>
       ))}
     </ul>

@@ -8,8 +8,8 @@ import { useVersion } from "../api/queries";
 import { SearchInput } from "../components/page";
 import { ShowMore } from "../components/ShowMore";
 import { Empty, Pending } from "../components/states";
-import { Visible } from "../components/Visible";
-import { includesIgnoringCase } from "../text";
+import { KeyText } from "../components/Visible";
+import { keyMatches, shownKey } from "../keys";
 import type { Content } from "../values";
 import { applyPatch, type Change, textsOf } from "./changes";
 import { CutContext, useReportCut, useShown } from "./cut";
@@ -37,7 +37,7 @@ export function ChangeList({ changes, heading, columns = ["Old", "New"], toolbar
   const immediately = { getInitialValueInEffect: false };
   const [layout, setLayout] = useLocalStorage({ key: "confman.diff", defaultValue: "Split", ...immediately });
   const isWide = useMediaQuery("(min-width: 48em)", true, immediately);
-  const matching = changes.filter((change) => includesIgnoringCase(change.key, search));
+  const matching = changes.filter((change) => keyMatches(change.key, search));
   const [scalars, documents] = [matching.filter(isScalar), matching.filter((change) => !isScalar(change))];
   const [shown, setShown] = useShown(FIRST_CARDS, documents.length);
   const [shownRows, setShownRows] = useShown(FIRST_ROWS, scalars.length);
@@ -91,19 +91,19 @@ function ChangeCard(props: Slots & { change: Change; isSplit: boolean }): ReactN
   const isMasked = before?.kind === "masked" || after.kind === "masked";
 
   return (
-    <section className="panel change" aria-label={key} tabIndex={-1} data-item>
+    <section className="panel change" aria-label={shownKey(key)} tabIndex={-1} data-item>
       <div className="panel-header">
         <ActionIcon
           variant="subtle"
           color="gray"
-          aria-label={`Diff of ${key}`}
+          aria-label={`Diff of ${shownKey(key)}`}
           aria-expanded={isOpen}
           onClick={() => setOpen(!isOpen)}
         >
           {isOpen ? <ChevronDownIcon /> : <ChevronRightIcon />}
         </ActionIcon>
         <h3 className="key">
-          <Visible text={key} />
+          <KeyText name={key} />
         </h3>
         <ChangeLabels change={{ ...change, before, after }} texts={texts} />
         {labels?.(change)}

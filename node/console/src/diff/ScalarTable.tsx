@@ -3,7 +3,8 @@ import { VisuallyHidden } from "@mantine/core";
 import { LockIcon } from "@primer/octicons-react";
 import { memo, type ReactNode, useDeferredValue } from "react";
 
-import { Visible } from "../components/Visible";
+import { KeyText } from "../components/Visible";
+import { shownKey } from "../keys";
 import type { Content } from "../values";
 import { type Change, textsOf } from "./changes";
 import { Highlighted } from "./DiffTable";
@@ -52,12 +53,12 @@ export function ScalarTable({ changes, columns, labels, about, actions, footer }
         {changes.slice(0, painted).map((change) => {
           const below = footer?.(change);
           return (
-            <tbody key={change.key} aria-label={change.key} tabIndex={-1} data-item>
+            <tbody key={change.key} aria-label={shownKey(change.key)} tabIndex={-1} data-item>
               <tr>
                 <th scope="row">
                   <div className="row">
                     <span className="key">
-                      <Visible text={change.key} />
+                      <KeyText name={change.key} />
                     </span>
                     <ChangeLabels change={change} texts={textsOf(change)} />
                     {labels?.(change)}

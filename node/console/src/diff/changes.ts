@@ -8,6 +8,7 @@ import type {
   PublishRequest,
   Schemas,
 } from "../api/types";
+import { shownKey } from "../keys";
 import { pointerTokens } from "../paths";
 import { ABSENT, type Content, contentOf, ERASED, isObject, MASKED, textOf, typeName } from "../values";
 
@@ -142,7 +143,7 @@ function governanceChanges(change: GovernanceChange, diff: Schemas["DiffView"] |
     : cluster
       ? ["Cluster governance", cluster.governance]
       : entry
-        ? [`Metadata of ${entry.key}`, entry.meta]
+        ? [`Metadata of ${shownKey(entry.key)}`, entry.meta]
         : identity
           ? ["Identity", identity]
           : ["Stamp key", stampKey ?? change];

@@ -6,7 +6,7 @@ import { useNamespace } from "../api/queries";
 import type { EffectiveChange } from "../api/types";
 import { DataTable, NamespaceLink } from "../components/page";
 import { ShowMore } from "../components/ShowMore";
-import { InOrder, Visible } from "../components/Visible";
+import { InOrder, KeyText } from "../components/Visible";
 import { urls } from "../urls";
 import { useReportCut, useShown } from "./cut";
 
@@ -58,7 +58,7 @@ export function EffectiveChanges({ changes }: { changes: EffectiveChange[] }): R
               <NamespaceLink path={change.namespace} />
             </td>
             <td className="key">
-              <Visible text={change.key} />
+              <KeyText name={change.key} />
             </td>
             <td className="wide">
               <EffectiveSummary change={change} />

@@ -1,5 +1,6 @@
 // What a change does to settings: one row for each difference in meaning, named as in the forms.
 import type { Schemas } from "../api/types";
+import { shownKeys } from "../keys";
 import { capitalized, count } from "../text";
 import { formatJson, isObject } from "../values";
 
@@ -74,7 +75,7 @@ function textOf(value: unknown, path: string[]): string | undefined {
   if (typeof value === "boolean" && path[0] !== "schema") return value ? "Yes" : "No";
   if (path.join(".") === "workflow.approvers") {
     const { keys, subjects, count: needed = 1, machines, ...others } = value as Schemas["ApproverRule"];
-    const rule = `${count(needed, machines ? "machine approval" : "approval")} from ${subjects.join(" or ")} for ${keys.join(", ")}`;
+    const rule = `${count(needed, machines ? "machine approval" : "approval")} from ${subjects.join(" or ")} for ${shownKeys(keys)}`;
     return Object.keys(others).length > 0 ? `${rule} ${JSON.stringify(others)}` : rule;
   }
   return typeof value === "string" && value !== "" ? value : formatJson(value);

@@ -16,10 +16,11 @@ import { Principal } from "../components/Principal";
 import { PullRequestLink } from "../components/PullRequestLink";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Moment } from "../components/Time";
-import { Visible } from "../components/Visible";
+import { KeyText, Visible } from "../components/Visible";
 import { settingsSummary } from "../diff/settings";
 import { SettingsChanges } from "../diff/SettingsChanges";
 import { download, exportName, toCsv } from "../download";
+import { keyParameter, shownKey } from "../keys";
 import { isWithin, namespaceTarget } from "../paths";
 import { count, localTime } from "../text";
 import { plainLoosening } from "../title";
@@ -87,7 +88,7 @@ const CSV_COLUMNS: Record<string, (event: Schemas["AuditEvent"]) => string | num
   Actor: (event) => actorsOf(event).join(", "),
   Address: ({ actor }) => actor.ip,
   Namespace: ({ resource }) => resource.namespace,
-  Key: ({ resource }) => resource.key,
+  Key: ({ resource }) => resource.key && shownKey(resource.key),
   Version: ({ change }) => change?.newVersion,
   Request: ({ workflow }) => workflow?.requestId,
   Comment: ({ comment }) => comment,
@@ -104,7 +105,7 @@ export function AuditPage(): ReactNode {
   const filter = Object.fromEntries(FILTERS.map(({ name }) => [name, parameters.get(name) ?? undefined]));
   const path = { path: namespaceTarget(namespace) };
   const read = (limit: string, cursor?: string): Promise<Schemas["AuditPage"]> =>
-    readAudit(namespace, { ...filter, values: "true", limit, cursor });
+    readAudit(namespace, { ...filter, key: keyParameter(parameters), values: "true", limit, cursor });
   const events = usePages(["workflow", "audit", namespace, filter], (cursor) => read("50", cursor));
   const fileName = exportName("audit", namespace, filter);
   const exportingCsv = useMutation({
@@ -118,7 +119,11 @@ export function AuditPage(): ReactNode {
   const exporting = useMutation({
     mutationFn: async () => {
       const exported = await withNewFlag((full) => {
-        const params = { path, query: { ...filter, full }, header: { Accept: "application/x-ndjson" } };
+        const params = {
+          path,
+          query: { ...filter, key: keyParameter(parameters), full },
+          header: { Accept: "application/x-ndjson" },
+        };
         return dataOf(api.GET("/api/v1/audit/{path}", { params, parseAs: "blob" }));
       });
       download(`${fileName}.jsonl`, exported);
@@ -249,7 +254,9 @@ function Verification(props: { fileName: string; result?: Schemas["AuditVerifyVi
 /** The nodes' own sentences are shown whole, since they say more than the detail does. */
 function commentOf({ comment, detail }: Schemas["AuditEvent"]): string | null | undefined {
   if (detail?.kind === "request.commented" || detail?.kind === "request.withdrawn") return detail.text ?? comment;
-  return detail?.kind === "request.submitted" && detail.note ? plainLoosening(detail.note) : comment;
+  const note = detail?.note;
+  if (!note) return comment;
+  return detail.kind === "request.submitted" ? plainLoosening(note) : comment?.replace(note, shownKey);
 }
 
 function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInherited: boolean }): ReactNode {
@@ -277,7 +284,7 @@ function EventRow({ event, isInherited }: { event: Schemas["AuditEvent"]; isInhe
         {resource.key && (
           <div className="prose">
             <Link className="key" href={urls.history(resource.namespace, resource.key)}>
-              <Visible text={resource.key} />
+              <KeyText name={resource.key} />
             </Link>
           </div>
         )}

@@ -19,6 +19,7 @@ import { Time } from "../components/Time";
 import { Visible } from "../components/Visible";
 import { ChangeList } from "../diff/ChangeList";
 import { ProposeDialog } from "../diff/ProposeDialog";
+import { keyParameter, shownKey } from "../keys";
 import { keyTarget } from "../paths";
 import { setQuery, urls, useQueryParameters } from "../urls";
 import { contentOf, summaryOf } from "../values";
@@ -27,7 +28,7 @@ import { EraseButton } from "./erasure/EraseButton";
 type Version = Schemas["VersionView"];
 
 export function HistoryPage({ namespace }: { namespace: string }): ReactNode {
-  const key = useQueryParameters().get("key");
+  const key = keyParameter(useQueryParameters());
   // The history of a whole namespace is its activity.
   return key ? (
     <KeyHistory namespace={namespace} name={key} />
@@ -58,7 +59,7 @@ function KeyHistory({ namespace, name: key }: { namespace: string; name: string 
 
   const header = (
     <PageHeader
-      title={key}
+      title={shownKey(key)}
       suffix="History"
       actions={
         <GuardedButton
@@ -246,7 +247,7 @@ function Rollback({ namespace, name: key, to, live, onClose }: RollbackProps): R
       onClose();
     },
   });
-  const title = `Roll back ${key} to version ${to}`;
+  const title = `Roll back ${shownKey(key)} to version ${to}`;
   const isPublisher = !useRefusal(namespace, "publisher");
   const offersInstant = isPublisher && workflow?.rollback === "instant" && me.credential !== "kubernetesLogin";
   return (

@@ -58,7 +58,7 @@ test("a rule for machines survives the settings form, and says what a request wa
   const { id } = await node.submit("/linted", { limit: 5 });
   await visit(page, `/requests/${id}`);
   await expect(page.getByRole("status").filter({ hasText: MISSING })).toContainText(/1 machine approval.*urgent/);
-  await expect(region(page, "Reviewers")).toContainText("machine has not answered");
+  await expect(region(page, "Reviewers")).toContainText("no answer yet");
 
   const later = await open("ada", "/");
   await later.route(new RegExp(`/publish-requests/${id}(\\?|$)`), async (route) => {

@@ -15,6 +15,7 @@ import { FreezeNotice } from "../../components/FreezeNotice";
 import { NamespaceSelect, PageHeader } from "../../components/page";
 import { Empty, ErrorAlert, LoadMore, Pending } from "../../components/states";
 import { download, exportName } from "../../download";
+import { keyParameter, shownKey } from "../../keys";
 import { namespaceTarget } from "../../paths";
 import { count, localTime } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
@@ -40,9 +41,9 @@ interface Filter {
 }
 
 function filterOf(parameters: URLSearchParams): Filter {
-  const [from, to, key, author] = ["from", "to", "key", "author"].map((name) => parameters.get(name) ?? undefined);
+  const [from, to, author] = ["from", "to", "author"].map((name) => parameters.get(name) ?? undefined);
   const named = RANGES.find(({ value }) => value === parameters.get("range"));
-  return { range: (from ?? to) ? "custom" : (named?.value ?? "1h"), from, to, key, author };
+  return { range: (from ?? to) ? "custom" : (named?.value ?? "1h"), from, to, key: keyParameter(parameters), author };
 }
 
 function startOf({ range, from }: Filter): string | undefined {
@@ -170,7 +171,7 @@ function Filters({ namespace, filter }: { namespace: string; filter: Filter }): 
           setQuery({ range: value, from: value === "custom" ? startOf(filter) : null, to: null })
         }
       />
-      <TextFilter label="Key" name="key" placeholder="Its whole name" value={filter.key} />
+      <TextFilter label="Key" name="key" placeholder="Its whole name" value={filter.key && shownKey(filter.key)} />
       <TextFilter label="Author" name="author" placeholder="Name, as shown" value={filter.author} />
       {filter.range === "custom" && (
         <>

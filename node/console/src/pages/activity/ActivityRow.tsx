@@ -9,7 +9,7 @@ import { Label, NamespaceLink } from "../../components/page";
 import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
 import { Moment, Time } from "../../components/Time";
-import { Name, Visible } from "../../components/Visible";
+import { KeyName, Visible } from "../../components/Visible";
 import { SettingsChanges } from "../../diff/SettingsChanges";
 import { isWithin, namespaceTarget } from "../../paths";
 import { capitalized, count } from "../../text";
@@ -61,14 +61,14 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
         <>
           {keys[0] && (
             <p>
-              Settings of the key <Name text={keys[0].key} />
+              Settings of the key <KeyName name={keys[0].key} />
             </p>
           )}
           <SettingsChanges settings={settings} isBrief />
         </>
       ) : keys[0] ? (
         <p>
-          The description, tags, pins or final flag of <Name text={keys[0].key} /> changed.
+          The description, tags, pins or final flag of <KeyName name={keys[0].key} /> changed.
         </p>
       ) : (
         !reason && (

@@ -5,8 +5,9 @@ import { Link } from "wouter";
 
 import { useNamespace } from "../../api/queries";
 import { ShowMore } from "../../components/ShowMore";
-import { InOrder, Visible } from "../../components/Visible";
+import { InOrder, KeyText } from "../../components/Visible";
 import { DiffTable } from "../../diff/DiffTable";
+import { shownKey } from "../../keys";
 import { urls } from "../../urls";
 import { contentOf, summaryOf, textOf } from "../../values";
 import type { ActivityKey } from "./changes";
@@ -26,10 +27,10 @@ export function ChangedKeys({ namespace, keys }: { namespace: string; keys: Acti
             <dt className="key">
               {isReadable ? (
                 <Link className="key" href={urls.history(namespace, change.key)}>
-                  <Visible text={change.key} />
+                  <KeyText name={change.key} />
                 </Link>
               ) : (
-                <Visible text={change.key} />
+                <KeyText name={change.key} />
               )}
             </dt>
             <Values namespace={namespace} change={change} />
@@ -88,7 +89,7 @@ function Values({ namespace, change: { key, before, after } }: { namespace: stri
           <Button
             variant="default"
             size="compact-xs"
-            aria-label={`Diff of ${key}`}
+            aria-label={`Diff of ${shownKey(key)}`}
             aria-expanded={isOpen}
             onClick={() => setOpen(!isOpen)}
           >

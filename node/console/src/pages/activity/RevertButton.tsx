@@ -11,6 +11,7 @@ import { useLogin } from "../../auth/login";
 import { useOpenRequests } from "../../components/OpenRequests";
 import { requestedChanges } from "../../diff/changes";
 import { ProposeDialog } from "../../diff/ProposeDialog";
+import { shownKey } from "../../keys";
 import { isWithin } from "../../paths";
 import { urls } from "../../urls";
 import { TakeBack } from "../actions/TakeBack";
@@ -48,7 +49,7 @@ export function RevertButton({ change }: { change: Activity }): ReactNode {
     return null;
   if (change.keys.some(({ before }) => before?.erased)) return null;
   const onClose = (): void => setOpen(undefined);
-  const title = `Revert the change to ${change.keys[0]?.key ?? namespace}`;
+  const title = `Revert the change to ${change.keys[0] ? shownKey(change.keys[0].key) : namespace}`;
   return (
     <div className="row">
       {pending && (

@@ -2,6 +2,7 @@
 import type { KeyChange, Schemas } from "../../api/types";
 import { settingsSummary } from "../../diff/settings";
 import { toCsv } from "../../download";
+import { shownKey } from "../../keys";
 
 export type Activity = Schemas["ActivityView"];
 export type ActivityKey = Schemas["ActivityKey"];
@@ -56,7 +57,7 @@ export function activityCsv(changes: Activity[]): string {
   const lines = changes.flatMap((change) => {
     const { time, namespace, keys, author, approvers, request, reason } = change;
     return (keys.length > 0 ? keys : [undefined]).map((each) => [
-      ...[time, kindOf(change)[0], namespace, each?.key ?? ""],
+      ...[time, kindOf(change)[0], namespace, shownKey(each?.key ?? "")],
       ...[each?.before, each?.after].flatMap(valueCells),
       ...[author, approvers.join(", "), request?.id ?? "", reason ?? "", settingsSummary(change.settings)],
     ]);

@@ -2,10 +2,12 @@ import { Button } from "@mantine/core";
 import { LockIcon } from "@primer/octicons-react";
 import type { ReactNode } from "react";
 import { Link } from "wouter";
+import { useHistoryState } from "wouter/use-browser-location";
 
 import { useNamespaces } from "../../api/queries";
+import type { Warning } from "../../api/types";
 import { useIsAdmin, useLogin } from "../../auth/login";
-import { Warnings } from "../../components/consequences";
+import { isSharedFolder, Warnings } from "../../components/consequences";
 import { onDemand } from "../../components/onDemand";
 import { GovernanceRequests } from "../../components/OpenRequests";
 import { PageHeader, TabLinks } from "../../components/page";
@@ -83,6 +85,7 @@ export function SettingsPage({ namespace: path }: { namespace: string }): ReactN
         </GovernanceRequests>
       )}
       <Warnings warnings={namespace.effective?.warnings} />
+      <AwaitedFolder />
       {isAdmin || managedBy ? (
         <tab.Content namespace={namespace} />
       ) : (
@@ -92,4 +95,10 @@ export function SettingsPage({ namespace: path }: { namespace: string }): ReactN
       )}
     </div>
   );
+}
+
+/** The list of namespaces lacks this warning, so it comes from the creation that led here. */
+function AwaitedFolder(): ReactNode {
+  const created = useHistoryState<{ warnings?: Warning[] } | null>();
+  return <Warnings warnings={created?.warnings?.filter(isSharedFolder)} />;
 }

@@ -4,6 +4,7 @@ import { Link } from "wouter";
 
 import { useNamespace } from "../../api/queries";
 import type { Namespace } from "../../api/types";
+import { shownKey } from "../../keys";
 import { urls } from "../../urls";
 import { type Form, ListEditor, options } from "./fields";
 import {
@@ -49,8 +50,13 @@ export function Workflow({ namespace }: { namespace: Namespace }): ReactNode {
       toBody={(input) => ({ workflow: workflowOf(input, namespace) })}
       toSpec={(input) => {
         const workflow = workflowOf(input, namespace);
+        const approvers = workflow?.approvers?.map((rule) => ({ ...rule, keys: rule.keys.map(shownKey) }));
         return {
-          workflow: workflow && { ...workflow, channels: workflow.channels && openChannels(workflow.channels) },
+          workflow: workflow && {
+            ...workflow,
+            approvers,
+            channels: workflow.channels && openChannels(workflow.channels),
+          },
         };
       }}
     >

@@ -1,6 +1,7 @@
 // Converts between the fields of the settings forms and the settings. A save replaces whole objects, so each conversion
 // starts from the stored object: it may have members that only a newer node knows.
 import type { Namespace, Schemas } from "../../api/types";
+import { shownKey, storedPattern } from "../../keys";
 import { initialUndoWindow, MAX_UNDO_WINDOW } from "../../terms";
 import { localTime } from "../../text";
 
@@ -50,7 +51,7 @@ export function workflowInputOf({ settings }: Namespace): WorkflowInput {
     maxUndoWindow: own?.maxUndoWindow ?? "",
     approvers: (own?.approvers ?? []).map(({ keys, subjects, count = 1, machines = false, ...others }) => ({
       ...others,
-      keys: keys.join("\n"),
+      keys: keys.map(shownKey).join("\n"),
       subjects: subjects.join("\n"),
       count: String(count),
       machines,
@@ -90,9 +91,10 @@ export function workflowOf(input: WorkflowInput, { settings }: Namespace): Schem
   const { autoUndo, channels, protectInherited, requireApproval } = input;
   const stored = settings.governance.workflow;
   const chosen = channels.split(" ");
+  const patterns = stored?.approvers?.flatMap(({ keys }) => keys) ?? [];
   const approvers = input.approvers.map(({ keys, subjects, count, machines, ...others }) => ({
     ...others,
-    keys: linesOf(keys),
+    keys: linesOf(keys).map((typed) => storedPattern(typed, patterns)),
     subjects: linesOf(subjects).map(subjectOf),
     count: Number(count),
     // Nodes before 0.5 refuse the field, even if it is false.

@@ -17,8 +17,9 @@ import { Facts, Label, NamespaceLink } from "../../components/page";
 import { SchemaHint, useHints } from "../../components/SchemaHint";
 import { Notice } from "../../components/states";
 import { Moment, Time } from "../../components/Time";
-import { Visible } from "../../components/Visible";
+import { KeyText, Visible } from "../../components/Visible";
 import { WithheldNotice } from "../../components/WithheldNotice";
+import { shownKey } from "../../keys";
 import { keyTarget } from "../../paths";
 import { isLarge, syntaxOf } from "../../syntax";
 import { urls } from "../../urls";
@@ -51,7 +52,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
   const below = useKeysBelow(namespace, key).data?.items.filter((it) => it.key === key && it.namespace !== namespace);
 
   return (
-    <Drawer opened onClose={onClose} position="right" size="lg" title={<Visible text={key} />}>
+    <Drawer opened onClose={onClose} position="right" size="lg" title={<KeyText name={key} />}>
       <div className="stack">
         {meta?.description && (
           <p className="prose">
@@ -66,7 +67,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
         )}
         <OpenRequestsNotice requests={open} />
         <WithheldNotice namespace={namespace} onlyKey={key} />
-        <Value value={value} label={`Value of ${key}`} />
+        <Value value={value} label={`Value of ${shownKey(key)}`} />
         <div className="row">
           <GuardedButton refusal={refusal} href={urls.edit(namespace, key)} className="go" leftSection={<PencilIcon />}>
             {origin === namespace ? "Edit" : "Override here"}
@@ -112,7 +113,7 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
             <h3>
               Overrides the value of <NamespaceLink path={overridden.origin} /> <Expiry at={overridden.expiresAt} />
             </h3>
-            <Value value={overridden} label={`Overridden value of ${key}`} />
+            <Value value={overridden} label={`Overridden value of ${shownKey(key)}`} />
           </>
         )}
       </div>

@@ -12,7 +12,8 @@ import { OpenRequestsLabel, useOpenRequests } from "../../components/OpenRequest
 import { Label, NamespaceLink, SearchInput } from "../../components/page";
 import { hasText, SchemaHint, useHints } from "../../components/SchemaHint";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
-import { Visible } from "../../components/Visible";
+import { KeyText, Visible } from "../../components/Visible";
+import { keyMatches, keyParameter } from "../../keys";
 import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { summaryOf } from "../../values";
@@ -34,7 +35,7 @@ export function ValueList({ namespace, parent }: { namespace: string; parent?: s
   const inherited = useMemo(() => new Map(above?.items.map((value) => [value.key, value])), [above]);
   const matching = useMemo(() => {
     const matches = (value: EffectiveValue): boolean =>
-      value.key.toLowerCase().includes(needle) || summaryOf(value).toLowerCase().includes(needle);
+      keyMatches(value.key, needle) || summaryOf(value).toLowerCase().includes(needle);
     return (needle ? query.data?.items.filter(matches) : query.data?.items) ?? [];
   }, [query.data, needle]);
   if (!query.data) return <Pending query={query} />;
@@ -42,7 +43,8 @@ export function ValueList({ namespace, parent }: { namespace: string; parent?: s
   const { items, complete } = query.data;
   const overridden = ({ key, origin }: EffectiveValue): EffectiveValue | undefined =>
     origin === namespace ? inherited.get(key) : undefined;
-  const selected = items.find(({ key }) => key === parameters.get("key"));
+  const selectedKey = keyParameter(parameters);
+  const selected = items.find(({ key }) => key === selectedKey);
   return (
     <>
       <div className="row">
@@ -140,7 +142,7 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
             >
               <span role="cell">
                 <Link className="key" href={urls.browse(namespace, { q: search, key: value.key })} data-item>
-                  <Visible text={value.key} />
+                  <KeyText name={value.key} />
                 </Link>{" "}
                 <OpenRequestsLabel requests={open.get(value.key)} />{" "}
                 {value.deprecated && <Label tone="warning">Deprecated</Label>}

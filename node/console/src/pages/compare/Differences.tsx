@@ -10,10 +10,11 @@ import { Expiry } from "../../components/Expiry";
 import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
 import { Label } from "../../components/page";
 import { Notice } from "../../components/states";
-import { Name } from "../../components/Visible";
+import { KeyName } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import type { Change } from "../../diff/changes";
 import { ProposeDialog } from "../../diff/ProposeDialog";
+import { shownKey } from "../../keys";
 import { count } from "../../text";
 import { putOf } from "../../values";
 import type { Difference, Pair } from "./pairs";
@@ -74,7 +75,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
           <ul>
             {temporary.map(({ key, origin, expiresAt }) => (
               <li key={`${origin} ${key}`}>
-                <Name text={key} /> in {origin} <Expiry at={expiresAt} />
+                <KeyName name={key} /> in {origin} <Expiry at={expiresAt} />
               </li>
             ))}
           </ul>
@@ -99,7 +100,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
             <label className="row one-line small">
               <input
                 type="checkbox"
-                aria-label={`Promote ${change.key}`}
+                aria-label={`Promote ${shownKey(change.key)}`}
                 checked={selected.has(change.key)}
                 onChange={(event) => select([change], event.target.checked)}
               />

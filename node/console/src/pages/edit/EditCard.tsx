@@ -12,8 +12,9 @@ import { Principal } from "../../components/Principal";
 import { SchemaHint } from "../../components/SchemaHint";
 import { Notice, Violations } from "../../components/states";
 import { Time } from "../../components/Time";
-import { Visible } from "../../components/Visible";
+import { KeyText, Visible } from "../../components/Visible";
 import { type Edit, editOf, editOfDraft, type Format, incompleteness } from "../../edits";
+import { shownKey } from "../../keys";
 import { contentOf, MASK, textOf } from "../../values";
 import { allowedChoices, type Choice, type Hint } from "./hints";
 import { MergeNotice } from "./merging";
@@ -50,10 +51,10 @@ export function EditCard(props: Props): ReactNode {
   const restored = isDeleted && edit.text === "" ? editOf(key, props.permanent, edit.expectedVersion) : {};
   const problem = incompleteness(edit);
   return (
-    <section className="panel" aria-label={key}>
+    <section className="panel" aria-label={shownKey(key)}>
       <div className="panel-header">
         <h3 className="key">
-          <Visible text={key} />
+          <KeyText name={key} />
         </h3>
         {!live && <Label tone="success">New</Label>}
         {live && ownVersion === 0 && (
@@ -73,7 +74,7 @@ export function EditCard(props: Props): ReactNode {
           {!isDeleted && format !== "binary" && (
             <NativeSelect
               size="xs"
-              aria-label={`Type of ${key}`}
+              aria-label={`Type of ${shownKey(key)}`}
               data={FORMATS}
               value={format}
               onChange={(event) => onChange({ format: event.target.value as Format })}
@@ -92,7 +93,7 @@ export function EditCard(props: Props): ReactNode {
           <ActionIcon
             variant="subtle"
             color="gray"
-            aria-label={edit.isSaved ? `Leave out ${key}` : `Discard the edit of ${key}`}
+            aria-label={edit.isSaved ? `Leave out ${shownKey(key)}` : `Discard the edit of ${shownKey(key)}`}
             onClick={props.onDiscard}
           >
             <XIcon />
@@ -138,7 +139,7 @@ export function EditCard(props: Props): ReactNode {
 
 function ValueInput({ edit, live, hint, violations, autoFocus, onChange }: Props): ReactNode {
   const { key, format, text } = edit;
-  const label = `Value of ${key}`;
+  const label = `Value of ${shownKey(key)}`;
   if (format === "binary")
     return (
       <p className="muted">
@@ -202,7 +203,7 @@ function Choices({ edit, choices, onChange }: Pick<Props, "edit" | "onChange"> &
   if (!options.has(current)) options.set(current, edit.text || "Choose a value");
   return (
     <NativeSelect
-      aria-label={`Allowed values of ${edit.key}`}
+      aria-label={`Allowed values of ${shownKey(edit.key)}`}
       data={[...options].map(([value, label]) => ({ value, label }))}
       value={current}
       onChange={({ target: { value } }) =>

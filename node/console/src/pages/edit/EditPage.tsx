@@ -38,9 +38,9 @@ import {
   withEdits,
   withoutSent,
 } from "../../edits";
-import { pointerTokens } from "../../paths";
+import { keyMatches, keyOfPointer, keyParameter, looksLikePath, shownKey, shownKeys, storedKey } from "../../keys";
 import { NO_TERMS, type Terms, termsOf } from "../../terms";
-import { count, includesIgnoringCase } from "../../text";
+import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { AmendNotice, useAmendLink } from "./amending";
 import { DiscardAll } from "./DiscardAll";
@@ -175,7 +175,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
     update((current) => withoutSent(current, changes));
   };
 
-  const linkedKey = parameters.get("key");
+  const linkedKey = keyParameter(parameters);
   const addLinked = useEffectEvent(add);
   useEffect(() => {
     if (!linkedKey) return;
@@ -192,7 +192,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   useEffect(() => maskSecrets(refusedSecrets(dryRun.error)), [dryRun.error]);
 
   const isPreview = parameters.get("tab") === "preview";
-  const matching = edits.filter(({ key }) => includesIgnoringCase(key, search));
+  const matching = edits.filter(({ key }) => keyMatches(key, search));
   const unfinished = edits.filter(incompleteness).map(({ key }) => key);
   const unsaved = edits.filter(({ isSaved }) => !isSaved);
   const savable = unsaved.filter((edit) => !incompleteness(edit));
@@ -291,7 +291,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
                   openRequests={openRequests.get(edit.key)}
                   hint={hints.get(edit.key)}
                   configSet={configSets.find(({ keys }) => keys.includes(edit.key))}
-                  violations={violations.filter(({ pointer }) => pointerTokens(pointer)[0] === edit.key)}
+                  violations={violations.filter(({ pointer }) => keyOfPointer(pointer) === edit.key)}
                   autoFocus={focused === edit.key}
                   onChange={(change) =>
                     setEdits((all) => all.map((it) => (it.key === edit.key ? patched(it, change) : it)))
@@ -329,7 +329,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
             prepare={prepare}
             onSubmitted={clearSubmitted}
           />
-          {unfinished.length > 0 && <p className="muted small">Finish first: {unfinished.slice(0, 5).join(", ")}</p>}
+          {unfinished.length > 0 && <p className="muted small">Finish first: {shownKeys(unfinished.slice(0, 5))}</p>}
         </aside>
       </div>
       {file && (
@@ -349,7 +349,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
 function refusedSecrets(error: unknown): Set<string> {
   const violations = (error instanceof ApiError && error.problem.violations) || [];
   const hidden = violations.filter(({ message }) => message.endsWith("the value is hidden"));
-  return new Set(hidden.flatMap(({ pointer }) => pointerTokens(pointer).slice(0, 1)));
+  return new Set(hidden.flatMap(({ pointer }) => keyOfPointer(pointer) ?? []));
 }
 
 /** Takes a file dropped anywhere in the window. True while one is held over it. */
@@ -387,13 +387,15 @@ interface AddKeyProps {
 function AddKey({ known, onAdd, onFile }: AddKeyProps): ReactNode {
   const [name, setName] = useState("");
   const reset = useRef<() => void>(null);
-  const suggestions = known.filter((key) => includesIgnoringCase(key, name)).slice(0, MAX_SUGGESTIONS);
+  const typed = name.trim();
+  const isPath = looksLikePath(typed) && !known.includes(storedKey(typed));
+  const suggestions = known.filter((key) => keyMatches(key, name)).slice(0, MAX_SUGGESTIONS);
   return (
     <form
       className="row"
       onSubmit={(event) => {
         event.preventDefault();
-        onAdd(name.trim());
+        onAdd(storedKey(typed));
         setName("");
       }}
     >
@@ -404,15 +406,16 @@ function AddKey({ known, onAdd, onFile }: AddKeyProps): ReactNode {
         placeholder="Key to add or change"
         autoComplete="off"
         list="known-keys"
+        error={isPath && "Leave out the namespace and the first slash, as in db/url."}
         value={name}
         onChange={(event) => setName(event.target.value)}
       />
       <datalist id="known-keys">
         {suggestions.map((key) => (
-          <option key={key} value={key} />
+          <option key={key} value={shownKey(key)} />
         ))}
       </datalist>
-      <Button type="submit" variant="default" leftSection={<PlusIcon />} disabled={name.trim() === ""}>
+      <Button type="submit" variant="default" leftSection={<PlusIcon />} disabled={typed === "" || isPath}>
         Add key
       </Button>
       <FileButton

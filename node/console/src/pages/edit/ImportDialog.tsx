@@ -5,7 +5,8 @@ import { type ReactNode, useId, useState } from "react";
 import { api, dataOf } from "../../api/client";
 import type { KeyChange, Schemas } from "../../api/types";
 import { Notice, Pending } from "../../components/states";
-import { Name, Visible } from "../../components/Visible";
+import { KeyName, Visible } from "../../components/Visible";
+import { storedKey } from "../../keys";
 import { capitalized, count } from "../../text";
 import { formatJson } from "../../values";
 
@@ -56,7 +57,9 @@ export function ImportDialog({ namespace, file, onImport, onClose }: Props): Rea
     queryFn: () =>
       dataOf(
         api.POST("/api/v1/parse", {
-          params: { query: { namespace, fileName: file.name, ...given } },
+          params: {
+            query: { namespace, fileName: file.name, ...given, ...(given.key && { key: storedKey(given.key) }) },
+          },
           headers: { "Content-Type": "application/octet-stream" },
           // The generated type of bytes is a string. The node needs the file's own, to detect their encoding.
           body: "",
@@ -82,7 +85,7 @@ export function ImportDialog({ namespace, file, onImport, onClose }: Props): Rea
           />
           <TextInput
             label={isRaw ? "Key" : "Flatten nested members with"}
-            placeholder={isRaw ? file.name : "A separator, such as ."}
+            placeholder={isRaw ? file.name : "A separator, such as . or /"}
             value={options[typed] ?? ""}
             onChange={(event) => set(typed, event.target.value)}
           />
@@ -113,7 +116,7 @@ export function ImportDialog({ namespace, file, onImport, onClose }: Props): Rea
           <Notice key={index} tone={TONES[severity] ?? "info"}>
             <p>
               {line != null && `Line ${line}: `}
-              {key && <Name text={key} />} <Visible text={text} />
+              {key && <KeyName name={key} />} <Visible text={text} />
             </p>
             <div className="row">
               {offered.map((option) => (
@@ -125,7 +128,7 @@ export function ImportDialog({ namespace, file, onImport, onClose }: Props): Rea
         {puts.length > 0 && (
           <p className="row">
             {puts.slice(0, MAX_NAMED_KEYS).map(({ key }) => (
-              <Name key={key} text={key} />
+              <KeyName key={key} name={key} />
             ))}
             {puts.length > MAX_NAMED_KEYS && `and ${puts.length - MAX_NAMED_KEYS} more`}
           </p>

@@ -5,7 +5,8 @@ import type { EffectiveValue } from "../../api/types";
 import { SearchInput } from "../../components/page";
 import { SchemaHint } from "../../components/SchemaHint";
 import { ShowMore } from "../../components/ShowMore";
-import { Visible } from "../../components/Visible";
+import { KeyText, Visible } from "../../components/Visible";
+import { keyMatches, shownKey } from "../../keys";
 import { includesIgnoringCase } from "../../text";
 import { summaryOf } from "../../values";
 import type { Hint } from "./hints";
@@ -28,7 +29,7 @@ export function KeyPicker({ namespace, live, hints, edited, onPick }: Props): Re
   const keys = [...new Set([...live.keys(), ...hints.keys()])].filter((key) => !edited.has(key));
   if (keys.length === 0) return null;
   const matches = (key: string): boolean =>
-    [key, hints.get(key)?.description ?? ""].some((text) => includesIgnoringCase(text, search));
+    keyMatches(key, search) || includesIgnoringCase(hints.get(key)?.description ?? "", search);
   const matching = search ? keys.filter(matches) : keys;
   return (
     <section className="panel" aria-label="Keys to edit">
@@ -45,7 +46,7 @@ export function KeyPicker({ namespace, live, hints, edited, onPick }: Props): Re
               <div className="grow">
                 <div className="row one-line">
                   <span className="key">
-                    <Visible text={key} />
+                    <KeyText name={key} />
                   </span>
                   <span className={value ? "mono clip grow" : "small nowrap"}>
                     <Visible text={value ? summaryOf(value).slice(0, MAX_SUMMARY) : "Not set"} />
@@ -56,7 +57,7 @@ export function KeyPicker({ namespace, live, hints, edited, onPick }: Props): Re
               <Button
                 size="xs"
                 variant="default"
-                aria-label={`${action} ${key}`}
+                aria-label={`${action} ${shownKey(key)}`}
                 data-item
                 onClick={() => {
                   onPick(key);

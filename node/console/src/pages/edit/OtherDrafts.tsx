@@ -5,7 +5,8 @@ import type { Draft } from "../../api/types";
 import { Principal } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { Time } from "../../components/Time";
-import { Name, Visible } from "../../components/Visible";
+import { KeyText, Name } from "../../components/Visible";
+import { shownKey } from "../../keys";
 import { summaryOf } from "../../values";
 
 export function DraftSummary({ draft }: { draft: Draft }): ReactNode {
@@ -42,7 +43,7 @@ export function OtherDrafts({ drafts, onInclude, onDelete }: Props): ReactNode {
           <li key={draft.key}>
             <div className="grow">
               <span className="key">
-                <Visible text={draft.key} />
+                <KeyText name={draft.key} />
               </span>
               <p className="muted small">
                 <DraftSummary draft={draft} />
@@ -52,7 +53,7 @@ export function OtherDrafts({ drafts, onInclude, onDelete }: Props): ReactNode {
               <Button
                 size="xs"
                 variant="default"
-                aria-label={`Include ${draft.key}`}
+                aria-label={`Include ${shownKey(draft.key)}`}
                 onClick={() => onInclude([draft])}
               >
                 Include
@@ -61,9 +62,9 @@ export function OtherDrafts({ drafts, onInclude, onDelete }: Props): ReactNode {
                 size="xs"
                 variant="default"
                 className="danger"
-                aria-label={`Delete draft of ${draft.key}`}
+                aria-label={`Delete draft of ${shownKey(draft.key)}`}
                 onClick={() => {
-                  if (confirm(`Delete the draft of ${draft.key} by ${draft.updatedBy}?`)) onDelete(draft);
+                  if (confirm(`Delete the draft of ${shownKey(draft.key)} by ${draft.updatedBy}?`)) onDelete(draft);
                 }}
               >
                 Delete draft

@@ -1,6 +1,7 @@
 // What schemas say about a key, to describe it and to offer the right input. Only the node validates.
 import type { KeyChange } from "../../api/types";
 import { jsonError } from "../../api/writes";
+import { storedKey } from "../../keys";
 import { pointerTokens } from "../../paths";
 import { capitalized } from "../../text";
 import { contentOf, isObject, summaryOf, typeName } from "../../values";
@@ -102,7 +103,8 @@ export function hintsOf(roots: unknown[]): Map<string, Hint> {
   const byKey = new Map<string, Schema[]>();
   for (const root of roots) {
     for (const { properties } of included(root, root)) {
-      for (const [key, schema] of Object.entries(isObject(properties) ? properties : {})) {
+      for (const [name, schema] of Object.entries(isObject(properties) ? properties : {})) {
+        const key = storedKey(name);
         byKey.set(key, [...(byKey.get(key) ?? []), ...included(schema, root)]);
       }
     }

@@ -11,6 +11,7 @@ import { DialogFooter } from "../../components/DialogFooter";
 import { ErrorAlert, Notice, Pending } from "../../components/states";
 import { Name } from "../../components/Visible";
 import { widerScope } from "../../erasure";
+import { shownKey } from "../../keys";
 import { urls } from "../../urls";
 import { Plan } from "./Plan";
 
@@ -51,7 +52,7 @@ export function EraseForm({ namespace, target, keys = [], onClose }: Props): Rea
       {keys.length > 1 && (
         <NativeSelect
           label="Key"
-          data={[{ value: "", label: "All keys" }, ...keys]}
+          data={[{ value: "", label: "All keys" }, ...keys.map((value) => ({ value, label: shownKey(value) }))]}
           value={key}
           onChange={(event) => setKey(event.target.value)}
         />

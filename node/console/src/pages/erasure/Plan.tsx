@@ -5,6 +5,7 @@ import type { Schemas } from "../../api/types";
 import { ShowMore } from "../../components/ShowMore";
 import { Notice } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
+import { shownKey } from "../../keys";
 import { capitalized } from "../../text";
 
 const FIRST_COPIES = 10;
@@ -41,7 +42,7 @@ function Copies({ heading, copies }: { heading: string; copies: Schemas["CopyVie
         {copies.slice(0, shown).map(({ namespace, place, kept }, index) => (
           <li key={index}>
             <div className="grow wraps">
-              <Visible text={capitalized(place)} /> in <Name text={namespace} />
+              <Visible text={capitalized(shownKey(place))} /> in <Name text={namespace} />
               {kept && (
                 <p className="muted small">
                   <Visible text={capitalized(kept)} />

@@ -1,7 +1,7 @@
 import type { ReactNode } from "react";
 
 import type { PublishRequest } from "../../api/types";
-import { Name } from "../../components/Visible";
+import { KeyName } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import type { Change } from "../../diff/changes";
 import { SettingsChanges } from "../../diff/SettingsChanges";
@@ -14,7 +14,7 @@ export function GovernanceDiff({ request, changes }: { request: PublishRequest; 
       <h2>
         {key ? (
           <>
-            Settings of the key <Name text={key} />
+            Settings of the key <KeyName name={key} />
           </>
         ) : (
           "Governance change"

@@ -5,7 +5,7 @@ import type { PublishRequest, Schemas } from "../../api/types";
 import { Principal } from "../../components/Principal";
 import { Notice } from "../../components/states";
 import { Time } from "../../components/Time";
-import { Name, Visible } from "../../components/Visible";
+import { KeyName, Name, Visible } from "../../components/Visible";
 import { capitalized, count, shortId } from "../../text";
 import { urls } from "../../urls";
 import { summaryOf } from "../../values";
@@ -51,7 +51,7 @@ export function Conflict(props: { namespace: string; conflict: Schemas["Conflict
   const { key, live, request, by, at } = props.conflict;
   return (
     <>
-      <Name text={key} /> is {at ? "now" : "still"}{" "}
+      <KeyName name={key} /> is {at ? "now" : "still"}{" "}
       {!live ? (
         "deleted"
       ) : live.value === undefined || summaryOf(live).length > MAX_QUOTED ? (

@@ -8,7 +8,7 @@ import type { PublishRequest } from "../../api/types";
 import { Principal } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { Notice } from "../../components/states";
-import { Name, Visible } from "../../components/Visible";
+import { KeyName, Visible } from "../../components/Visible";
 import { shortId } from "../../text";
 import { urls } from "../../urls";
 
@@ -55,7 +55,7 @@ function Versions({
   const versions = recent.filter(({ version }) => from < version && version <= to);
   return (
     <li>
-      <Name text={name} />
+      <KeyName name={name} />
       {versions.map(({ version, author, publishedBy, requestId, reason }) => (
         <span key={version}>
           , by <Principal name={author ?? publishedBy} />

@@ -13,6 +13,7 @@ import { isOpen } from "../../components/RequestState";
 import { SchemaHint, useHints } from "../../components/SchemaHint";
 import { ChangeList } from "../../diff/ChangeList";
 import { type Change, withLiveBases } from "../../diff/changes";
+import { shownKey } from "../../keys";
 import { count } from "../../text";
 import { urls } from "../../urls";
 import { CommentForm, Thread } from "./comments";
@@ -83,7 +84,7 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
               type="button"
               className="icon-action"
               title="Comment"
-              aria-label={`Comment on ${key}`}
+              aria-label={`Comment on ${shownKey(key)}`}
               onClick={(event) => openForm(key, event.currentTarget)}
             >
               <CommentIcon />
@@ -93,7 +94,7 @@ export function RequestDiff({ request, changes }: { request: PublishRequest; cha
                 className="icon-action"
                 href={urls.history(namespace, key)}
                 title="History"
-                aria-label={`History of ${key}`}
+                aria-label={`History of ${shownKey(key)}`}
               >
                 <HistoryIcon />
               </Link>

@@ -4,7 +4,7 @@ import { type ReactNode, useMemo } from "react";
 
 import { requestQuery } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
-import { Name } from "../../components/Visible";
+import { KeyName } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import { changesOf } from "../../diff/changes";
 import { count } from "../../text";
@@ -53,7 +53,7 @@ export function ValuesOf({ id, keys }: { id: string | null | undefined; keys: st
   return (
     <div className="row wraps">
       {keys.map((key) => (
-        <Name key={key} text={key} />
+        <KeyName key={key} name={key} />
       ))}
     </div>
   );

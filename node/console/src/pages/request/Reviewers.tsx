@@ -74,7 +74,7 @@ export function Reviewers({ request }: { request: PublishRequest }): ReactNode {
           <li key={name} className="row spread">
             <Principal name={name} avatar />
             <span className="toned small" data-tone="warning">
-              machine has not answered <DotFillIcon />
+              no answer yet <DotFillIcon />
             </span>
           </li>
         ))}

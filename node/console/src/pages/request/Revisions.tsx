@@ -8,7 +8,7 @@ import { Principal } from "../../components/Principal";
 import { ShowMore } from "../../components/ShowMore";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Time } from "../../components/Time";
-import { Visible } from "../../components/Visible";
+import { KeyText } from "../../components/Visible";
 import { PatchView } from "../../diff/PatchView";
 import { urls } from "../../urls";
 import { PublishedMeanwhile } from "./PublishedMeanwhile";
@@ -64,7 +64,7 @@ export function ChangesSince({ request }: { request: PublishRequest }): ReactNod
         <div className="panel patch" key={`${id} ${key}`}>
           <div className="panel-header">
             <h3 className="key">
-              <Visible text={key} />
+              <KeyText name={key} />
             </h3>
           </div>
           <PatchView diff={diff} />

@@ -12,7 +12,7 @@ import { Prose } from "../../components/Prose";
 import { isOpen, lookOf } from "../../components/RequestState";
 import { ErrorAlert } from "../../components/states";
 import { Countdown, Time } from "../../components/Time";
-import { Name, Visible } from "../../components/Visible";
+import { KeyName, Visible } from "../../components/Visible";
 import { isErasableText } from "../../erasure";
 import { capitalized } from "../../text";
 import { urls } from "../../urls";
@@ -90,7 +90,7 @@ export function Timeline({ request }: { request: PublishRequest }): ReactNode {
                       {VERBS[kind] ?? kind.toLowerCase()}{" "}
                       {key && (
                         <>
-                          <Name text={key} />
+                          <KeyName name={key} />
                           {revisions.length > 1 && " in "}
                         </>
                       )}

@@ -8,6 +8,7 @@ import { Principal } from "../../components/Principal";
 import { Prose } from "../../components/Prose";
 import { ErrorAlert } from "../../components/states";
 import { Time } from "../../components/Time";
+import { shownKey } from "../../keys";
 import { load, save } from "../../storage";
 
 const unsent = new Map<string, string>();
@@ -49,7 +50,7 @@ export function CommentForm({ id, name, onClose }: FormProps): ReactNode {
   return (
     <div className="stack tight">
       <Textarea
-        aria-label={name ? `Your comment on ${name}` : "Add a comment"}
+        aria-label={name ? `Your comment on ${shownKey(name)}` : "Add a comment"}
         placeholder="Ask a question or reply. Comments cannot be edited, so keep secrets out."
         rows={2}
         resize="vertical"

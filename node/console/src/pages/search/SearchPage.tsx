@@ -12,6 +12,7 @@ import { DataTable, NamespaceLink, NamespaceSelect, PageHeader, SearchInput } fr
 import { Empty, LoadMore, Pending } from "../../components/states";
 import { Time } from "../../components/Time";
 import { InOrder } from "../../components/Visible";
+import { shownKey } from "../../keys";
 import { namespaceTarget } from "../../paths";
 import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
@@ -66,7 +67,7 @@ function Results({ namespace: scope, query }: { namespace: string; query: string
           <tr key={`${namespace} ${key}`}>
             <td className="wide">
               <Link className="key" href={urls.browse(inheritedBy ?? namespace, { key })} data-item>
-                <Highlighted text={key} query={query} />
+                <Highlighted text={shownKey(key)} query={shownKey(query)} />
               </Link>
             </td>
             <td className="wide">

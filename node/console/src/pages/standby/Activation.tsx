@@ -12,6 +12,7 @@ import { Principal } from "../../components/Principal";
 import { ErrorAlert, Notice, Pending } from "../../components/states";
 import { Moment } from "../../components/Time";
 import { Name, Visible } from "../../components/Visible";
+import { shownKeys } from "../../keys";
 import { pendingEnd } from "../../terms";
 import { capitalized } from "../../text";
 import { urls } from "../../urls";
@@ -59,7 +60,7 @@ export function Unreached({ request: { unreached = [] } }: { request: PublishReq
       <ul>
         {unreached.map(({ namespace, keys }) => (
           <li key={namespace}>
-            <Name text={namespace} /> overrides or does not inherit <Visible text={keys.join(", ")} />
+            <Name text={namespace} /> overrides or does not inherit <Visible text={shownKeys(keys)} />
           </li>
         ))}
       </ul>

@@ -8,6 +8,7 @@ import { NamespaceLink } from "../../components/page";
 import { Empty, Pending } from "../../components/states";
 import { Moment } from "../../components/Time";
 import { Visible } from "../../components/Visible";
+import { keyMatches } from "../../keys";
 import { titleOf } from "../../title";
 import { urls } from "../../urls";
 import { Activate, ActiveUntil, Failure } from "./Activation";
@@ -18,8 +19,10 @@ export function StandbyList({ namespace, search }: { namespace: string | undefin
   const query = useStandbyChanges(namespace);
   if (!query.data) return <Pending query={query} />;
   const needle = search.trim().toLowerCase();
-  const shown = query.data.filter(({ temporary, reason, key, requestedBy, id }) =>
-    [temporary?.standby, reason, key, requestedBy, id].some((text) => text?.toLowerCase().includes(needle)),
+  const shown = query.data.filter(
+    ({ temporary, reason, key, requestedBy, id }) =>
+      keyMatches(key ?? "", needle) ||
+      [temporary?.standby, reason, requestedBy, id].some((text) => text?.toLowerCase().includes(needle)),
   );
   if (shown.length === 0) {
     return (

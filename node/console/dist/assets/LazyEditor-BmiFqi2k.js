@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["assets/CodeEditor-Di2WVZlm.js","assets/rolldown-runtime-Dl_DZoUm.js","assets/index-C_vM-ln3.js","assets/index-DfcQMxm-.css","assets/syntax-CYbpyUYb.js"])))=>i.map(i=>d[i]);
-import{Ot as e,tr as t}from"./index-C_vM-ln3.js";var n=e(`editor`,async()=>(await t(async()=>{let{CodeEditor:e}=await import(`./CodeEditor-Di2WVZlm.js`);return{CodeEditor:e}},__vite__mapDeps([0,1,2,3,4]))).CodeEditor);export{n as t};

@@ -1,1 +1,0 @@
-import{$n as e,Dn as t,En as n,Tn as r,wn as i}from"./index-C_vM-ln3.js";async function a(t,a){let o={path:{path:e(t)},query:{...n(),...a}};return await r(i.GET(`/api/v1/audit/{path}`,{params:o}))}async function o(e,n){try{return await a(e,{...n,detail:`true`})}catch(r){if(!t(r,400))throw r;return a(e,n)}}export{o as t};
