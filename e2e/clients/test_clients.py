@@ -16,6 +16,8 @@ class Clients(unittest.TestCase):
             node.create("/shop/orders/prod")
             node.publish("/shop", {"city": "Zürich", "burst": 0, "limit": 0, "pool": {"size": 5}})
             node.publish("/shop", {"password": "keyvault://shop/db"}, "secretRef")
+            node.publish("/shop", {"db¦url": "nested", "db¦size": 10, "mq¦size": 10})
+            node.publish("/shop/orders", {"db.size": 7, "mq:size": 7})
             # These put `burst` and `limit` on different Azure pages.
             for batch in range(11):
                 node.publish("/shop/orders", {f"filler-{batch}-{number}": number for number in range(100)})

@@ -36,6 +36,7 @@ public class Probe {
         }
         rules();
         precedence();
+        nestedKeys();
         mergedDocuments();
         System.out.printf("Spring Boot %s: %d starts, %d properties compared, %d failures%n",
                 SpringBootVersion.getVersion(), starts, compared, failures);
@@ -183,6 +184,29 @@ public class Probe {
                 loader.load(path, body).forEach(environment.getPropertySources()::addFirst);
                 checkPrecedence(path, environment);
             }
+        }
+    }
+
+    /** Nested keys bind as values, lists and maps, and the nearer spelling wins. */
+    static void nestedKeys() throws Exception {
+        var keys = Map.of("/tree", "db/url=1 db/pool/size=10 ports/0=80 ports/1=81 errors/404=4",
+                "/tree/app", "db.pool.size=7 ports/1=82 errors/500=5");
+        for (String path : new TreeSet<>(keys.keySet())) {
+            namespace(path);
+            for (String pair : keys.get(path).replace("/", "%C2%A6").split(" ")) {
+                call("PUT", "/config" + path + "/" + pair.split("=")[0], pair.split("=")[1]);
+            }
+        }
+        var file = new StandardEnvironment();
+        String yaml = send("GET", "/spring/tree/app-default.yml", "", "X-API-Key", KEY);
+        new YamlPropertySourceLoader().load("file", new ByteArrayResource(yaml.getBytes("UTF-8")))
+                .forEach(file.getPropertySources()::addFirst);
+        for (var binder : List.of(Binder.get(fromNode("tree", "app", "default")), Binder.get(file))) {
+            check("nested key", 1, binder.bind("db.url", Integer.class).orElse(null));
+            check("nearer spelling", 7, binder.bind("db.pool.size", Integer.class).orElse(null));
+            check("nested list", List.of(80, 82), binder.bind("ports", Bindable.listOf(Integer.class)).orElse(null));
+            check("nested map", Map.of(404, 4, 500, 5),
+                    binder.bind("errors", Bindable.mapOf(Integer.class, Integer.class)).orElse(null));
         }
     }
 

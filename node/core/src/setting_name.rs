@@ -18,7 +18,7 @@ pub fn parse_folder(folder: &str) -> Option<NamespacePath> {
 pub enum Naming {
     /// Relaxed binding: `maxSize`, `max-size` and `max_size` are one name. `.`, `[index]` and Consul's folders nest.
     Spring,
-    /// Case is ignored, and `:` nests.
+    /// Case is ignored. `:` and Consul's folders nest.
     DotNet,
 }
 
@@ -36,7 +36,7 @@ impl SettingName {
         match naming {
             Naming::Spring => Self::parse_relaxed(text, false),
             Naming::DotNet => Self {
-                elements: text.to_uppercase().replace(':', "\n") + "\n",
+                elements: text.to_uppercase().replace(FOLDER_SEPARATOR, ":").replace(':', "\n") + "\n",
                 list_start: None,
             },
         }
@@ -129,6 +129,11 @@ impl<'a> Spellings<'a> {
             text,
             relaxed: forms.map(|it| SettingName::parse_relaxed(it, is_pattern)).collect(),
         }
+    }
+
+    /// Returns the normalized forms, by which names can be indexed. Names that share one are the same setting.
+    pub fn into_normalized(self) -> Vec<SettingName> {
+        self.relaxed
     }
 
     /// Returns whether this pattern matches a spelling of `name`, or of an object or list that `name` is a part of.

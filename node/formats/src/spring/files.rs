@@ -5,9 +5,10 @@ use confman_api::spring::SpringTarget;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::value::{ConfigValue, ValueType};
 
-use super::flatten::{FlattenError, Flattener, ON_PROFILE_PROPERTY, Properties, take_list_property};
+use super::flatten::{FlattenError, Flattener, Properties, take_list_property};
 use super::{LayerKey, profiles};
 use crate::decode::{decode, guess_charset};
+use crate::documents::{LEGACY_ON_PROFILE_PROPERTY, ON_PLATFORM_PROPERTY, ON_PROFILE_PROPERTY};
 use crate::message::Report;
 use crate::options::QuoteMode;
 use crate::read;
@@ -17,9 +18,6 @@ use crate::tree::Node;
 const SHARED_STEM: &str = "application";
 /// The extensions of Spring files, lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
-/// The name that [`ON_PROFILE_PROPERTY`] had before Spring Boot 2.4.
-const LEGACY_ON_PROFILE_PROPERTY: &str = "spring.profiles";
-const ON_PLATFORM_PROPERTY: &str = "spring.config.activate.on-cloud-platform";
 
 /// How a Spring application reads a key. Later variants take precedence over earlier ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

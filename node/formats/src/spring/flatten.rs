@@ -8,13 +8,11 @@ use confman_core::value::{ConfigValue, ValueType};
 use serde_json::Value as Json;
 
 use super::property_name;
+use crate::documents::ON_PROFILE_PROPERTY;
 use crate::read;
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Number, Value};
 use crate::write::to_flat_text;
-
-/// The property that ties a document to profiles.
-pub(super) const ON_PROFILE_PROPERTY: &str = "spring.config.activate.on-profile";
 
 pub(super) type Properties = BTreeMap<String, Json>;
 

@@ -3,6 +3,7 @@
 
 mod folders;
 mod handover;
+mod order;
 
 use std::time::Duration;
 
@@ -239,6 +240,7 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
                     drop_overrides_of_final_keys(view, &layer, &mut selection.versions)?;
                 }
             }
+            order::sort(view, &mut selection.versions)?;
             Ok(selection)
         })?;
         Ok((gate.has_secrets(&selection.versions), selection))
@@ -279,7 +281,6 @@ async fn load_and_render(app: &App, query: &KvQuery, separator: &str, index: u64
                 modify_index: index,
             });
         }
-        pairs.sort_unstable_by(|one, other| one.key.cmp(&other.key));
         Ok(RenderedView::new(reply::to_json(&pairs)?, has_secrets))
     };
     run_blocking(render).await?

@@ -94,7 +94,8 @@ fn check_fits_object(backend: &Backend, view: &EffectiveView, changes: &Changes)
     {
         let key = key.shown();
         return Err(FailureKind::Rejected.with_message(format!(
-            "{key} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`"
+            "{} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`",
+            key.shown()
         )));
     }
     Ok(())
