@@ -218,7 +218,7 @@ fn schemas_outside_the_namespace_are_used_or_reported_as_unknown() {
         checkout.write(
             "c.yaml",
             set("shop", &["a: 4242"]) + &namespace("/teams/shop", json!({"schema": source})),
-        )
+        );
     };
     bind(json!({"ref": {"path": "/teams/shop", "revision": 3}}));
     let screen = checkout.check(

@@ -92,7 +92,6 @@ fn check_fits_object(backend: &Backend, view: &EffectiveView, changes: &Changes)
         .iter()
         .find(|(key, value)| is_sensitive(view, key) && value.is_some())
     {
-        let key = key.shown();
         return Err(FailureKind::Rejected.with_message(format!(
             "{} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`",
             key.shown()
