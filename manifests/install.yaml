@@ -789,7 +789,7 @@ spec:
                           nullable: true
                           type: integer
                         keys:
-                          description: 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+                          description: 1 to 16 key patterns, such as `db.*` or `db/*`; `*` matches any text.
                           items:
                             maxLength: 256
                             minLength: 1
@@ -3263,7 +3263,7 @@ spec:
                               nullable: true
                               type: integer
                             keys:
-                              description: 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+                              description: 1 to 16 key patterns, such as `db.*` or `db/*`; `*` matches any text.
                               items:
                                 maxLength: 256
                                 minLength: 1
@@ -5820,7 +5820,7 @@ spec:
                 nullable: true
                 type: string
               key:
-                description: 'The key to change: up to 253 bytes of visible characters and inner spaces, without `/`.'
+                description: 'The key to change: up to 253 bytes of visible characters and inner spaces. A nested key has slashes.'
                 maxLength: 253
                 type: string
               namespaceRef:

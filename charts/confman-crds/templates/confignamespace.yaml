@@ -776,7 +776,7 @@ spec:
                           nullable: true
                           type: integer
                         keys:
-                          description: 1 to 16 key patterns, such as `db.*`; `*` matches any text.
+                          description: 1 to 16 key patterns, such as `db.*` or `db/*`; `*` matches any text.
                           items:
                             maxLength: 256
                             minLength: 1

@@ -217,7 +217,7 @@ spec:
                 nullable: true
                 type: string
               key:
-                description: 'The key to change: up to 253 bytes of visible characters and inner spaces, without `/`.'
+                description: 'The key to change: up to 253 bytes of visible characters and inner spaces. A nested key has slashes.'
                 maxLength: 253
                 type: string
               namespaceRef:
