@@ -88,6 +88,10 @@ impl Flattening<'_> {
             let warning = folders::check_list(&name, items, self.arrays);
             report.add_if_some(warning.map(|warning| warning.at_line(line).for_key(&name)));
         }
+        if makes_folders && let Some(text) = value.scalar_text() {
+            let warning = folders::check_text(&name, text);
+            report.add_if_some(warning.map(|warning| warning.at_line(line).for_key(&name)));
+        }
         let empty_text = Node::new(line, Value::Text(String::new()));
         match value {
             Value::Null if makes_folders => {

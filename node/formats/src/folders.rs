@@ -25,10 +25,30 @@ pub(crate) fn stored_name(name: &str, separator: &str) -> String {
     }
 }
 
+fn is_in_traefik_section(name: &str) -> bool {
+    let section = name.split_once(FOLDER_SEPARATOR);
+    section.is_some_and(|(section, _)| TRAEFIK_SECTIONS.contains(&section))
+}
+
+/// Returns a warning if the value `text` of the key `name` works only while Traefik reads it from a file.
+pub(crate) fn check_text(name: &str, text: &str) -> Option<Message> {
+    if !is_in_traefik_section(name) {
+        return None;
+    }
+    let is_template = text.split_once("{{").is_some_and(|(_, rest)| rest.contains("}}"));
+    let problem = if is_template {
+        "Traefik fills in templates only in files; write the resulting value"
+    } else if text.ends_with("@file") {
+        "Traefik does not look for a name with @file among keys; remove @file if that name is imported too"
+    } else {
+        return None;
+    };
+    Some(Message::warning(problem))
+}
+
 /// Returns a warning if a reader of folders would not get the list `name` as the file has it.
 pub(crate) fn check_list(name: &str, items: &[Node], arrays: ArrayStyle) -> Option<Message> {
-    let section = name.split_once(FOLDER_SEPARATOR);
-    let is_for_traefik = section.is_some_and(|(section, _)| TRAEFIK_SECTIONS.contains(&section));
+    let is_for_traefik = is_in_traefik_section(name);
     let has_comma = |item: &Node| item.value.scalar_text().is_some_and(|text| text.contains(','));
     if arrays == ArrayStyle::Keep && !items.is_empty() {
         let message = Message::warning("Consul's readers get this list as JSON text");
@@ -37,8 +57,8 @@ pub(crate) fn check_list(name: &str, items: &[Node], arrays: ArrayStyle) -> Opti
         let text = "Traefik splits a list's items at commas when it reads keys; write the item without one";
         Some(Message::warning(text))
     } else if is_for_traefik && items.len() > TRAEFIK_ORDERED_ITEMS {
-        let text = "Traefik puts item 10 before item 2 when it reads keys; if the order matters, write the list as one \
-                    text with commas";
+        let text = "Traefik puts item 10 before item 2 when it reads keys; if the order matters, write a list of names \
+                    as one text with commas";
         Some(Message::warning(text))
     } else {
         None

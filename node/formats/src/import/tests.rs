@@ -389,6 +389,8 @@ a.yaml | a: b~\nc: d: e | - | error 2 : mapping values
 a.yml | a: {b: [1]} | flatten=/ | warning 1 a/b: Consul's readers get this list as JSON
 a.yml | http: {b: ['x,z']} | flatten=/&arrays=index | warning 1 http/b: Traefik splits
 a.yml | http: {b: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10]} | flatten=/&arrays=index | warning 1 http/b: Traefik puts item 10
+a.yml | http: {b: [gzip@file]} | flatten=/&arrays=index | warning 1 http/b/0: Traefik does not look for a name with @file
+a.yml | http: {b: 'x.{{env "D"}}'} | flatten=/ | warning 1 http/b: Traefik fills in templates only in files
 a.yml | a.b: 1\na: {b: 2} | - | warning 2 a.b: line 1 sets the same Spring property
 a.yml | a: 1\n---\na: {b: 2} | document=1,2 | warning 3 a: this replaces the value of line 1
 a.yml | a: 1\n---\nspring.profiles: prod | - | error 3 : the file has 2 documents, which start at lines 1, 3 (prod)
