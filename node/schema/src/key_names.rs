@@ -132,7 +132,7 @@ impl KeyNames {
                 }
             }
         }
-        if !self.is_listed(own) {
+        if !self.is_listed(own) && !is_folder_entry(own) {
             aliases.extend(self.listed_spellings(own));
             aliases.extend(self.spellings_for_patterns(own));
         }
@@ -191,7 +191,7 @@ impl KeyNames {
     /// decides, since a key is secret in all its versions.
     pub(super) fn overlapping_secrets(&self, own: &str) -> KeyRules {
         let shape = self.shape(own);
-        if self.secrets.0.is_empty() || shape.is_some_and(|shape| shape != Shape::Structure) {
+        if self.secrets.0.is_empty() || is_folder_entry(own) || shape.is_some_and(|shape| shape != Shape::Structure) {
             return KeyRules::default();
         }
         let mut found: Vec<&(Box<str>, Secret)> = Vec::new();
@@ -215,6 +215,11 @@ impl KeyNames {
         let mut names = self.listed.0.iter().map(|(name, _)| &**name);
         names.find(|name| name.contains(FOLDER_SEPARATOR) && self.is_listed(&to_shown(name)))
     }
+}
+
+/// Consul's entry for a folder, such as `db/`, is no spelling of `db`: no client reads it as a setting.
+fn is_folder_entry(name: &str) -> bool {
+    name.ends_with('/') || name.ends_with(FOLDER_SEPARATOR)
 }
 
 /// Two names are the same setting if they share one of these forms.

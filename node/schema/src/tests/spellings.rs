@@ -159,3 +159,10 @@ fn old_binding_ignores_slashes_and_says_so() {
     );
     assert_violations(&schema_set([schema]), &json!({"db¦port": 10}), &[]);
 }
+
+#[test]
+fn entry_of_a_folder_is_no_setting() {
+    let schemas = bind(&json!({"properties": {"db/pin": {"x-confman-sensitive": true}, "mq": {"type": "integer"}}}));
+    assert!(!schemas.key_rules("db¦").is_masked());
+    assert_violations(&schemas, &json!({"mq¦": ""}), &[]);
+}
