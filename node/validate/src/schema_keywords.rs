@@ -65,7 +65,10 @@ impl Validator {
         let lineage = lineage_with_schema(view, path, schema, self.host.cluster_version())?;
         let schemas = self.compile_schema_set(view, &lineage)?;
         if let Some(own) = lineage.first() {
-            warnings.extend(self.schema_warnings(view, own)?);
+            // The operator asks on every reconciliation, so this leaves out the search of descendants in `schema_warnings`.
+            if let Some(text) = own_schema_text(view, own)? {
+                warnings.extend(self.compile_supported(view, &text)?.warnings(own.schema_bound_at));
+            }
             warnings.extend(self.new_secret_warnings(view, own)?);
         }
         warnings.extend(self.escaping_value_warnings(view, path, &schemas)?);

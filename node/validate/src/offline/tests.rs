@@ -187,6 +187,11 @@ fn old_binding_is_reported_and_spares_other_spellings_until_bound_again() {
         assert_eq!(warnings[0].code, Warning::OLD_SCHEMA_BINDING);
         assert!(warnings[0].message.contains(subject), "{warnings:?}");
     }
+    let bound = marking("old").schema;
+    let Ok(in_status) = cluster
+        .validator
+        .binding_warnings(&cluster.state, &path("/a"), bound.as_ref());
+    assert!(in_status.is_empty(), "{in_status:?}");
 
     let report = declare(&mut cluster, "a", marking("new")).expect("it needs approval");
     let secrets = report
