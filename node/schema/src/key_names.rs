@@ -210,6 +210,26 @@ impl KeyNames {
         rules.fold(KeyRules::default(), KeyRules::merge)
     }
 
+    pub(super) fn has_structures(&self) -> bool {
+        self.listed.0.iter().any(|(_, shape)| *shape == Shape::Structure)
+    }
+
+    /// Returns the listed object or array that the stored `key` is named like a member of, such as `db` for `db/port`,
+    /// unless a name or pattern applies to the key itself.
+    pub(super) fn escaped_structure(&self, key: &str) -> Option<&str> {
+        let own = self.own_name(key);
+        if self.is_listed(&own) || is_folder_entry(&own) {
+            return None;
+        }
+        let settings = normalize(&own);
+        let prefixes = settings.iter().flat_map(SettingName::prefixes);
+        let positions = prefixes.flat_map(|prefix| self.by_setting.equal_to(prefix).iter().take(MAX_ALIASES));
+        let mut enclosing = positions.map(|(_, position)| &self.listed.0[*position]);
+        let (name, _) = enclosing.find(|(_, shape)| *shape == Shape::Structure)?;
+        let is_unchecked = self.matching_patterns(&own).is_empty() && self.aliases(&own).is_empty();
+        is_unchecked.then_some(&**name)
+    }
+
     /// Returns a key that the schema lists both with slashes and as it is stored.
     pub(super) fn find_listed_twice(&self) -> Option<&str> {
         let mut names = self.listed.0.iter().map(|(name, _)| &**name);

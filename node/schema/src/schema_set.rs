@@ -14,6 +14,7 @@ use confman_core::warning::Warning;
 use super::compiled::CompiledSchema;
 use super::confman;
 use super::findings;
+use super::key_names::KeyNames;
 use super::object::{NamespaceDocument, SchemaValue, ValueForm};
 
 /// All schemas that apply to a namespace. Values must satisfy every one of them.
@@ -80,6 +81,39 @@ impl SchemaSet {
             schema.summary().ineffective.value_warnings(object, names)
         });
         warnings.take(Warning::MAX_LISTED).collect()
+    }
+
+    fn names_with_structures(&self) -> Vec<&KeyNames> {
+        let names = self
+            .bindings()
+            .filter_map(|(schema, bound_at)| schema.key_names(bound_at));
+        names.filter(|names| names.has_structures()).collect()
+    }
+
+    /// Returns false if [`Self::member_warnings`] is empty whatever the keys, so that they need not be listed.
+    pub fn may_warn_about_members(&self) -> bool {
+        !self.names_with_structures().is_empty()
+    }
+
+    /// Warns once for each object or array whose members are among `keys`, where its keywords do not reach them.
+    pub fn member_warnings<'k>(&self, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Vec<Warning> {
+        let schemas = self.names_with_structures();
+        let mut first_members = BTreeMap::new();
+        for key in keys {
+            for structure in schemas.iter().filter_map(|names| names.escaped_structure(key.as_str())) {
+                first_members.entry(structure).or_insert(key);
+            }
+        }
+        let mut warnings = Vec::new();
+        for (structure, key) in first_members.into_iter().take(Warning::MAX_LISTED) {
+            let message = format!(
+                "is a key of its own, so the schema's keywords inside {} do not check it; list such keys in the top-level \
+                 properties by their full names",
+                to_shown(structure)
+            );
+            warnings.push(Warning::new(Warning::INEFFECTIVE_KEYWORD, key, message));
+        }
+        warnings
     }
 
     pub fn is_empty(&self) -> bool {

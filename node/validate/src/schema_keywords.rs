@@ -13,7 +13,7 @@ use super::binding_keys::old_binding_warning;
 use super::namespaces::{lineage_with_schema, validated_layers};
 use super::schemas::invalid_schema_rejection;
 use super::view_object::ViewObject;
-use super::{ValidationError, Validator, compile_with_references, own_schema_text};
+use super::{MAX_KEYS, ValidationError, Validator, compile_with_references, own_schema_text};
 
 impl Validator {
     /// Warns about the schema that `namespace` itself binds. This reads no values, but may compile the schema.
@@ -81,11 +81,18 @@ impl Validator {
         path: &NamespacePath,
         schemas: &SchemaSet,
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
-        if !schemas.may_warn_about_values() {
-            return Ok(Vec::new());
-        }
         let layers = validated_layers(view, path)?;
-        Ok(schemas.value_warnings(ViewObject::new(self, view).load(layers.iter())?))
+        let mut keys = Vec::new();
+        if schemas.may_warn_about_members() {
+            for layer in &layers {
+                keys.extend(view.live_keys(layer, "", MAX_KEYS)?);
+            }
+        }
+        let mut warnings = schemas.member_warnings(&keys);
+        if schemas.may_warn_about_values() {
+            warnings.extend(schemas.value_warnings(ViewObject::new(self, view).load(layers.iter())?));
+        }
+        Ok(warnings)
     }
 
     /// Warns about the new values of `edit` that escape a keyword. They did not exist when the schema was bound.
@@ -97,14 +104,16 @@ impl Validator {
     ) -> Vec<Warning> {
         // Validation reports a schema that cannot be loaded.
         let schemas = self.schema_set_in(view, path).unwrap_or_default();
+        let mut warnings = schemas.member_warnings(edit.new_values().map(|(key, _)| key));
         if !schemas.may_warn_about_values() {
-            return Vec::new();
+            return warnings;
         }
         let mut written = NamespaceDocument::default();
         for (key, value) in edit.new_values().filter(|(_, value)| value.protection().is_none()) {
             written.replace(key, Some(ParsedValue::from_value(value)));
         }
-        schemas.value_warnings(&written)
+        warnings.extend(schemas.value_warnings(&written));
+        warnings
     }
 
     /// Rejects a `command` that binds `schema` anew, if one of its `contentSchema`s does not compile.

@@ -203,3 +203,30 @@ fn old_binding_is_reported_and_spares_other_spellings_until_bound_again() {
     assert_eq!(named, ["db¦pin", "schema"]);
     assert!(is_secret(&cluster) && cluster.schema_warnings(&path("/a")).is_empty());
 }
+
+#[test]
+fn key_named_like_a_member_is_reported_as_unchecked() {
+    let nested = with_schema(r#"{"properties":{"db":{"properties":{"port":{"maximum":9}}},"db/user":{}}}"#);
+    let unchecked = |warnings: &[Warning]| {
+        let found = warnings
+            .iter()
+            .filter(|warning| warning.code == Warning::INEFFECTIVE_KEYWORD);
+        found.count()
+    };
+    let mut cluster = start("ada");
+    declare(&mut cluster, "a", nested.clone());
+    for (name, expected) in [
+        ("db¦port", 1),
+        ("DB.size", 1),
+        ("db¦user", 0),
+        ("DB.User", 0),
+        ("dbs", 0),
+    ] {
+        let report = put(&mut cluster, "a", name, "10").expect("a valid value");
+        assert_eq!(unchecked(&report.warnings), expected, "{name}");
+    }
+    let Ok(warnings) = cluster
+        .validator
+        .binding_warnings(&cluster.state, &path("/a"), nested.schema.as_ref());
+    assert_eq!(unchecked(&warnings), 1);
+}
