@@ -7,8 +7,9 @@ use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
 const SIZE: &str = "/teams/payments/db/pool/size";
-/// The values are `10` and `x`.
+/// The values are `10`, a byte that is not text, and `x`.
 const TREE: &str = r#"[{"key": "shop/db/pool/size", "flags": 0, "value": "MTA="},
+    {"key": "shop/loadBalancer/icon", "flags": 0, "value": "/w=="},
     {"key": "shop/loadBalancer/url", "flags": 0, "value": "eA=="}]"#;
 
 /// The arguments, the exit code and a part of the output, which are the same with either backend.
@@ -32,6 +33,7 @@ const CASES: &[(&str, i32, &str)] = &[
     ),
     ("submit /teams/payments/Ue/limit 1", 4, "--key Ue/limit"),
     ("submit /teams/payments --key db/user app --dry-run", 0, "app"),
+    ("edit /teams/payments --delete-folder load", 4, "begins with load/"),
 ];
 
 fn check(terminal: &Terminal, line: &str, code: i32, shown: &str) -> String {
@@ -92,4 +94,19 @@ async fn nested_keys_are_typed_and_shown_with_slashes() {
     assert_shows(&stored, 0, &["loadBalancer¦url"]);
     let value = terminal.capture("kubectl confman submit payments/loadBalancer/url a¦b --dry-run");
     assert_shows(&value, 0, &["a¦b"]);
+
+    // `doctor` lists a folder that awaits its handover, which must also delete the key that no editor shows.
+    let child = json!({"clusterRef": {"name": "demo"}, "path": "/teams/payments/loadbalancer"});
+    let created = cluster.world.create("platform", "confignamespaces", "balancer", child);
+    created.await.expect("platform governs");
+    check(
+        terminal,
+        "kubectl --context admin wait --for=condition=Ready confignamespace/balancer",
+        0,
+        "",
+    );
+    let (findings, _) = terminal.capture("kubectl confman doctor --context bob");
+    assert_eq!(findings.matches("to hand the folder over").count(), 1, "{findings}");
+    let handover = format!("{direct} edit /teams/payments --delete-folder loadBalancer/");
+    check(terminal, &handover, 0, "this hands the folder loadBalancer/ to");
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use confman_api::ids::ConfigKey;
+use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::find_wrapper;
 use serde_json::value::RawValue;
@@ -25,6 +26,9 @@ pub(crate) struct Edit {
     /// Name of the `ConfigNamespace`, or the path of a namespace.
     #[arg(value_name = "NAMESPACE")]
     name: String,
+    /// Instead of opening an editor, delete all nested keys in this folder, including sensitive and binary ones.
+    #[arg(long, value_name = "FOLDER")]
+    delete_folder: Option<String>,
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
@@ -36,6 +40,12 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
     let backend = Backend::select(options, Target::Location(&args.name)).await?;
     let view = backend.read_to_change(&args.name, args.change_set.wait).await?;
     view.print_temporary_keys();
+    if let Some(folder) = &args.delete_folder {
+        let changes = folder_deletions(&view, folder)?;
+        let proposal = Proposal::Values(&view, &changes);
+        let request_args = args.change_set.to_request_args(None);
+        return Box::pin(backend.submit(options, &proposal, &request_args, args.change_set.wait)).await;
+    }
     let (mut before, mut hidden_keys) = (Values::new(), BTreeSet::new());
     for value in view.own_values() {
         if value.sensitive || value.value_type == ValueType::Binary {
@@ -80,6 +90,19 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
     // A leftover file in the temporary directory is harmless.
     let _ = std::fs::remove_file(file);
     Ok(())
+}
+
+fn folder_deletions(view: &EffectiveView, folder: &str) -> Result<BTreeMap<ConfigKey, Option<ConfigValue>>, Failure> {
+    let prefix = format!("{}/", to_shown(folder).trim_end_matches('/'));
+    let inside = view.own_values().filter(|value| value.key.shown().starts_with(&prefix));
+    let deletions: BTreeMap<_, _> = inside.map(|value| (value.key.clone(), None)).collect();
+    if deletions.is_empty() {
+        return Err(FailureKind::NotFound.with_message(format!(
+            "no key of {} begins with {prefix}; name the folder without its namespace, such as db for db/url",
+            view.path
+        )));
+    }
+    Ok(deletions)
 }
 
 fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
