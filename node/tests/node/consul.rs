@@ -259,6 +259,11 @@ async fn handover_warns_about_what_readers_would_lose() {
     ] {
         handover.assert_contains(warning);
     }
+    tree.publish_body(child, json!({"key": "b", "value": 1, "expiresAfter": "1h"}))
+        .await;
+    delete(&["a", "b", "pin"])
+        .await
+        .assert_contains("temporary or withheld change of b");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -271,6 +276,10 @@ async fn namespace_without_inheritance_neither_takes_nor_reveals_a_folder() {
     let path = format!("/v1/kv{}/a?raw", tree.child);
     assert_eq!(tree.user("pat").get_from_root(&path).await.text, "1");
     assert_eq!(tree.user("zoe").get_from_root(&path).await.status, 404);
+    let handover = json!({"key": "child/a", "operation": "Delete"});
+    tree.dry_run(&tree.parent, handover)
+        .await
+        .assert_contains("ask its team");
 }
 
 #[tokio::test(flavor = "multi_thread")]

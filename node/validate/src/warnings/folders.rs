@@ -8,6 +8,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::PublishRequest;
 use confman_core::setting_name::to_shown;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
+use confman_core::unsettled::{History, Withheld};
 use confman_core::warning::Warning;
 
 use super::super::{Gate, MayRead};
@@ -159,9 +160,15 @@ fn describe_handover<V: Snapshot>(
         ));
     }
     if !may_read(child) {
+        messages.push(format!(
+            "you may not read {child}, so ask its team whether it has all of these keys"
+        ));
         return Ok(messages);
     }
+    let mut history = History::new(gate.view);
+    let withheld = Withheld::around(gate.view, child)?;
     let mut missing = Vec::new();
+    let mut unsettled = Vec::new();
     let mut different = Vec::new();
     let mut unprotected = Vec::new();
     for key in &overlap.keys {
@@ -176,6 +183,9 @@ fn describe_handover<V: Snapshot>(
             missing.push(inner);
             continue;
         };
+        if history.stack(child, &inner, &withheld)?.is_some() {
+            unsettled.push(inner.clone());
+        }
         // Secrets are not compared, since the result would confirm a guess.
         if gate.is_secret(&copy) {
             continue;
@@ -188,6 +198,7 @@ fn describe_handover<V: Snapshot>(
     }
     for (keys, problem) in [
         (missing, "has not published"),
+        (unsettled, "has a temporary or withheld change of"),
         (different, "has another value for"),
         (unprotected, "does not protect the secret in"),
     ] {
