@@ -53,7 +53,7 @@ pub fn find_keeper<E>(
 
 /// Lists the namespaces that the folders of the key `name` in `holder` would be, outermost first. Each comes with the
 /// prefix that the keys in that folder share.
-pub(crate) fn folder_paths<'k>(holder: &NamespacePath, name: &'k str) -> Vec<(NamespacePath, &'k str)> {
+pub fn folder_paths<'k>(holder: &NamespacePath, name: &'k str) -> Vec<(NamespacePath, &'k str)> {
     let mut folders = Vec::new();
     for (start, separator) in name.match_indices(FOLDER_SEPARATOR) {
         let prefix = name.get(..start + separator.len()).unwrap_or_default();

@@ -19,6 +19,7 @@ use confman_core::apply::{Transition, assumed};
 use confman_core::cluster::NEWEST_VERSION;
 use confman_core::delegation::Delegations;
 use confman_core::entry::EntryMeta;
+pub use confman_core::folder_owner::folder_paths;
 use confman_core::identity::Identity;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::memory::MemoryState;

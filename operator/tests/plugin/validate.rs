@@ -114,6 +114,25 @@ fn every_error_has_its_line_however_the_file_is_saved() {
 }
 
 #[test]
+fn each_step_of_a_handover_is_valid() {
+    let checkout = Checkout::new();
+    let child = namespace("/shop/db", json!({})) + &set("db", &["url: a"]);
+    let write = |name: &str, child: &str, values: &[&str]| {
+        let parent = namespace("/shop", json!({})) + &set("shop", values);
+        checkout.write(name, format!("{parent}  prune: true\n{child}"));
+    };
+    write("before.yaml", "", &["limit: 1", "db/url: a"]);
+    write("copied.yaml", &child, &["limit: 1", "db/url: a"]);
+    write("changed.yaml", &child, &["limit: 1", "db/url: b"]);
+    write("after.yaml", &child, &["limit: 1"]);
+    checkout.check("-f copied.yaml", 0, &["already belongs to /shop/db"]);
+    checkout.check("-f copied.yaml --base before.yaml", 0, &["still answers"]);
+    checkout.check("-f changed.yaml --base copied.yaml", 0, &[]);
+    checkout.check("-f after.yaml --base copied.yaml", 0, &["hands the folder db/"]);
+    checkout.check("-f copied.yaml --base after.yaml", 3, &["write url in /shop/db"]);
+}
+
+#[test]
 fn foreign_files_are_skipped_but_broken_manifests_are_not() {
     let checkout = Checkout::new();
     checkout.write("c/chart.yaml", "{{ if .Values.on }}: [\n");

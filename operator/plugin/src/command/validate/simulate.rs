@@ -41,8 +41,8 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
     for (id, group) in groups {
         let mut simulation = Simulation::start(input, id, &group, &mut results)?;
         // Published values may be older than the rules, so the base's rules are added after its values.
-        simulation.declare_base_paths();
-        simulation.publish_base();
+        let postponed = simulation.declare_base_paths();
+        simulation.publish_base(postponed);
         for declared in &group.base {
             simulation.mark_final_keys(declared);
         }

@@ -2,10 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_api::ids::NamespacePath;
 use confman_api::internal::{Claim, Governance, NamespaceSettings, Rejection};
 use confman_api::namespace::SchemaBinding;
 use confman_api::warning::Warning;
-use confman_validate::offline::Report;
+use confman_validate::offline::{Report, folder_paths};
 
 use super::group::Declared;
 use super::state::Simulation;
@@ -14,8 +15,12 @@ use crate::command::validate::{plan, schemas};
 
 impl<'a> Simulation<'a> {
     /// Declares the base's namespaces without their rules. A renamed object takes over its path from the start.
-    pub(super) fn declare_base_paths(&mut self) {
+    ///
+    /// Returns those that must wait for their ancestors' values, because they await the handover of a folder.
+    pub(super) fn declare_base_paths(&mut self) -> BTreeMap<&'a NamespacePath, Claim> {
         let group = self.group;
+        let folders = folders_with_keys(&group.base);
+        let mut postponed = BTreeMap::<&NamespacePath, Claim>::new();
         let mut successors = BTreeMap::new();
         for declared in &group.head {
             successors.insert(&declared.namespace.path, &declared.manifest.id);
@@ -25,9 +30,19 @@ impl<'a> Simulation<'a> {
             let is_removed = !self.input.head.manifests.contains_key(id);
             let successor = successors.get(&declared.namespace.path).copied().filter(|_| is_removed);
             let claim = self.claim_of(successor.unwrap_or(id));
-            // The errors of the base are not those of the change.
-            let _ = self.declare(declared, claim, without_rules(declared, None));
+            let path = &declared.namespace.path;
+            if folders.contains(path) || path.ancestors().any(|ancestor| postponed.contains_key(&ancestor)) {
+                postponed.insert(path, claim);
+            } else {
+                self.declare_base_path(declared, claim);
+            }
         }
+        postponed
+    }
+
+    pub(super) fn declare_base_path(&mut self, declared: &Declared<'a>, claim: Claim) {
+        // The errors of the base are not those of the change.
+        let _ = self.declare(declared, claim, without_rules(declared, None));
     }
 
     pub(super) fn declare_base_rules(&mut self) {
@@ -133,6 +148,20 @@ impl<'a> Simulation<'a> {
         self.claims.insert(path, claim);
         Ok(report)
     }
+}
+
+/// The paths of all folders in which `namespaces` have nested keys.
+fn folders_with_keys(namespaces: &[Declared<'_>]) -> BTreeSet<NamespacePath> {
+    let mut folders = BTreeSet::new();
+    for declared in namespaces {
+        for writer in &declared.writers {
+            for key in writer.keys() {
+                let around = folder_paths(&declared.namespace.path, &key);
+                folders.extend(around.into_iter().map(|(path, _)| path));
+            }
+        }
+    }
+    folders
 }
 
 fn without_rules(declared: &Declared<'_>, schema: Option<SchemaBinding>) -> NamespaceSettings {

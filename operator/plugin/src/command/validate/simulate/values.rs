@@ -1,12 +1,13 @@
 //! Publishes the values of the base, and submits those that the manifests change.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::internal::{Rejection, RequestSpec};
+use confman_api::ids::NamespacePath;
+use confman_api::internal::{Claim, Rejection, RequestSpec};
 use confman_api::principal::Principal;
 use confman_api::publish_request::Terms;
 use confman_translate::terms::check_schedule;
-use confman_validate::offline::{ClusterSettings, Report};
+use confman_validate::offline::{ClusterSettings, Report, folder_paths};
 
 use super::group::Declared;
 use super::state::Simulation;
@@ -27,9 +28,12 @@ struct Submission<'a> {
 }
 
 impl<'a> Simulation<'a> {
-    pub(super) fn publish_base(&mut self) {
+    pub(super) fn publish_base(&mut self, mut postponed: BTreeMap<&'a NamespacePath, Claim>) {
         let group = self.group;
         for declared in &group.base {
+            if let Some(claim) = postponed.remove(&declared.namespace.path) {
+                self.declare_base_path(declared, claim);
+            }
             for manifest in &declared.writers {
                 let spec = requests::build(manifest, Vec::new()).unwrap_or_default();
                 let permanent = spec.filter(|spec| spec.terms.standby.is_none() && spec.terms.expires_after.is_none());
@@ -80,7 +84,8 @@ impl<'a> Simulation<'a> {
             for &manifest in target.writers.iter().filter(|manifest| input.is_changed(manifest)) {
                 let earlier_keys = input.before(manifest).map(Manifest::keys).unwrap_or_default();
                 let prunable = earlier_keys.into_iter().filter(|key| !listed.contains_key(key));
-                match self.prepare(manifest, prunable.collect()) {
+                let spec = self.prepare(manifest, prunable.collect());
+                match spec.and_then(|spec| self.without_shared_folders(target, manifest, spec)) {
                     Some(spec) => submissions.push(Submission { target, manifest, spec }),
                     None => {
                         self.refused.insert(&manifest.id);
@@ -140,6 +145,35 @@ impl<'a> Simulation<'a> {
             self.report(manifest.at(Severity::Unknown, "/spec", message));
         }
         checkable
+    }
+
+    /// Leaves out the keys in the folder of another namespace, unless a base tells whether it was handed over.
+    fn without_shared_folders(
+        &mut self,
+        target: &Declared<'_>,
+        manifest: &Manifest,
+        spec: RequestSpec,
+    ) -> Option<RequestSpec> {
+        if self.input.has_base {
+            return Some(spec);
+        }
+        let mut shared = BTreeSet::new();
+        for key in manifest.keys() {
+            let folders = folder_paths(&target.namespace.path, &key);
+            let Some((owner, _)) = folders.into_iter().find(|(path, _)| self.claims.contains_key(path)) else {
+                continue;
+            };
+            let message = format!("it is refused if its folder already belongs to {owner}; check it with --base");
+            self.report(manifest.at_key(Severity::Unknown, &key, &message));
+            shared.insert(key);
+        }
+        if shared.is_empty() {
+            return Some(spec);
+        }
+        requests::with_changes(
+            &spec,
+            spec.changes().filter(|change| !shared.contains(change.key.as_str())),
+        )
     }
 
     fn submit(&mut self, target: &Declared<'_>, mut spec: RequestSpec) -> Result<Option<Report>, Rejection> {
