@@ -18,6 +18,8 @@ const CASES: &[(&str, i32, &str)] = &[
     ("get /teams/payments/loadBalancer/url -o wide", 0, "loadBalancer/url"),
     ("get /teams/payments/db.pool.size", 4, SIZE),
     ("get /teams/payments/db/none", 4, "tree /teams/payments`"),
+    ("get /Teams/limit", 2, "/Teams/limit: "),
+    ("submit /Teams/limit 1", 2, "/Teams/limit: "),
     ("history /teams/payments/db/pool/size", 0, "2 (live)"),
     ("diff /teams/payments/db/pool/size", 0, "+20"),
     ("audit /teams/payments/db/pool/size", 0, SIZE),

@@ -110,8 +110,23 @@ pub(super) async fn run<T>(
             }
             Box::pin(command(&backend, path)).await
         }
-        (None, miss) => Err(Box::pin(lookup.explain_miss(text, miss)).await),
+        (None, miss) => Err(blame_invalid_namespace(
+            text,
+            Box::pin(lookup.explain_miss(text, miss)).await,
+        )),
     }
+}
+
+/// A path such as `/Shop/limit` can only be a nested key of `/`. If there is none, it is a usage error.
+fn blame_invalid_namespace(text: &str, miss: Failure) -> Failure {
+    if miss.kind == FailureKind::NotFound
+        && text.starts_with('/')
+        && stored_paths(text).len() == 1
+        && let Err(invalid) = backend::parse_location(text)
+    {
+        return FailureKind::Usage.with_message(format!("{}\n{}", invalid.message, miss.message));
+    }
+    miss
 }
 
 /// Like [`backend::connect_to_location`], for a command that cannot tell a miss and so looks the key up beforehand.
