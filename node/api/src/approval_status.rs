@@ -86,7 +86,7 @@ impl PullRequestsView {
         };
         Self {
             state,
-            message,
+            message: message.map(show_keys),
             items: items.into_iter().map(PullRequestView::from_evidence).collect(),
         }
     }

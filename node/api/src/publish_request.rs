@@ -11,6 +11,7 @@ use confman_core::principal::Principal;
 use confman_core::publish_request::{
     Operation, PublishRequest, RequestState, SettingsScope, Step, StepKind, Subject, UndoRecord,
 };
+use confman_core::setting_name::show_keys;
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::warning::Warning;
 use garde::Validate;
@@ -383,7 +384,7 @@ impl RefusalView {
         let tag = json.as_object().and_then(|tagged| tagged.keys().next());
         Self {
             code: tag.map(String::as_str).or(json.as_str()).unwrap_or_default().to_owned(),
-            message: rejection.to_string(),
+            message: show_keys(rejection.to_string()),
         }
     }
 }
@@ -930,6 +931,18 @@ impl StepView {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn explanations_show_nested_keys_with_slashes() {
+        let path = "/shop/db¦url".to_owned();
+        let check = confman_core::publish_request::PullRequestCheck::NotCovered(path.clone());
+        assert_eq!(
+            PullRequestsView::from_check(check).message.as_deref(),
+            Some("/shop/db/url")
+        );
+        let refusal = RefusalView::from_rejection(&Rejection::NameTaken { path });
+        assert!(refusal.message.contains("/shop/db/url"), "{}", refusal.message);
+    }
 
     #[test]
     fn null_value_differs_from_absent_value() {

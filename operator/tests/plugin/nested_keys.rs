@@ -25,6 +25,8 @@ const CASES: &[(&str, i32, &str)] = &[
     ("audit /teams/payments/db/pool/size", 0, SIZE),
     ("activity /teams/payments", 0, SIZE),
     ("search pool/size /teams/payments", 0, SIZE),
+    ("export /teams/payments --to-file flat.yaml", 0, "--flatten /"),
+    ("export /teams/payments --format configmap", 3, "db/pool/size"),
     ("tree /teams/payments", 0, "db/pool/size"),
     ("export /teams/payments --key db/pool/size", 0, "20"),
     ("submit /teams/payments/db/pool/size 30 --dry-run", 0, "-20"),

@@ -98,7 +98,15 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     if let Some(directory) = &args.to_directory {
         return write_directory(directory, &values, is_sensitive);
     }
-    let bytes = serialize(args, choose_format(options, args, &values), &values, &path)?;
+    let format = choose_format(options, args, &values);
+    if matches!(format, Format::Json | Format::Yaml | Format::Toml)
+        && args.flatten.is_none()
+        && args.key.is_none()
+        && values.keys().any(|key| key.shown().contains('/'))
+    {
+        print_notice("note: nested keys have their stored names; --flatten / writes them as a tree");
+    }
+    let bytes = serialize(args, format, &values, &path)?;
     match &args.to_file {
         Some(file) => write_file(file, &bytes, is_sensitive),
         None if io::stdout().is_terminal() => write_raw(sanitize(&String::from_utf8_lossy(&bytes)).as_bytes()),
@@ -150,7 +158,7 @@ fn choose_format(options: &Options, args: &Export, values: &Values) -> Format {
 
 fn serialize(args: &Export, format: Format, values: &Values, path: &NamespacePath) -> Result<Vec<u8>, Failure> {
     let rejected = |error: &dyn std::fmt::Display| {
-        FailureKind::Rejected.with_message(format!("cannot export as {format}: {error}"))
+        FailureKind::Rejected.with_message(format!("cannot export as {format}: {}", to_shown(&error.to_string())))
     };
     let only = values.values().next().filter(|_| args.key.is_some());
     let arrays = args.arrays.unwrap_or_default();

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView, Terms};
+use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, PULL_REQUEST_VERIFIED, PublishRequest, PublishRequestStatus};
 use confman_translate::{request_spec, terms};
 use jiff::Timestamp;
@@ -358,7 +359,7 @@ pub(crate) fn status_line(request: &PublishRequestView) -> String {
             let cause = request.steps.last().and_then(|step| step.comment.as_deref());
             format!(
                 "{id}: superseded; {}, so nothing was published",
-                cause.unwrap_or("a key changed meanwhile")
+                to_shown(cause.unwrap_or("a key changed meanwhile"))
             )
         }
     }
