@@ -126,10 +126,9 @@ impl Reader {
                 // Boxed, so that stale reads keep a small future.
                 let index = Box::pin(self.read_index()).await?;
                 self.wait_until_applied(index).await?;
-                let age = Some(Duration::ZERO);
                 Ok(ReadPoint {
-                    age,
-                    ..self.read_point()
+                    index: self.applied_index(),
+                    age: Some(Duration::ZERO),
                 })
             }
         }
@@ -150,8 +149,12 @@ impl Reader {
         known.max(self.freshness.max_commit_index())
     }
 
+    fn applied_index(&self) -> u64 {
+        self.state.applied_position().map_or(0, |position| position.index)
+    }
+
     fn read_point(&self) -> ReadPoint {
-        let index = self.state.applied_position().map_or(0, |position| position.index);
+        let index = self.applied_index();
         ReadPoint {
             index,
             age: self.age(index),
@@ -168,8 +171,10 @@ impl Reader {
             .applied_position()
             .is_some_and(|at| at.term == metrics.current_term);
         if metrics.state.is_leader() && is_caught_up {
-            // A sole voter needs no acknowledgements.
-            let is_alone = metrics.membership_config.voter_ids().count() == 1;
+            // A sole voter needs no acknowledgements. `voter_ids` would build a set for every read.
+            let mut voters = metrics.membership_config.get_joint_config().iter().flatten();
+            let first = voters.next();
+            let is_alone = first.is_some() && voters.all(|voter| Some(voter) == first);
             let acked = metrics.last_quorum_acked.map(|acked| acked.elapsed());
             if is_alone { Some(Duration::ZERO) } else { acked }
         } else {
