@@ -46,9 +46,11 @@ async fn run(raft: Raft, mut pending: mpsc::UnboundedReceiver<PendingWrite>) {
     while pending.recv_many(&mut group, limits::PENDING_WRITES.value).await > 0 {
         // Callers that timed out were told that the outcome is unknown, so their writes can be dropped.
         group.retain(|pending| !pending.responder.is_closed());
-        let committed = tokio::spawn(commit_group(raft.clone(), std::mem::take(&mut group)));
+        let mut committed = Box::pin(commit_group(raft.clone(), std::mem::take(&mut group)));
         // A group that cannot reach a quorum must not block the next one forever.
-        let _ = timeout(limit, committed).await;
+        if timeout(limit, &mut committed).await.is_err() {
+            tokio::spawn(committed);
+        }
     }
 }
 
