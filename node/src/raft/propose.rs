@@ -154,7 +154,13 @@ impl Proposer {
         let span = Trace::current_span().child("propose", SpanKind::Internal);
         span.set_attribute("confman.command", name);
         let started = Instant::now();
-        let result = self.send_to_leader(command, origin, &span).await;
+        let proposal = Proposal {
+            proposed_at: now(),
+            trace_id: origin.trace_id,
+            idempotency: origin.idempotency,
+            command,
+        };
+        let result = self.send_to_leader(&proposal, &origin.credential, &span).await;
         let outcome_label = self.inner.metrics.record_proposal(name, &result, started.elapsed());
         span.set_attribute("confman.result", outcome_label);
         result
@@ -163,35 +169,24 @@ impl Proposer {
     /// Appends the command locally or forwards it to the leader, retrying while the leader is unknown or changing.
     async fn send_to_leader(
         &self,
-        command: Command,
-        origin: WriteOrigin,
+        proposal: &Proposal,
+        credential: &Credential,
         span: &Span,
     ) -> Result<WriteResult, ProposeError> {
-        let WriteOrigin {
-            credential,
-            trace_id,
-            idempotency,
-        } = origin;
         // Check before forwarding, because a leader on an older release might not be able to decode the command.
         let validator = self.inner.checks.validator();
-        if let Err(rejection) = validator.check_cluster_version(&command) {
+        if let Err(rejection) = validator.check_cluster_version(&proposal.command) {
             let (position, verdict) = (validator.applied_position(), Err(rejection));
             return Ok(WriteResult { position, verdict });
         }
         let _permit = self.try_acquire_write_permit()?;
-        let proposal = Proposal {
-            proposed_at: now(),
-            trace_id,
-            idempotency,
-            command,
-        };
         let started = Instant::now();
         let mut retries = RetryPolicy::new(write_timeouts());
         loop {
             let leader = Leader::for_write(&self.inner.raft.server_metrics().borrow_watched());
             let result = match leader {
                 Leader::Here => self.append(proposal.clone(), span.clone()).await,
-                Leader::There(id, member) => self.forward(id, &member, &proposal, &credential, span).await,
+                Leader::There(id, member) => self.forward(id, &member, proposal, credential, span).await,
                 Leader::Unknown => WriteAttempt::NotLeader,
             };
             match retries.next_action(&result, started.elapsed()) {

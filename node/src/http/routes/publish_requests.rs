@@ -270,7 +270,8 @@ pub(super) async fn view_after_write(
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let is_caught_up = !request.state.is_final() && app.reader.wait_for(Consistency::AtLeast(index)).await.is_ok();
     if is_caught_up && (!request.requirements.is_empty() || uses_pull_requests(app, &request.namespace)) {
-        return view_with_review(app, request, Some(ctx.authenticated()?)).await;
+        // Boxed, so that the common case keeps a small future.
+        return Box::pin(view_with_review(app, request, Some(ctx.authenticated()?))).await;
     }
     let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
     let request = mask(request).await;

@@ -62,7 +62,8 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
         verdict: None,
     });
     if is_dry_run {
-        return dry_run(app, ctx, command).await;
+        // Boxed, so that a real submission keeps a small future.
+        return Box::pin(dry_run(app, ctx, command)).await;
     }
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
