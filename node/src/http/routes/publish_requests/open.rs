@@ -109,7 +109,8 @@ struct ChangeSetFields {
 
 /// Parses a single-key or change set body into a change set. The flag is `true` if the body was a change set.
 fn parse_body(bytes: &[u8]) -> Result<(ChangeSetBody, bool), Problem> {
-    let fields = body::parse_json::<ChangeSetFields>(bytes);
+    // This only skips over values. Either parser below checks the depth and reports a malformed body.
+    let fields = serde_json::from_slice::<ChangeSetFields>(bytes);
     if fields.is_ok_and(|found| found.changes.or(found.reverts).or(found.restore_to).is_some()) {
         return Ok((body::parse_request(bytes)?, true));
     }
