@@ -1,6 +1,7 @@
 //! Finds the values that a change is compared with while other changes of its keys are unsettled. Diffs and warnings
 //! share these answers, which all come from [`History`].
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_core::cluster_version::Feature;
@@ -22,6 +23,8 @@ pub struct Baseline<'a, V> {
     providers: Vec<NamespacePath>,
     history: History<'a, V>,
     withheld: Withheld,
+    /// The namespace's own keys that `own_stack` has found to be settled.
+    settled: BTreeSet<ConfigKey>,
 }
 
 impl<'a, V: Snapshot> Baseline<'a, V> {
@@ -32,19 +35,31 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
             providers: inheritance_layers(gate.view.namespaces(), namespace),
             history: History::new(gate.view),
             withheld: Withheld::around(gate.view, namespace)?,
+            settled: BTreeSet::new(),
         })
     }
 
     /// Returns the namespace's own layers of `key`, unless it is settled.
     pub(crate) fn own_stack(&mut self, key: &ConfigKey) -> Result<Option<Stack>, V::Error> {
-        self.history.stack(self.namespace, key, &self.withheld)
+        if self.settled.contains(key) {
+            return Ok(None);
+        }
+        let stack = self.history.stack(self.namespace, key, &self.withheld)?;
+        if stack.is_none() {
+            self.settled.insert(key.clone());
+        }
+        Ok(stack)
     }
 
     /// Lists the stacks from which readers can get `key`, up to the first namespace that is sure to have a value.
     pub(crate) fn stacks(&mut self, key: &ConfigKey) -> Result<Vec<Stack>, V::Error> {
         let mut stacks = Vec::new();
         for provider in &self.providers {
-            let stack = self.history.stack(provider, key, &self.withheld)?;
+            let stack = if provider == self.namespace && self.settled.contains(key) {
+                None
+            } else {
+                self.history.stack(provider, key, &self.withheld)?
+            };
             let has_value = match &stack {
                 Some(stack) => stack.layers().all(|layer| layer.digest.is_some()),
                 None => self.gate.view.live_head(provider, key)?.is_some(),

@@ -79,15 +79,12 @@ impl Validator {
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
                 let edit = request.to_value_edit();
+                let gate = Gate::new(view, self);
+                let mut baseline = Baseline::new(&gate, &request.namespace)?;
                 // These come first, so that a long list does not cut them off.
-                warnings.extend(unsettled::request_warnings(
-                    &Gate::new(view, self),
-                    request,
-                    effect,
-                    may_read,
-                )?);
-                warnings.extend(folders::request_warnings(&Gate::new(view, self), request, may_read)?);
-                warnings.extend(self.blocking_warnings(view, &edit, effect, may_read)?);
+                warnings.extend(unsettled::request_warnings(&mut baseline, request, effect, may_read)?);
+                warnings.extend(folders::request_warnings(&gate, request, may_read)?);
+                warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read)
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
@@ -126,7 +123,9 @@ impl Validator {
             return Ok(());
         };
         let verdict = verdict.get_or_insert_default();
-        let mut warnings = self.blocking_warnings(view, edit, &effect, may_read)?;
+        let gate = Gate::new(view, self);
+        let mut baseline = Baseline::new(&gate, effect.own_view().path())?;
+        let mut warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read)?;
         if !validates_effective_views(view)? {
             // Before cluster version 3, a deletion is not compared with the inherited value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
@@ -148,7 +147,7 @@ impl Validator {
     /// Returns the warnings that block a change under `workflow.warnings: deny`.
     fn blocking_warnings<V: Snapshot>(
         &self,
-        view: &V,
+        baseline: &mut Baseline<'_, V>,
         edit: &Edit<'_>,
         effect: &Effect,
         may_read: MayRead<'_>,
@@ -156,11 +155,12 @@ impl Validator {
         let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
             return Ok(Vec::new());
         };
-        let (active, gate) = (self.active_schemas(view, namespace).ok(), Gate::new(view, self));
+        let gate = baseline.gate;
+        let view = gate.view;
+        let active = self.active_schemas(view, namespace).ok();
         let (mut warnings, mut puts, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
-        let mut baseline = Baseline::new(&gate, namespace)?;
         for &(key, value) in values {
-            if self.is_last_good_value(&mut baseline, namespace, key, value)? {
+            if self.is_last_good_value(baseline, namespace, key, value)? {
                 deleted.extend(value.is_none().then_some(key));
                 continue;
             }

@@ -102,7 +102,10 @@ pub(super) fn render_warnings<V: Snapshot>(
         problems: BTreeMap::new(),
     };
     for put in puts {
-        if view.get_live_version(namespace, put.key)?.is_none() {
+        let before = effect.own_view().key(put.key).and_then(KeyEffect::before);
+        let is_own = before.is_some_and(|origin| origin.namespace == *namespace);
+        // An ancestor's final key can hide an own value from the effect.
+        if !is_own && view.live_head(namespace, put.key)?.is_none() {
             checker.added.entry(alphanumeric_chars(put.key)).or_default().push(put);
         }
     }

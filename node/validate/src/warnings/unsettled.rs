@@ -9,16 +9,15 @@ use confman_core::unsettled::{Cause, Stack};
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
+use super::super::MayRead;
 use super::super::baseline::Baseline;
-use super::super::{Gate, MayRead};
 
 pub(super) fn request_warnings<V: Snapshot>(
-    gate: &Gate<'_, V>,
+    baseline: &mut Baseline<'_, V>,
     request: &PublishRequest,
     effect: &Effect,
     may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, V::Error> {
-    let mut baseline = Baseline::new(gate, &request.namespace)?;
     let mut stacks = Vec::new();
     for change in request.effective_changes() {
         stacks.push((change, baseline.own_stack(change.key)?));
@@ -27,11 +26,11 @@ pub(super) fn request_warnings<V: Snapshot>(
     let mut warnings = Vec::new();
     for (change, stack) in &stacks {
         if let Some(stack) = stack {
-            warnings.extend(replacement_warnings(&baseline, request, change, stack, is_staged)?);
-            warnings.extend(failure_warnings(&baseline, change.key, stack, change.value, may_read)?);
+            warnings.extend(replacement_warnings(baseline, request, change, stack, is_staged)?);
+            warnings.extend(failure_warnings(baseline, change.key, stack, change.value, may_read)?);
         }
-        warnings.extend(undone_warning(gate.view, request, change)?);
-        warnings.extend(was_temporary_warning(gate.view, request, change)?);
+        warnings.extend(undone_warning(baseline.gate.view, request, change)?);
+        warnings.extend(was_temporary_warning(baseline.gate.view, request, change)?);
     }
     Ok(warnings)
 }
