@@ -1,5 +1,7 @@
 //! Computes the warnings about a change. They are shown with its request, and added to the verdict if
 //! `workflow.warnings` is `deny`.
+//!
+//! `cost` rules out each warning for the simplest requests, so a new one needs a condition there too.
 
 mod advisory;
 mod cost;

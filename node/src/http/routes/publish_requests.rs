@@ -273,22 +273,22 @@ pub(super) async fn view_after_write(
         // Boxed, so that the common case keeps a small future.
         return Box::pin(view_with_review(app, request, Some(ctx.authenticated()?))).await;
     }
-    let (caller, validator) = (ctx.authenticated()?.clone(), app.validator().clone());
+    let caller = ctx.authenticated()?;
     let request = mask(request).await;
-    let annotate = move |view: &SnapshotView<'_>, request: &PublishRequest| {
-        let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
-        validator.request_warnings(view, request, &may_read)
-    };
     let inline = app.reader.state().read(|view| {
-        let is_cheap = app.validator().has_cheap_warnings(view, &request)?;
-        is_cheap.then(|| annotate(view, &request)).transpose()
+        let may_read = |path: &NamespacePath| may_read(view, Some(caller), path);
+        app.validator().cheap_warnings(view, &request, &may_read)
     });
-    let (warnings, request) = match inline.map_err(|error| storage_problem(&error))? {
-        Some(warnings) => (warnings, request),
-        None => {
-            app.read_blocking(move |view| Ok((annotate(view, &request)?, request)))
-                .await?
-        }
+    let (warnings, request) = if let Some(warnings) = inline.map_err(|error| storage_problem(&error))? {
+        (warnings, request)
+    } else {
+        let caller = caller.clone();
+        let validator = app.validator().clone();
+        Box::pin(app.read_blocking(move |view| {
+            let may_read = |path: &NamespacePath| may_read(view, Some(&caller), path);
+            Ok((validator.request_warnings(view, &request, &may_read)?, request))
+        }))
+        .await?
     };
     Ok(PublishRequestView {
         warnings,

@@ -296,7 +296,7 @@ fn key_vault_reference(value: &ConfigValue) -> Option<Result<(), String>> {
     Some(secret_uri(text)?.map(drop).map_err(|error| error.to_string()))
 }
 
-fn invalid_reference_warning(key: &ConfigKey, value: &ConfigValue) -> Option<Warning> {
+pub(super) fn invalid_reference_warning(key: &ConfigKey, value: &ConfigValue) -> Option<Warning> {
     let cause = key_vault_reference(value)?.err()?;
     let message = format!("Azure clients cannot resolve this reference: {cause}");
     Some(Warning::new(Warning::INVALID_REFERENCE, key, message))

@@ -1,26 +1,63 @@
-//! Recognises the requests whose warnings take less time to compute than a switch to a blocking thread.
+//! Recognises the requests whose warnings take less time to compute than a switch to a blocking thread. Most of them
+//! have none, which the old and the new value show without the request's effect.
 
-use confman_core::publish_request::PublishRequest;
+use std::borrow::Cow;
+
+use confman_core::entry::Version;
+use confman_core::principal::Principal;
+use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::Withheld;
 use confman_core::value::ConfigValue;
+use confman_core::warning::Warning;
 
-use super::super::Validator;
+use super::super::{MayRead, Validator};
+use super::advisory::invalid_reference_warning;
 use super::lists::written_list;
+use super::rendering::can_render_value;
 use super::spellings::added_members;
+use super::{ComparedValue, WrittenValue, invalid_syntax_warning, type_change_warning};
 
 const MAX_VALUE_BYTES: usize = 4 << 10;
 /// Limits the keys with metadata in each ancestor, which are searched for final ones.
 const MAX_ANCESTOR_ROWS: usize = 16;
 
 impl Validator {
-    /// Returns true if [`Self::request_warnings`] reads only a few small rows and compiles no schema, so that it can run
-    /// on an async worker. That is the case for a change to one existing key in a namespace without descendants.
-    pub fn has_cheap_warnings<V: Snapshot>(&self, view: &V, request: &PublishRequest) -> Result<bool, V::Error> {
-        let (namespace, mut changes) = (&request.namespace, request.changes());
+    /// Like [`Self::request_warnings`], for an async worker. Returns `None` unless it needs only a few small rows and
+    /// compiles no schema. That is the case for a change to one existing key in a namespace without descendants.
+    pub fn cheap_warnings<V: Snapshot>(
+        &self,
+        view: &V,
+        request: &PublishRequest,
+        may_read: MayRead<'_>,
+    ) -> Result<Option<Vec<Warning>>, V::Error> {
+        let mut changes = request.changes();
         let (Some(change), None) = (changes.next(), changes.next()) else {
-            return Ok(false);
+            return Ok(None);
         };
+        let Some(live) = self.simply_replaced_version(view, request, &change)? else {
+            return Ok(None);
+        };
+        if self.may_warn_about_replacement(view, request, &change, &live) {
+            return self.request_warnings(view, request, may_read).map(Some);
+        }
+        debug_assert_eq!(
+            self.request_warnings(view, request, may_read)?,
+            Vec::<Warning>::new(),
+            "`may_warn_about_replacement` covers every warning"
+        );
+        Ok(Some(Vec::new()))
+    }
+
+    /// Returns the live version that `change` replaces, if both values are small, and no other key, namespace or
+    /// unsettled change is involved.
+    fn simply_replaced_version<V: Snapshot>(
+        &self,
+        view: &V,
+        request: &PublishRequest,
+        change: &RequestedChange<'_>,
+    ) -> Result<Option<Version>, V::Error> {
+        let namespace = &request.namespace;
         let is_small =
             |value: Option<&ConfigValue>| value.is_some_and(|it| it.canonical_bytes().len() <= MAX_VALUE_BYTES);
         let is_simple = is_small(change.value)
@@ -35,17 +72,53 @@ impl Validator {
                 .is_none_or(|own| !own.created_over_keys)
             && Withheld::around(view, namespace)?.changes().is_empty();
         if !is_simple {
-            return Ok(false);
+            return Ok(None);
         }
         for ancestor in namespace.ancestors() {
             // The values of final keys are parsed, whatever their size.
             if view.may_have_final_keys(&ancestor, MAX_ANCESTOR_ROWS)? {
-                return Ok(false);
+                return Ok(None);
             }
         }
         // A new key or member is compared with the names of the other keys.
         let live = view.get_live_version(namespace, change.key)?;
-        let old = live.filter(|live| live.expiry.is_none()).and_then(|live| live.value);
-        Ok(is_small(old.as_ref()) && added_members(change.key, old.as_ref(), change.value).is_empty())
+        let permanent = live.filter(|live| live.expiry.is_none());
+        let old = permanent.as_ref().and_then(|live| live.value.as_ref());
+        let keeps_names = is_small(old) && added_members(change.key, old, change.value).is_empty();
+        Ok(permanent.filter(|_| keeps_names))
+    }
+
+    /// Returns false only if a request that simply replaces `live` has no warnings.
+    fn may_warn_about_replacement<V: Snapshot>(
+        &self,
+        view: &V,
+        request: &PublishRequest,
+        change: &RequestedChange<'_>,
+        live: &Version,
+    ) -> bool {
+        let namespace = &request.namespace;
+        let plain = change.value.filter(|value| value.protection().is_none());
+        let Some((old, value)) = ComparedValue::from_version(live, namespace).zip(plain) else {
+            return true;
+        };
+        // An earlier version may have been temporary, or have been undone by the operator.
+        let depends_on_history = change.to_version.is_some()
+            || change.base_version != live.number
+            || live.published_by == Principal::operator();
+        // Hiding a value never adds a warning.
+        let put = WrittenValue {
+            key: change.key,
+            value: Cow::Borrowed(value),
+            is_hidden: false,
+        };
+        let own = view.namespaces().get(namespace);
+        depends_on_history
+            || type_change_warning(change.key, old, ComparedValue { value, origin: None }, false).is_some()
+            || invalid_syntax_warning(&put, false).is_some()
+            || invalid_reference_warning(change.key, value).is_some()
+            || !own.is_some_and(|own| can_render_value(own, &put))
+            || !self
+                .escaping_edit_warnings(view, namespace, &request.to_value_edit())
+                .is_empty()
     }
 }

@@ -133,6 +133,11 @@ pub(super) fn render_warnings<V: Snapshot>(
     Ok(warnings.collect())
 }
 
+/// Returns whether every output of `namespace` itself can represent the value of `put`.
+pub(super) fn can_render_value(namespace: &ConfigNamespace, put: &WrittenValue<'_>) -> bool {
+    rendered_formats(namespace).all(|(_, layout, _)| layout.check_value(put.key, &put.value).is_ok())
+}
+
 /// Returns the projections listed in the labels of `namespace`, plus its dotenv view, as (projection format, layout,
 /// whether inherited keys are included).
 fn rendered_formats(namespace: &ConfigNamespace) -> impl Iterator<Item = (Option<ProjectionFormat>, Layout, bool)> {
