@@ -113,6 +113,26 @@ async fn syntax_and_type_warnings_never_reveal_secrets() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn simple_replacement_warns_like_its_dry_run() {
+    let fixture = Fixture::start().await;
+    let old = json!({"name": "a", "port": 80, "app.json": "{}", "motd": "a", "vault": "a"});
+    fixture.publish("/app/eu", old).await;
+    let clean = fixture.submit("", "/app/eu", json!({"name": "b"})).await;
+    clean.assert_status(201);
+    assert_eq!(clean.json().get("warnings"), None);
+    for (values, code) in [
+        (json!({"port": "80"}), "TypeChanged"),
+        (json!({"app.json": "{"}), "InvalidSyntax"),
+        (json!({"motd": "a\nb"}), "NotRenderable"),
+        (json!({"vault": "keyvault://"}), "InvalidReference"),
+    ] {
+        let expected = fixture.dry_run_warnings("/app/eu", values.clone()).await;
+        assert_single_warning(&expected, &[code]);
+        assert_eq!(warnings(&fixture.submit("", "/app/eu", values).await), expected);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn unrenderable_key_warns_and_spares_other_keys() {
     let fixture = Fixture::start().await;
     fixture
