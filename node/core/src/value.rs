@@ -2,6 +2,8 @@
 //! rejected rather than altered.
 
 use std::borrow::Cow;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -67,15 +69,46 @@ pub struct Protection {
     pub is_sealed: bool,
 }
 
-/// A value in canonical form, so that equal values have equal bytes and equal digests.
+/// A value in canonical form, so that equal values have equal bytes and equal digests. Clones share the bytes, and
+/// hash them at most once between them.
 ///
 /// Serializes as `{"type":"number","canonical":"1000"}`, with binary and encrypted bytes in base64.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "WireValue", into = "WireValue")]
 pub struct ConfigValue {
     value_type: ValueType,
-    canonical: Vec<u8>,
+    canonical: Arc<Content>,
     protection: Option<Box<Protection>>,
+}
+
+/// What the clones of a value share. Encryption and erasure replace it whole, so the digest cannot outlive its bytes.
+struct Content {
+    bytes: Box<[u8]>,
+    /// Computed on first use, and never taken from storage or a peer. Stays empty in a protected value.
+    digest: OnceLock<Digest>,
+}
+
+impl Content {
+    fn new(bytes: Vec<u8>) -> Arc<Self> {
+        Arc::new(Self {
+            bytes: bytes.into_boxed_slice(),
+            digest: OnceLock::new(),
+        })
+    }
+}
+
+impl PartialEq for Content {
+    fn eq(&self, other: &Self) -> bool {
+        self.bytes == other.bytes
+    }
+}
+
+impl Eq for Content {}
+
+impl fmt::Debug for Content {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.bytes, formatter)
+    }
 }
 
 impl ConfigValue {
@@ -142,7 +175,7 @@ impl ConfigValue {
     /// # Errors
     /// If the value is already protected.
     pub fn with_keyed_digest(self, key_id: &str, digest: Digest) -> Result<Self, ValueError> {
-        let stored = self.canonical.clone();
+        let stored = self.canonical_bytes().to_vec();
         self.with_protection(stored, key_id, digest, false)
     }
 
@@ -170,7 +203,7 @@ impl ConfigValue {
         }
         Ok(Self {
             value_type: self.value_type,
-            canonical: stored,
+            canonical: Content::new(stored),
             protection: Some(Box::new(Protection {
                 key_id: key_id.to_owned(),
                 digest,
@@ -201,7 +234,7 @@ impl ConfigValue {
 
     fn drop_bytes(&mut self, key_id: &str) {
         let (key_id, digest) = (key_id.to_owned(), self.digest());
-        self.canonical = Vec::new();
+        self.canonical = Content::new(Vec::new());
         self.protection = Some(Box::new(Protection {
             key_id,
             digest,
@@ -263,7 +296,7 @@ impl ConfigValue {
         check_size(canonical.len())?;
         Ok(Self {
             value_type,
-            canonical,
+            canonical: Content::new(canonical),
             protection: None,
         })
     }
@@ -275,7 +308,7 @@ impl ConfigValue {
     /// The canonical bytes: raw text for a string or reference, raw bytes for binary, and canonical JSON (RFC 8785)
     /// otherwise. For an encrypted value, its envelope.
     pub fn canonical_bytes(&self) -> &[u8] {
-        &self.canonical
+        &self.canonical.bytes
     }
 
     /// The value as JSON text. Binary and encrypted values become base64 strings.
@@ -289,25 +322,26 @@ impl ConfigValue {
     /// The string content, for values that appear in JSON as a string: text, references and base64.
     pub fn json_string(&self) -> Option<Cow<'_, str>> {
         if self.is_encrypted() {
-            return Some(STANDARD.encode(&self.canonical).into());
+            return Some(STANDARD.encode(self.canonical_bytes()).into());
         }
         match self.value_type {
             ValueType::String | ValueType::SecretRef => Some(self.canonical_text()),
-            ValueType::Binary => Some(STANDARD.encode(&self.canonical).into()),
+            ValueType::Binary => Some(STANDARD.encode(self.canonical_bytes()).into()),
             ValueType::Number | ValueType::Boolean | ValueType::Null | ValueType::Json => None,
         }
     }
 
     fn canonical_text(&self) -> Cow<'_, str> {
+        let bytes = self.canonical_bytes();
         // `from_utf8` is many times faster.
-        std::str::from_utf8(&self.canonical).map_or_else(|_| String::from_utf8_lossy(&self.canonical), Cow::Borrowed)
+        std::str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::Borrowed)
     }
 
     /// SHA-256 over the type and canonical bytes, or the keyed digest of a protected value.
     pub fn digest(&self) -> Digest {
         match &self.protection {
             Some(protection) => protection.digest,
-            None => value_digest(self),
+            None => *self.canonical.digest.get_or_init(|| value_digest(self)),
         }
     }
 }
@@ -334,9 +368,9 @@ impl From<ConfigValue> for WireValue {
     fn from(value: ConfigValue) -> Self {
         let in_base64 = value.is_encrypted() || value.value_type == ValueType::Binary;
         let canonical = if in_base64 {
-            STANDARD.encode(&value.canonical)
+            STANDARD.encode(value.canonical_bytes())
         } else {
-            String::from_utf8_lossy(&value.canonical).into_owned()
+            value.canonical_text().into_owned()
         };
         Self {
             r#type: value.value_type,
@@ -367,7 +401,7 @@ impl TryFrom<WireValue> for ConfigValue {
                 Self::from_json_text(&wire.canonical)?
             }
         };
-        if value.value_type == wire.r#type && value.canonical == wire.canonical.as_bytes() {
+        if value.value_type == wire.r#type && value.canonical_bytes() == wire.canonical.as_bytes() {
             Ok(value)
         } else {
             Err(ValueError::Malformed(format!(
@@ -407,5 +441,53 @@ impl From<canonical_json::Error> for ValueError {
                 limit: ConfigValue::MAX_DEPTH,
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::{ConfigValue, value_digest};
+    use crate::digest::Digest;
+
+    fn value() -> ConfigValue {
+        ConfigValue::from_text("a").expect("a value")
+    }
+
+    #[test]
+    fn clones_share_digest_without_showing_it() {
+        let original = value();
+        let clone = original.clone();
+        assert_eq!(original.digest(), value_digest(&value()));
+        assert_eq!(clone.canonical.digest.get(), Some(&original.digest()));
+        assert_eq!(clone, value());
+        let expected = "ConfigValue { value_type: String, canonical: [97], protection: None }";
+        assert_eq!(format!("{clone:?}"), expected);
+    }
+
+    #[test]
+    fn protection_drops_unkeyed_digest() {
+        let plain = value();
+        let unkeyed = plain.digest();
+        let keyed = plain.clone().with_keyed_digest("key", Digest::ZERO);
+        let sealed = plain.clone().with_envelope(vec![1], "key", Digest::ZERO);
+        for protected in [keyed, sealed] {
+            let protected = protected.expect("a protected value");
+            assert_eq!(protected.digest(), Digest::ZERO);
+            assert_eq!(protected.canonical.digest.get(), None);
+        }
+        assert_eq!(plain.digest(), unkeyed);
+    }
+
+    #[test]
+    fn erasure_releases_bytes_and_keeps_digest() {
+        let original = value();
+        let mut erased = original.clone();
+        erased.erase();
+        assert!(erased.canonical_bytes().is_empty());
+        assert_eq!(erased.digest(), original.digest());
+        assert_eq!(Arc::strong_count(&original.canonical), 1);
+        assert_eq!(original, value());
     }
 }
