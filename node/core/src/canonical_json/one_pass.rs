@@ -1,47 +1,30 @@
 //! The fast path for canonical JSON of Confman's own types: one pass that sorts each object's members as soon as it
 //! ends. Every replica hashes every audit event this way, so it is on the path of every write.
+//!
+//! Types map to JSON exactly as in `serde_json`. Any error means that the caller must take the slow path.
 
-use std::cell::RefCell;
-use std::io;
+use std::fmt::{self, Write as _};
 
-use serde::Serialize;
-use serde_json::Serializer;
-use serde_json::ser::Formatter;
+use serde::{Serialize, ser};
 
 const INITIAL_BUFFER_BYTES: usize = 1_024;
+const INITIAL_DISPLAYED_BYTES: usize = 64;
 const INITIAL_MEMBER_CAPACITY: usize = 32;
 
 /// Returns the canonical JSON of `value`, or `None` if sorting members is not enough to produce it. That is the case
 /// for floats, raw JSON fragments, and member names that are escaped or not ASCII.
 pub(super) fn try_serialize(value: &impl Serialize) -> Option<String> {
-    let text = RefCell::new(Vec::with_capacity(INITIAL_BUFFER_BYTES));
-    let formatter = SortingFormatter {
-        text: &text,
-        member_starts: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
-        open_objects: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
+    let mut writer = Writer {
+        text: Vec::with_capacity(INITIAL_BUFFER_BYTES),
         members: Vec::with_capacity(INITIAL_MEMBER_CAPACITY),
-        sorted_text: Vec::with_capacity(INITIAL_BUFFER_BYTES),
+        unsorted: Vec::with_capacity(INITIAL_BUFFER_BYTES),
+        displayed: String::with_capacity(INITIAL_DISPLAYED_BYTES),
     };
-    let mut serializer = Serializer::with_formatter(SharedBuffer(&text), formatter);
-    value.serialize(&mut serializer).ok()?;
-    String::from_utf8(text.into_inner()).ok()
+    value.serialize(&mut writer).ok()?;
+    String::from_utf8(writer.text).ok()
 }
 
-/// The output buffer, shared with the formatter so that it can reorder members in place.
-struct SharedBuffer<'t>(&'t RefCell<Vec<u8>>);
-
-impl io::Write for SharedBuffer<'_> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.0.borrow_mut().extend_from_slice(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
-
-/// The byte offsets of one object member in the output.
+/// The byte offsets of `"name":value,` in the output.
 struct MemberSpan {
     begin: usize,
     name_end: usize,
@@ -49,117 +32,457 @@ struct MemberSpan {
 }
 
 impl MemberSpan {
-    /// Parses the member in `text[begin..end]`. Fails if its name is escaped or not ASCII.
-    fn parse(text: &[u8], begin: usize, end: usize) -> io::Result<Self> {
-        // Skip the opening quote.
-        let name = text[begin + 1..end].iter().position(|byte| *byte == b'"');
-        let member = Self {
-            begin,
-            name_end: begin + 1 + name.unwrap_or_default(),
-            end,
-        };
-        let name = member.name(text);
-        if name.is_ascii() && !name.contains(&b'\\') {
-            Ok(member)
-        } else {
-            Err(slow_path_error())
-        }
-    }
-
     fn name<'t>(&self, text: &'t [u8]) -> &'t [u8] {
         &text[self.begin + 1..self.name_end]
     }
 }
 
-struct SortingFormatter<'t> {
-    text: &'t RefCell<Vec<u8>>,
-    /// Start offsets of the members of all open objects.
-    member_starts: Vec<usize>,
-    /// For each open object, the length of `member_starts` when it was opened.
-    open_objects: Vec<usize>,
-    /// Scratch space for the members of the object that is being sorted.
+struct Writer {
+    text: Vec<u8>,
+    /// The members of all open objects.
     members: Vec<MemberSpan>,
-    /// Scratch space for the text of that object's members, in sorted order.
-    sorted_text: Vec<u8>,
+    /// Scratch space for the text of the object that is being sorted.
+    unsorted: Vec<u8>,
+    /// Scratch space for a value that serializes through `Display`.
+    displayed: String,
 }
 
-impl SortingFormatter<'_> {
-    fn sort_members(&mut self) -> io::Result<()> {
-        let before = self.open_objects.pop().unwrap_or_default();
-        let mut text = self.text.borrow_mut();
-        let begins = &self.member_starts[before..];
-        let Some(begin) = begins.first().copied() else {
-            return Ok(());
-        };
-        let ends = begins[1..].iter().map(|next| next - 1).chain([text.len()]);
-        self.members.clear();
-        for (begin, end) in begins.iter().zip(ends) {
-            self.members.push(MemberSpan::parse(&text, *begin, end)?);
+impl Writer {
+    /// Writes a value for which the output of `serde_json` is canonical.
+    fn delegate<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        serde_json::to_writer(&mut self.text, value).map_err(|_| fmt::Error)
+    }
+
+    fn write_string(&mut self, text: &str) -> fmt::Result {
+        if needs_escapes(text.as_bytes()) {
+            return self.delegate(text);
         }
-        self.member_starts.truncate(before);
-        let in_order = |one: &MemberSpan, next: &MemberSpan| one.name(&text) < next.name(&text);
-        if self.members.is_sorted_by(in_order) {
-            return Ok(());
+        self.text.push(b'"');
+        self.text.extend_from_slice(text.as_bytes());
+        self.text.push(b'"');
+        Ok(())
+    }
+
+    /// Writes a value and a comma. Members that all end in a comma can be moved freely; `close` removes the last one.
+    fn write_item<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        value.serialize(&mut *self)?;
+        self.text.push(b',');
+        Ok(())
+    }
+
+    fn close(&mut self, bracket: u8) {
+        if self.text.last() == Some(&b',') {
+            self.text.pop();
         }
-        self.members.sort_unstable_by_key(|member| member.name(&text));
-        if !self.members.is_sorted_by(in_order) {
-            return Err(slow_path_error());
+        self.text.push(bracket);
+    }
+
+    /// Writes `{"variant":`.
+    fn open_variant(&mut self, variant: &str) -> fmt::Result {
+        self.text.push(b'{');
+        self.write_string(variant)?;
+        self.text.push(b':');
+        Ok(())
+    }
+
+    fn open_array(&mut self) -> &mut Self {
+        self.text.push(b'[');
+        self
+    }
+
+    fn open_object(&mut self) -> Object<'_> {
+        self.text.push(b'{');
+        Object {
+            begin: self.text.len(),
+            first_member: self.members.len(),
+            writer: self,
         }
-        self.sorted_text.clear();
-        for member in &self.members {
-            if !self.sorted_text.is_empty() {
-                self.sorted_text.push(b',');
+    }
+}
+
+/// Has no branch and no early exit, so that the compiler checks many bytes with each instruction.
+fn needs_escapes(text: &[u8]) -> bool {
+    let mut found = 0_u8;
+    for &byte in text {
+        found |= u8::from(byte < b' ') | u8::from(byte == b'"') | u8::from(byte == b'\\');
+    }
+    found != 0
+}
+
+/// An object that is being written.
+struct Object<'w> {
+    writer: &'w mut Writer,
+    /// The offset after its opening brace.
+    begin: usize,
+    /// The index of its first member in `Writer::members`.
+    first_member: usize,
+}
+
+impl Object<'_> {
+    /// Fails for a name whose bytes would not sort like its UTF-16 code units.
+    fn write_name(&mut self, name: &[u8]) -> fmt::Result {
+        if !name.is_ascii() || needs_escapes(name) {
+            return Err(fmt::Error);
+        }
+        let text = &mut self.writer.text;
+        let begin = text.len();
+        text.push(b'"');
+        text.extend_from_slice(name);
+        let name_end = text.len();
+        text.push(b'"');
+        text.push(b':');
+        let end = text.len();
+        self.writer.members.push(MemberSpan { begin, name_end, end });
+        Ok(())
+    }
+
+    fn write_value<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        self.writer.write_item(value)?;
+        let member = self.writer.members.last_mut().ok_or(fmt::Error)?;
+        member.end = self.writer.text.len();
+        Ok(())
+    }
+
+    /// Sorts the members and ends the object. Fails if a name appears twice.
+    fn finish(&mut self) -> fmt::Result {
+        let writer = &mut *self.writer;
+        let members = &mut writer.members[self.first_member..];
+        let text = writer.text.as_slice();
+        let in_order = |one: &MemberSpan, next: &MemberSpan| one.name(text) < next.name(text);
+        if !members.is_sorted_by(in_order) {
+            members.sort_unstable_by_key(|member| member.name(text));
+            if !members.is_sorted_by(in_order) {
+                return Err(fmt::Error);
             }
-            self.sorted_text.extend_from_slice(&text[member.begin..member.end]);
+            writer.unsorted.clear();
+            writer.unsorted.extend_from_slice(&text[self.begin..]);
+            writer.text.truncate(self.begin);
+            for member in members {
+                let range = member.begin - self.begin..member.end - self.begin;
+                writer.text.extend_from_slice(&writer.unsorted[range]);
+            }
         }
-        text.truncate(begin);
-        text.extend_from_slice(&self.sorted_text);
+        writer.members.truncate(self.first_member);
+        writer.close(b'}');
         Ok(())
     }
 }
 
-/// The error that makes the caller fall back to the slow path.
-fn slow_path_error() -> io::Error {
-    io::ErrorKind::Unsupported.into()
+macro_rules! delegate_scalars {
+    ($($method:ident: $scalar:ty),+) => {$(
+        fn $method(self, value: $scalar) -> fmt::Result {
+            self.delegate(&value)
+        }
+    )+};
 }
 
-impl Formatter for SortingFormatter<'_> {
-    fn begin_object<W: ?Sized + io::Write>(&mut self, writer: &mut W) -> io::Result<()> {
-        self.open_objects.push(self.member_starts.len());
-        writer.write_all(b"{")
+impl<'w> ser::Serializer for &'w mut Writer {
+    type Ok = ();
+    type Error = fmt::Error;
+    type SerializeSeq = Self;
+    type SerializeTuple = Self;
+    type SerializeTupleStruct = Self;
+    type SerializeTupleVariant = Self;
+    type SerializeMap = Object<'w>;
+    type SerializeStruct = Object<'w>;
+    type SerializeStructVariant = Object<'w>;
+
+    delegate_scalars!(serialize_bool: bool, serialize_char: char);
+    delegate_scalars!(serialize_i8: i8, serialize_i16: i16, serialize_i32: i32, serialize_i64: i64, serialize_i128: i128);
+    delegate_scalars!(serialize_u8: u8, serialize_u16: u16, serialize_u32: u32, serialize_u64: u64, serialize_u128: u128);
+
+    fn serialize_f32(self, _: f32) -> fmt::Result {
+        Err(fmt::Error)
     }
 
-    fn begin_object_key<W: ?Sized + io::Write>(&mut self, writer: &mut W, first: bool) -> io::Result<()> {
-        if !first {
-            writer.write_all(b",")?;
-        }
-        self.member_starts.push(self.text.borrow().len());
+    fn serialize_f64(self, _: f64) -> fmt::Result {
+        Err(fmt::Error)
+    }
+
+    fn serialize_bytes(self, value: &[u8]) -> fmt::Result {
+        self.delegate(value)
+    }
+
+    fn serialize_str(self, value: &str) -> fmt::Result {
+        self.write_string(value)
+    }
+
+    fn collect_str<T: ?Sized + fmt::Display>(self, value: &T) -> fmt::Result {
+        let mut displayed = std::mem::take(&mut self.displayed);
+        displayed.clear();
+        write!(displayed, "{value}")?;
+        self.write_string(&displayed)?;
+        self.displayed = displayed;
         Ok(())
     }
 
-    fn end_object<W: ?Sized + io::Write>(&mut self, writer: &mut W) -> io::Result<()> {
-        self.sort_members()?;
-        writer.write_all(b"}")
+    fn serialize_none(self) -> fmt::Result {
+        self.delegate(&())
     }
 
-    fn write_f32<W: ?Sized + io::Write>(&mut self, _: &mut W, _: f32) -> io::Result<()> {
-        Err(slow_path_error())
+    fn serialize_some<T: ?Sized + Serialize>(self, value: &T) -> fmt::Result {
+        value.serialize(self)
     }
 
-    fn write_f64<W: ?Sized + io::Write>(&mut self, _: &mut W, _: f64) -> io::Result<()> {
-        Err(slow_path_error())
+    fn serialize_unit(self) -> fmt::Result {
+        self.delegate(&())
     }
 
-    fn write_raw_fragment<W: ?Sized + io::Write>(&mut self, _: &mut W, _: &str) -> io::Result<()> {
-        Err(slow_path_error())
+    fn serialize_unit_struct(self, _: &'static str) -> fmt::Result {
+        self.delegate(&())
+    }
+
+    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> fmt::Result {
+        self.write_string(variant)
+    }
+
+    fn serialize_newtype_struct<T: ?Sized + Serialize>(self, _: &'static str, value: &T) -> fmt::Result {
+        value.serialize(self)
+    }
+
+    fn serialize_newtype_variant<T: ?Sized + Serialize>(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        value: &T,
+    ) -> fmt::Result {
+        self.open_variant(variant)?;
+        self.write_item(value)?;
+        self.close(b'}');
+        Ok(())
+    }
+
+    fn serialize_seq(self, _: Option<usize>) -> Result<Self, fmt::Error> {
+        Ok(self.open_array())
+    }
+
+    fn serialize_tuple(self, _: usize) -> Result<Self, fmt::Error> {
+        Ok(self.open_array())
+    }
+
+    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Self, fmt::Error> {
+        Ok(self.open_array())
+    }
+
+    fn serialize_tuple_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<Self, fmt::Error> {
+        self.open_variant(variant)?;
+        Ok(self.open_array())
+    }
+
+    fn serialize_map(self, _: Option<usize>) -> Result<Object<'w>, fmt::Error> {
+        Ok(self.open_object())
+    }
+
+    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Object<'w>, fmt::Error> {
+        // `serde_json` passes a raw fragment as a struct whose name no Rust type can have.
+        if name.starts_with('$') {
+            return Err(fmt::Error);
+        }
+        Ok(self.open_object())
+    }
+
+    fn serialize_struct_variant(
+        self,
+        _: &'static str,
+        _: u32,
+        variant: &'static str,
+        _: usize,
+    ) -> Result<Object<'w>, fmt::Error> {
+        self.open_variant(variant)?;
+        Ok(self.open_object())
+    }
+}
+
+impl ser::SerializeSeq for &mut Writer {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_element<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        self.write_item(value)
+    }
+
+    fn end(self) -> fmt::Result {
+        self.close(b']');
+        Ok(())
+    }
+}
+
+impl ser::SerializeTuple for &mut Writer {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_element<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        self.write_item(value)
+    }
+
+    fn end(self) -> fmt::Result {
+        self.close(b']');
+        Ok(())
+    }
+}
+
+impl ser::SerializeTupleStruct for &mut Writer {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_field<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        self.write_item(value)
+    }
+
+    fn end(self) -> fmt::Result {
+        self.close(b']');
+        Ok(())
+    }
+}
+
+impl ser::SerializeTupleVariant for &mut Writer {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_field<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        self.write_item(value)
+    }
+
+    fn end(self) -> fmt::Result {
+        self.close(b']');
+        self.close(b'}');
+        Ok(())
+    }
+}
+
+impl ser::SerializeMap for Object<'_> {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_key<T: ?Sized + Serialize>(&mut self, key: &T) -> fmt::Result {
+        // The key is first written like a value, to see whether it is a string or an integer.
+        let begin = self.writer.text.len();
+        key.serialize(&mut *self.writer)?;
+        let written = self.writer.text.split_off(begin);
+        match written.as_slice() {
+            [b'"', name @ .., b'"'] => self.write_name(name),
+            [b'-' | b'0'..=b'9', ..] => self.write_name(&written),
+            _ => Err(fmt::Error),
+        }
+    }
+
+    fn serialize_value<T: ?Sized + Serialize>(&mut self, value: &T) -> fmt::Result {
+        self.write_value(value)
+    }
+
+    fn end(mut self) -> fmt::Result {
+        self.finish()
+    }
+}
+
+impl ser::SerializeStruct for Object<'_> {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_field<T: ?Sized + Serialize>(&mut self, name: &'static str, value: &T) -> fmt::Result {
+        self.write_name(name.as_bytes())?;
+        self.write_value(value)
+    }
+
+    fn end(mut self) -> fmt::Result {
+        self.finish()
+    }
+}
+
+impl ser::SerializeStructVariant for Object<'_> {
+    type Ok = ();
+    type Error = fmt::Error;
+
+    fn serialize_field<T: ?Sized + Serialize>(&mut self, name: &'static str, value: &T) -> fmt::Result {
+        self.write_name(name.as_bytes())?;
+        self.write_value(value)
+    }
+
+    fn end(mut self) -> fmt::Result {
+        self.finish()?;
+        self.writer.close(b'}');
+        Ok(())
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use serde::Serialize;
     use serde_json::json;
+    use serde_json::value::RawValue;
 
     use super::try_serialize;
+
+    #[derive(Serialize)]
+    struct Pair(i64, char);
+
+    #[derive(Serialize)]
+    enum Shape {
+        Unit,
+        Newtype(Pair),
+        Tuple(bool, Option<u8>),
+        Struct {
+            rest: Vec<Shape>,
+            by_number: BTreeMap<i8, u8>,
+        },
+    }
+
+    #[derive(Serialize)]
+    struct Flattened {
+        name: u8,
+        #[serde(flatten)]
+        rest: serde_json::Value,
+    }
+
+    fn assert_canonical(value: &impl Serialize) {
+        let plain = serde_json::to_value(value).expect("JSON");
+        let expected = serde_json_canonicalizer::to_string(&plain).expect("I-JSON");
+        assert_eq!(try_serialize(value), Some(expected));
+    }
+
+    #[test]
+    fn every_shape_matches_independent_implementation() {
+        let empty = Shape::Struct {
+            rest: Vec::new(),
+            by_number: BTreeMap::new(),
+        };
+        let nested = Shape::Struct {
+            rest: vec![
+                Shape::Unit,
+                Shape::Newtype(Pair(-1, ',')),
+                Shape::Tuple(true, None),
+                empty,
+            ],
+            by_number: BTreeMap::from([(-1, 0), (2, 1), (10, 2)]),
+        };
+        let rest = json!({"": ",", "name ": [], "z": {}});
+        assert_canonical(&(nested, Some(1_u8), Flattened { name: 1, rest }));
+    }
+
+    #[test]
+    fn escapes_match_independent_implementation() {
+        for character in '\0'..='\u{ff}' {
+            assert_canonical(&format!("{character:>40}"));
+            assert_canonical(&format_args!("{character}a"));
+        }
+    }
+
+    #[test]
+    fn raw_fragments_and_repeated_names_use_slow_path() {
+        let raw = RawValue::from_string("[ ]".to_owned()).expect("JSON");
+        assert_eq!(try_serialize(&raw), None);
+        let rest = json!({"name": 2});
+        assert_eq!(try_serialize(&Flattened { name: 1, rest }), None);
+    }
 
     #[test]
     fn members_are_sorted_at_every_depth() {
