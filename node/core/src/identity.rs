@@ -366,7 +366,7 @@ impl Identity {
 /// Matches `text` against `pattern`, in which `*` stands for any text. Runs in linear time: each literal between two
 /// stars is matched at its first occurrence, which never loses a match.
 pub fn glob_matches(pattern: &str, text: &str) -> bool {
-    // Every review checks names against dozens of patterns, nearly all of which differ in the first or last byte.
+    // Nearly all patterns that do not match differ in the first or last byte.
     let differs = |wanted: Option<u8>, found: Option<u8>| wanted != Some(b'*') && wanted != found;
     if differs(pattern.bytes().next(), text.bytes().next())
         || differs(pattern.bytes().next_back(), text.bytes().next_back())

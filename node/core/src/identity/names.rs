@@ -5,7 +5,7 @@
 use super::{Preset, glob_matches};
 
 /// Lower-case patterns of workload identities.
-const MACHINE_PATTERNS: &[&str] = &[
+const MACHINE_PATTERNS: &[Pattern] = &compile([
     "system:*",
     // AWS
     "eks:*",
@@ -31,10 +31,10 @@ const MACHINE_PATTERNS: &[&str] = &[
     "organization:*:pipeline:*",
     "org/*/project/*",
     "sc://*",
-];
+]);
 
 /// Lower-case patterns of the admin credentials that installers hand out.
-const SHARED_ADMIN_PATTERNS: &[&str] = &[
+const SHARED_ADMIN_PATTERNS: &[Pattern] = &compile([
     "kubernetes-admin",
     "kubernetes-super-admin",
     "kube-admin",
@@ -51,16 +51,16 @@ const SHARED_ADMIN_PATTERNS: &[&str] = &[
     "minikube-user",
     "docker-for-desktop",
     "arn:aws*:iam::*:root",
-];
+]);
 
 /// Lower-case patterns of the session names that AWS tools generate.
-const GENERATED_SESSION_PATTERNS: &[&str] = &[
+const GENERATED_SESSION_PATTERNS: &[Pattern] = &compile([
     "eksgettokenauth",
     "botocore-session-*",
     "aws-go-sdk-*",
     "aws-sdk-*",
     "githubactions",
-];
+]);
 
 /// Issuers that only sign tokens for CI jobs.
 const CI_ISSUERS: &[&str] = &[
@@ -82,9 +82,44 @@ fn unprefixed_variants(name: &str) -> impl Iterator<Item = &str> {
     std::iter::once(name).chain(rests)
 }
 
-fn matches_any(patterns: &[&str], name: &str) -> bool {
+/// A glob, with the bytes that a name must contain to match it. Every review checks names against dozens of patterns,
+/// and those bytes rule out nearly all of them.
+#[derive(Clone, Copy)]
+struct Pattern {
+    glob: &'static str,
+    needed: u128,
+}
+
+const fn compile<const N: usize>(globs: [&'static str; N]) -> [Pattern; N] {
+    let mut patterns = [Pattern { glob: "", needed: 0 }; N];
+    let mut index = 0;
+    while index < N {
+        let glob = globs[index];
+        let needed = ascii_set(glob) & !ascii_set("*");
+        patterns[index] = Pattern { glob, needed };
+        index += 1;
+    }
+    patterns
+}
+
+/// Sets one bit for each ASCII character that occurs in `text`.
+const fn ascii_set(text: &str) -> u128 {
+    let mut set = 0_u128;
+    let mut bytes = text.as_bytes();
+    while let [byte, rest @ ..] = bytes {
+        if byte.is_ascii() {
+            set |= 1_u128 << *byte;
+        }
+        bytes = rest;
+    }
+    set
+}
+
+fn matches_any(patterns: &[Pattern], name: &str) -> bool {
     let name = name.to_ascii_lowercase();
-    unprefixed_variants(&name).any(|name| patterns.iter().any(|pattern| glob_matches(pattern, name)))
+    let absent = !ascii_set(&name);
+    let mut candidates = patterns.iter().filter(|pattern| (pattern.needed & absent) == 0);
+    candidates.any(|pattern| unprefixed_variants(&name).any(|variant| glob_matches(pattern.glob, variant)))
 }
 
 pub(super) fn is_machine(name: &str) -> bool {
@@ -173,4 +208,20 @@ pub(super) fn is_session_name(name: &str) -> bool {
         && name
             .bytes()
             .all(|byte| byte.is_ascii_alphanumeric() || b"_+=,.@-".contains(&byte))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{GENERATED_SESSION_PATTERNS, MACHINE_PATTERNS, SHARED_ADMIN_PATTERNS, matches_any};
+
+    #[test]
+    fn needed_bytes_rule_out_no_match() {
+        for pattern in [MACHINE_PATTERNS, SHARED_ADMIN_PATTERNS, GENERATED_SESSION_PATTERNS].concat() {
+            for filler in ["", "*", "\u{e9}x"] {
+                let name = pattern.glob.replace('*', filler).to_ascii_uppercase();
+                assert!(matches_any(&[pattern], &name), "{name}");
+                assert!(matches_any(&[pattern], &format!("oidc:{name}")), "{name}");
+            }
+        }
+    }
 }
