@@ -22,6 +22,7 @@ use super::args::{DEFAULT_NODE_IMAGE, RunArgs};
 use super::backlog::Backlog;
 use super::backoff::{Backoffs, MAX_UNREPORTED_FAILURES};
 use super::caches::applied::AppliedCache;
+use super::caches::ca_copies::CaCopies;
 use super::caches::projections::ProjectionCache;
 use super::caches::reconciles::ReconcileLog;
 use super::caches::revisions::DeclarationCache;
@@ -88,6 +89,7 @@ pub struct Context {
     pub counts: RateLimiter,
     /// Prometheus client of each cluster, for rollout checks.
     pub(crate) prometheus: prometheus::Clients,
+    pub(crate) ca_copies: CaCopies,
     pub(crate) projections: ProjectionCache,
     pub(crate) backlog: Backlog,
     assigns_pod_ids: Arc<OnceCell<bool>>,
@@ -118,6 +120,7 @@ impl Context {
             event_limiter: RateLimiter::default(),
             counts: RateLimiter::default(),
             prometheus: prometheus::Clients::default(),
+            ca_copies: CaCopies::default(),
             projections: ProjectionCache::default(),
             backlog: Backlog::default(),
             assigns_pod_ids: Arc::default(),

@@ -70,8 +70,15 @@ async fn create_tree(world: &World, proxy: &Proxy) {
         create_projected(world, "/teams/payments", &name).await;
     }
     publish_unrelated(world, 2).await;
+    let ca_writes = || proxy.calls("PUT configmaps/confman.io-server-ca");
+    let ca_writes_before = ca_writes();
     drop(held);
     wait_children(world, "Projected").await;
+    // `other` and `payments` may also be new to the copy, if the cluster offered TLS only after their creation.
+    assert!(
+        ca_writes() - ca_writes_before <= CHILDREN + 2,
+        "updates of the CA's copy do not conflict"
+    );
     assert_eq!(lists(), lists_before);
 }
 

@@ -4,7 +4,7 @@
 //! The `ConfigNamespace`s of one cluster share the copy and own it together, so Kubernetes deletes it with the last.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use confman_crds::{ConfigNamespace, ConfmanCluster, Connection};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -17,6 +17,7 @@ use crate::error::Error;
 use crate::names::{ClusterNames, FIELD_MANAGER, SHARED_CA_CONFIG_MAP};
 use crate::node_client::clients::CA_ENTRY;
 use crate::reason::{Cause, Reason};
+use crate::runtime::caches::ca_copies::FullCopy;
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
@@ -107,11 +108,29 @@ pub(super) async fn sync(
     if let Some(name) = in_use.filter(|name| !context.applied.is_due(&uid, &fingerprint(name))) {
         return Ok((connection(Some(name.to_owned())), None));
     }
+    // An object that already uses the copy rarely writes it, and must not wait behind new ones.
+    let mut turn = match in_use {
+        Some(_) => None,
+        None => Some(context.ca_copies.lock(object).await),
+    };
+    if let Some(Some(full)) = turn.as_deref()
+        && full.is_current(digest)
+    {
+        context.applied.record(&uid, &fingerprint(&full.name));
+        return Ok((connection(Some(full.name.clone())), None));
+    }
     let Some(pem) = read_source(object, context).await? else {
         return Ok((connection(in_use.map(str::to_owned)), None));
     };
     let cause = match publish(object, in_use, &pem, context).await {
-        Ok(Ok(name)) => {
+        Ok(Ok((name, owner_count))) => {
+            if let Some(full) = turn.as_deref_mut() {
+                *full = (owner_count >= MAX_OWNERS).then(|| FullCopy {
+                    name: name.clone(),
+                    ca_digest: digest.clone(),
+                    checked_at: Instant::now(),
+                });
+            }
             context.applied.record(&uid, &fingerprint(&name));
             return Ok((connection(Some(name)), None));
         }
@@ -129,14 +148,14 @@ async fn read_source(object: &ConfigNamespace, context: &Context) -> Result<Opti
     Ok(found.and_then(|map| map.data?.remove(CA_ENTRY)))
 }
 
-/// Writes the copy under the first name that is free or already the cluster's, and returns that name. Pods mount the
-/// name `in_use`, so it goes first.
+/// Writes the copy under the first name that is free or already the cluster's, and returns that name and the number
+/// of owners. Pods mount the name `in_use`, so it goes first.
 async fn publish(
     object: &ConfigNamespace,
     in_use: Option<&str>,
     pem: &str,
     context: &Context,
-) -> Result<Result<String, Cause>, Error> {
+) -> Result<Result<(String, usize), Cause>, Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let fallback = ClusterNames::referred_to_by(object).ca_copy_config_map();
     let mut names = [SHARED_CA_CONFIG_MAP, fallback.as_str()];
@@ -149,8 +168,8 @@ async fn publish(
             }
             written = write_copy(&api, object, name, pem).await;
         }
-        if written.map_err(Error::kubernetes("copy the CA for clients"))? {
-            return Ok(Ok(name.to_owned()));
+        if let Some(owner_count) = written.map_err(Error::kubernetes("copy the CA for clients"))? {
+            return Ok(Ok((name.to_owned(), owner_count)));
         }
     }
     Ok(Err(Reason::NameTaken.with(format!(
@@ -158,11 +177,16 @@ async fn publish(
     ))))
 }
 
-/// Returns false if the `ConfigMap` `name` belongs to someone else.
-async fn write_copy(api: &Api<ConfigMap>, object: &ConfigNamespace, name: &str, pem: &str) -> kube::Result<bool> {
+/// Returns the number of owners of the `ConfigMap` `name`, or `None` if it belongs to someone else.
+async fn write_copy(
+    api: &Api<ConfigMap>,
+    object: &ConfigNamespace,
+    name: &str,
+    pem: &str,
+) -> kube::Result<Option<usize>> {
     let existing = api.get_opt(name).await?;
     let Some(desired) = plan_copy(object, name, pem, existing.as_ref()) else {
-        return Ok(false);
+        return Ok(None);
     };
     if existing.is_none() {
         // RBAC can limit an apply to one name, but not a create. Without force, and with a manager of its own, the apply
@@ -177,7 +201,7 @@ async fn write_copy(api: &Api<ConfigMap>, object: &ConfigNamespace, name: &str, 
         };
         api.replace(name, &params, &desired).await?;
     }
-    Ok(true)
+    Ok(Some(desired.owner_references().len()))
 }
 
 /// Returns the copy as it should be; `None` if `existing` is not a copy for the cluster of `object`.
