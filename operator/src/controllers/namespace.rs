@@ -37,6 +37,7 @@ use crate::reason::Cause;
 use crate::runtime::context::{Context, EventSpec};
 use crate::runtime::{backlog, conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
+use crate::uid_map::Forget as _;
 
 /// Half of the slots stay free of bulk work.
 const MAX_CONCURRENT_RECONCILES: u16 = 2 * backlog::CONCURRENCY;
@@ -96,14 +97,31 @@ fn is_declared(object: &ConfigNamespace) -> bool {
     object.status.as_ref().is_some_and(|status| status.revision.is_some())
 }
 
-/// Moves the reconcile to the backlog if `object` is not declared yet, or if this process sees it for the first time. A
-/// declared object that is triggered again while it waits there skips the queue.
+/// Moves the reconcile to the backlog if `object` is not declared yet, has only just been declared, or is new to this
+/// process. A declared object that is triggered again while it waits there skips the queue.
 fn defer_to_backlog(object: &ConfigNamespace, uid: &str, context: &Context) -> bool {
-    if !is_declared(object) {
+    if !is_declared(object) || take_first_status(object, uid, context) {
         context.backlog.push(object);
         return true;
     }
     context.reconcile_log().by_uid.get_with(uid, |_| ()).is_none() && context.backlog.push(object)
+}
+
+/// Returns true once, for the trigger from the status write that made a new object ready. The change stream reports the
+/// same declaration, and the backlog merges both into one reconcile.
+fn take_first_status(object: &ConfigNamespace, uid: &str, context: &Context) -> bool {
+    let generation = context.new_namespaces.with_entries(|all| all.remove(uid));
+    generation.is_some() && generation == object.metadata.generation && is_ready_and_current(object)
+}
+
+fn record_whether_new(object: &ConfigNamespace, uid: &str, context: &Context) {
+    if is_declared(object) {
+        context.new_namespaces.forget(uid);
+    } else {
+        context
+            .new_namespaces
+            .set(uid, object.metadata.generation.unwrap_or_default());
+    }
 }
 
 async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
@@ -112,6 +130,7 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     if slot.is_none() && defer_to_backlog(&object, &uid, &context) {
         return Ok(Action::await_change());
     }
+    record_whether_new(&object, &uid, &context);
     let work = Box::pin(reconcile_namespace(&object, &context));
     let work = context.record_reconcile(ControllerKind::ConfigNamespace, object.as_ref(), work);
     let result = work.await;
@@ -255,6 +274,31 @@ mod tests {
 
     use super::*;
     use crate::reason::Reason;
+    use crate::runtime::context::tests::context_with_unresponsive_api;
+
+    #[tokio::test]
+    async fn only_first_ready_status_of_unedited_object_is_deferred() {
+        for (generation, ready, is_deferred) in [(1, "True", true), (2, "True", false), (1, "False", false)] {
+            let (context, _api_server) = context_with_unresponsive_api();
+            let object = json!({"metadata": {"name": "payments", "namespace": "team", "uid": "u", "generation": 1},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/payments"}});
+            let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+            record_whether_new(&object, "u", &context);
+            context.reconcile_log().begin(ControllerKind::ConfigNamespace, &object);
+
+            let status = json!({"observedGeneration": 1, "revision": 7, "conditions": [{"type": "Ready",
+                "status": ready, "reason": "Declared", "message": "", "lastTransitionTime": "2026-01-01T00:00:00Z"}]});
+            object.status = serde_json::from_value(status).expect("a status");
+            object.metadata.generation = Some(generation);
+            assert_eq!(defer_to_backlog(&object, "u", &context), is_deferred);
+            let was_queued = !context.backlog.push(&object);
+            assert_eq!(was_queued, is_deferred);
+            assert!(
+                !defer_to_backlog(&object, "u", &context),
+                "a later trigger skips the queue"
+            );
+        }
+    }
 
     #[test]
     fn declaration_event_names_only_verified_author() {

@@ -40,7 +40,7 @@ use crate::names::FIELD_MANAGER;
 use crate::node_client::clients::NodeClients;
 use crate::node_client::result_cache::ResultCache;
 use crate::telemetry::metrics::{ControllerKind, Metrics};
-use crate::uid_map::Forget;
+use crate::uid_map::{Forget, UidMap};
 
 /// API group of `SecurityContextConstraints`, which assign each Kubernetes namespace its own UID and GID ranges.
 const OPENSHIFT_SECURITY_GROUP: &str = "security.openshift.io";
@@ -92,6 +92,8 @@ pub struct Context {
     pub(crate) ca_copies: CaCopies,
     pub(crate) projections: ProjectionCache,
     pub(crate) backlog: Backlog,
+    /// The generation of each `ConfigNamespace` that was not declared yet when its latest reconcile began.
+    pub(crate) new_namespaces: UidMap<i64>,
     assigns_pod_ids: Arc<OnceCell<bool>>,
     recorder: Recorder,
     event_limiter: RateLimiter,
@@ -123,6 +125,7 @@ impl Context {
             ca_copies: CaCopies::default(),
             projections: ProjectionCache::default(),
             backlog: Backlog::default(),
+            new_namespaces: UidMap::default(),
             assigns_pod_ids: Arc::default(),
             known: Stores::default(),
             couriers: NodeClients::new(client.clone(), args.nodes.clone()),
@@ -205,7 +208,7 @@ impl Context {
     }
 
     /// Returns every cache that is keyed by object UID.
-    fn uid_caches(&self) -> [&dyn Forget; 11] {
+    fn uid_caches(&self) -> [&dyn Forget; 12] {
         [
             &self.backoffs.by_uid,
             &self.reconcile_log().by_uid,
@@ -218,6 +221,7 @@ impl Context {
             &self.prometheus.by_cluster,
             &self.projections.active,
             &self.projections.synced,
+            &self.new_namespaces,
         ]
     }
 

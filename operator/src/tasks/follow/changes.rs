@@ -14,8 +14,10 @@ use crate::runtime::conditions::SCHEMA_VALID;
 /// A deduplicated batch of changes from one cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ChangeBatch {
-    /// Paths of the changed namespaces.
+    /// Paths of the namespaces with a change other than their creation.
     paths: BTreeSet<String>,
+    /// Paths of the new namespaces.
+    created: BTreeSet<String>,
     /// Namespaces with new values.
     published: BTreeSet<NamespacePath>,
     /// Namespaces with any other change that descendants can inherit.
@@ -39,6 +41,8 @@ pub(super) struct ChangeBatch {
 pub(super) enum Impact {
     /// Its own namespace changed.
     Own,
+    /// Its own namespace was created, usually by its own reconcile, and has not changed since.
+    Created,
     /// The governance of an ancestor or of the cluster changed.
     InheritedGovernance,
     /// Only values that it inherits changed.
@@ -67,7 +71,12 @@ impl ChangeBatch {
         if may_report_erasure(change) {
             self.erased.insert(change.namespace.clone());
         }
-        self.paths.insert(change.namespace.as_str().to_owned());
+        let path = change.namespace.as_str().to_owned();
+        if change.action == AuditAction::NamespaceCreated {
+            self.created.insert(path);
+        } else {
+            self.paths.insert(path);
+        }
         match ChangeKind::from_action(change.action) {
             ChangeKind::Values => {
                 self.published.insert(change.namespace.clone());
@@ -86,7 +95,7 @@ impl ChangeBatch {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.paths.is_empty()
+        self.paths.is_empty() && self.created.is_empty()
     }
 
     pub(super) fn affects_request(&self, uid: Option<&str>) -> bool {
@@ -123,6 +132,8 @@ impl ChangeBatch {
         let inherits = inherits_values(object);
         if self.paths.contains(path) {
             Some(Impact::Own)
+        } else if self.created.contains(path) {
+            Some(Impact::Created)
         } else if self.is_cluster_wide
             || has_ancestor(&self.settings_changed)
             || (inherits && has_ancestor(&self.governance_changed))
@@ -215,6 +226,17 @@ mod tests {
         assert_eq!(changes.paths_with_changed_value("colour").count(), 0);
         let affected = [Some("pr-7"), Some("pr-8"), None].map(|uid| changes.affects_request(uid));
         assert_eq!(affected, [true, false, false]);
+    }
+
+    #[test]
+    fn creation_does_not_hide_another_change() {
+        let mut changes = ChangeBatch::default();
+        changes.add(&change("namespace.created", "/teams", None));
+        assert!(!changes.is_empty());
+        let impacts = ["/teams", "/teams/payments"].map(|path| changes.impact_on(&object(path, false)));
+        assert_eq!(impacts, [Some(Impact::Created), Some(Impact::InheritedGovernance)]);
+        changes.add(&change("config.published", "/teams", None));
+        assert_eq!(changes.impact_on(&object("/teams", false)), Some(Impact::Own));
     }
 
     #[test]

@@ -233,7 +233,7 @@ impl ChangeStream<'_> {
             match changes.impact_on(&object) {
                 None => continue,
                 Some(Impact::Own) => self.triggers.trigger_namespace(&object),
-                Some(Impact::InheritedGovernance) => drop(self.context.backlog.push(&object)),
+                Some(Impact::Created | Impact::InheritedGovernance) => drop(self.context.backlog.push(&object)),
                 // The fan-out queues the reconcile once all `ConfigMap`s are written.
                 Some(Impact::InheritedValues) => {}
             }
