@@ -30,6 +30,12 @@ pub fn safeguards(spec: &ConfigNamespaceSpec) -> Result<Safeguards, FieldError> 
     })
 }
 
+/// Whether a stage of `spec.rollout` has `restart`. That rollout then also writes the projections without one of their own.
+pub fn has_restart_stage(spec: &ConfigNamespaceSpec) -> bool {
+    let mut stages = spec.rollout.iter().flat_map(|rollout| &rollout.stages);
+    stages.any(|stage| stage.restart)
+}
+
 /// Validates the rollout of the namespace at `path`.
 pub fn convert(given: &ReaderRollout, path: &str) -> Result<ReaderRules, FieldError> {
     let mut stages: Vec<ReaderStageRules> = Vec::new();

@@ -8,6 +8,7 @@ use confman_api::client::OperatorClient;
 use confman_api::projection::OmittedKey;
 use confman_api::safeguards::Safeguards;
 use confman_crds::{ConfigNamespace, Projection as Spec};
+use confman_translate::reader_rollout::has_restart_stage;
 use confman_translate::rollout::resolve_stages;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
@@ -151,28 +152,23 @@ async fn write_projections(
     })
 }
 
-fn has_restart_stage(object: &ConfigNamespace) -> bool {
-    let mut stages = object.spec.rollout.iter().flat_map(|rollout| &rollout.stages);
-    stages.any(|stage| stage.restart)
-}
-
 /// Whether the rollout controller writes `projection` under the spec of `object`.
 fn is_staged(object: &ConfigNamespace, projection: &Spec) -> bool {
-    projection.rollout.is_some() || has_restart_stage(object)
+    projection.rollout.is_some() || has_restart_stage(&object.spec)
 }
 
 /// Whether a stage of a rollout in the spec of `object` writes the `ConfigMap` `name`.
 fn has_stage(object: &ConfigNamespace, name: &str) -> bool {
     let projections = object.spec.projections.iter().enumerate();
     let mut stages = projections.flat_map(|(index, projection)| resolve_stages(index, projection).unwrap_or_default());
-    has_restart_stage(object) || stages.any(|stage| stage.config_map == name)
+    has_restart_stage(&object.spec) || stages.any(|stage| stage.config_map == name)
 }
 
 /// Like `has_stage`, for the settings that the nodes have accepted.
 fn has_accepted_stage(safeguards: &Safeguards, name: &str) -> bool {
-    let mut reader_stages = safeguards.rollout.iter().flat_map(|rollout| &rollout.stages);
+    let plan = safeguards.scope().map(|scope| safeguards.clone().into_plan(scope));
     let mut stages = safeguards.rollouts.values().flat_map(|rollout| &rollout.stages);
-    reader_stages.any(|stage| stage.restart) || stages.any(|stage| stage.config_map == name)
+    plan.is_some_and(|plan| plan.has_restart_stage()) || stages.any(|stage| stage.config_map == name)
 }
 
 /// Whether a rollout of the `ConfigMap` `name` was added to the spec, or approved, since this reconcile began. Call this

@@ -9,6 +9,7 @@ use confman_api::safeguards::RolloutPlan;
 use confman_crds::{
     ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef,
 };
+use confman_translate::reader_rollout::has_restart_stage;
 use futures::future::join_all;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::Pod;
@@ -68,13 +69,7 @@ impl<'a> RolloutOwner<'a> {
         }) {
             return Ok(None);
         }
-        let has_restart_stage = self
-            .object
-            .spec
-            .rollout
-            .iter()
-            .flat_map(|rollout| &rollout.stages)
-            .any(|stage| stage.restart);
+        let has_restart_stage = has_restart_stage(&self.object.spec);
         if has_restart_stage != observed.plan.has_restart_stage() {
             return Ok(None);
         }

@@ -1,6 +1,7 @@
 //! Reads and stores the fields of a `ConfigNamespace`'s status that the rollout controller owns.
 
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, WatchProgress};
+use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;
 use serde::Serialize;
 
@@ -73,11 +74,7 @@ impl RolloutProgress {
     /// Removes the progress of rollouts and a watch that `owner` no longer configures.
     pub(super) async fn prune(&mut self, owner: &RolloutOwner<'_>) -> Result<(), Error> {
         let spec = &owner.object.spec;
-        let has_restart_stage = spec
-            .rollout
-            .iter()
-            .flat_map(|rollout| &rollout.stages)
-            .any(|stage| stage.restart);
+        let has_restart_stage = has_restart_stage(spec);
         let has_other_kind = spec.watch.is_some() || spec.projections.iter().any(|found| found.rollout.is_some());
         let edit = |next: &mut Self| {
             next.watch_progress.take_if(|progress| match &progress.rollout {

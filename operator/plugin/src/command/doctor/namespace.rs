@@ -5,6 +5,7 @@
 
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
+use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;
 
 use super::finding::Finding;
@@ -131,8 +132,7 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
 
 /// `onboard` adds the rollout last, so its projection lacks one while the workload may still use its old `ConfigMap`s.
 fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
-    let mut stages = object.spec.rollout.iter().flat_map(|rollout| &rollout.stages);
-    if stages.any(|stage| stage.restart) {
+    if has_restart_stage(&object.spec) {
         return None;
     }
     let (namespace, name) = (object.namespace()?, projection_name(&object.name_any()));
