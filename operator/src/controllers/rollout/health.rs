@@ -187,15 +187,6 @@ pub(super) fn set_resting_status(status: &mut WorkloadStatus, workload: Result<&
     status.denial = None;
 }
 
-/// Like [`set_resting_status`], and forgets the baseline.
-pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
-    set_resting_status(status, workload);
-    status.template = None;
-    status.was_healthy = false;
-    status.was_down = false;
-    status.was_updating = false;
-}
-
 /// Updates `status` from the pods of `workload`, and returns the signal for the soak timer. If `workload` is an error,
 /// which says why it cannot be used, the status becomes `Waiting`.
 pub(super) fn assess_workload(

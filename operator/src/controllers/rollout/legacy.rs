@@ -42,6 +42,12 @@ use crate::rollout_phase::{has_passed, is_baking};
 
 const UNSENT_OUTCOME_DELAY: Duration = Duration::from_secs(3);
 
+impl RolloutProgress {
+    async fn store_rollout(&mut self, status: &RolloutStatus, owner: &RolloutOwner<'_>) -> Result<(), Error> {
+        self.store(None, std::slice::from_ref(status), owner).await
+    }
+}
+
 /// Advances each projection's rollout and the watch, and returns their requeue delays. `declared_at` is the log index
 /// of the namespace's settings.
 pub(super) async fn advance(

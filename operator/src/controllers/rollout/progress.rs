@@ -55,14 +55,6 @@ impl RolloutProgress {
         self.update_and_store(edit, owner).await
     }
 
-    pub(super) async fn store_rollout(
-        &mut self,
-        status: &RolloutStatus,
-        owner: &RolloutOwner<'_>,
-    ) -> Result<(), Error> {
-        self.store(None, std::slice::from_ref(status), owner).await
-    }
-
     /// Whether the nodes' ledger runs the projections' rollouts and the watch too.
     pub(super) fn covers_all(&self) -> bool {
         self.watch_progress

@@ -262,7 +262,7 @@ impl StagePlanner<'_> {
         (status.delivered_revision, status.started_at) = (status.revision, None);
         (status.soaking_since, status.blocked, status.checks) = (None, None, Vec::new());
         for (workload_status, workload) in status.workloads.iter_mut().zip(&self.workloads) {
-            health::set_idle_status(workload_status, workload.as_ref().copied());
+            set_idle_status(workload_status, workload.as_ref().copied());
         }
         status.untested &= !self.usable_workloads().flat_map(Workload::pods).any(|pod| pod.is_ready);
         if self.facts.workloads.is_empty() {
@@ -549,4 +549,13 @@ fn restart_step(
         name: stuck.name.clone(),
         uid: stuck.uid.clone(),
     })
+}
+
+/// Like [`health::set_resting_status`], and forgets the baseline.
+pub(super) fn set_idle_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
+    health::set_resting_status(status, workload);
+    status.template = None;
+    status.was_healthy = false;
+    status.was_down = false;
+    status.was_updating = false;
 }

@@ -11,7 +11,7 @@ use confman_translate::rollout::WatchSettings;
 use jiff::{SignedDuration, Timestamp};
 
 use super::history::{History, record_indexes};
-use super::undos;
+use super::{stage, undos};
 use crate::controllers::rollout::facts::STALLED_POLL_INTERVAL;
 use crate::controllers::rollout::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
 use crate::controllers::rollout::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
@@ -167,7 +167,7 @@ impl WatchPlanner<'_> {
         (progress.failure, progress.change_blamed, progress.blocked) = (None, false, None);
         (progress.started_at, progress.healthy_since, progress.checks) = (None, None, Vec::new());
         for (workload_status, workload) in progress.workloads.iter_mut().zip(&self.workloads) {
-            health::set_idle_status(workload_status, workload.as_ref().copied());
+            stage::set_idle_status(workload_status, workload.as_ref().copied());
             workload_status.was_healthy = workload.as_ref().is_ok_and(|it| health::is_fully_updated(it));
             workload_status.template = workload.as_ref().ok().map(|workload| workload.template_digest.clone());
         }
