@@ -80,6 +80,11 @@ impl LocalNodes {
         (self.inner.network.ip(ordinal), self.inner.port + 4).into()
     }
 
+    /// The base URL of the metrics port.
+    pub fn metrics_url(&self, ordinal: u8) -> String {
+        format!("http://{}", self.addresses(ordinal).metrics)
+    }
+
     pub fn http_url(&self, ordinal: u8) -> String {
         format!("http://{}", self.http_address(ordinal))
     }

@@ -159,7 +159,7 @@ impl Bench {
 
     async fn usage_when_idle(&self) -> Usage {
         self.installation.wait_idle().await;
-        Usage::read(&self.installation.admin).await
+        Usage::read(&self.installation.read_metrics().await)
     }
 
     async fn run(&self) -> String {
@@ -200,7 +200,8 @@ impl Bench {
             )
         });
         let ratio = published / bare;
-        let mut report = String::from("\n| Work | Time | API calls per ConfigMap | CPU seconds |\n|---|---|---|---|\n");
+        let mut report =
+            String::from("\n| Work | Time | Calls and reconciles per ConfigMap | CPU seconds |\n|---|---|---|---|\n");
         for row in [
             format!(
                 "Parent approval to the last of {count} ConfigMaps | {published:.2} s, {ratio:.2}× the bare client | {publish_usage}"

@@ -35,6 +35,7 @@ pub(super) struct Installation {
     reviewer: Api<PublishRequest>,
     reader: Client,
     operator_metrics: Client,
+    admission_metrics: Client,
     operator_login: Login,
     nodes: LocalNodes,
     _admission: Process,
@@ -80,6 +81,11 @@ async fn post(client: &Client, path: &str, object: &Value) -> String {
     client.request_text(request).await.expect("it is created")
 }
 
+async fn scrape(client: &Client) -> String {
+    let request = Request::get("/metrics").body(Vec::new()).expect("a request");
+    client.request_text(request).await.expect("it has metrics")
+}
+
 fn plain_client(url: &str) -> Client {
     Client::try_from(Config::new(url.parse().expect("a URL"))).expect("a client")
 }
@@ -99,10 +105,12 @@ impl Installation {
         let (directory, admin) = (tempfile::tempdir().expect("a directory"), client("admin").await);
         let port = ReservedPort::new().expect("a port");
         let webhook = port.address();
+        let nodes = LocalNodes::with_binary(NODES, Some(binaries.join("confman-node")));
+        let admission_observe = nodes.spare_address();
         let launch = Box::pin(async {
             let options = [
                 format!("--webhook-address={webhook}"),
-                "--observe-address=127.0.0.1:0".to_owned(),
+                format!("--observe-address={admission_observe}"),
                 "--further-hosts=127.0.0.1".to_owned(),
             ];
             Login::new("confman-admission")
@@ -113,7 +121,6 @@ impl Installation {
         let world = World::empty().await;
         world.bind_role("confman-cluster-host", &[OPERATOR]).await;
         world.bind_role("confman-projector", &[OPERATOR]).await;
-        let nodes = LocalNodes::with_binary(NODES, Some(binaries.join("confman-node")));
         let (addresses, observe) = (nodes.address_overrides(&world.namespace, "demo"), nodes.spare_address());
         let members = addresses.nodes.iter();
         let members: Vec<_> = members
@@ -131,6 +138,7 @@ impl Installation {
             reviewer: world.api("bob").await,
             reader: plain_client(&nodes.http_url(0)),
             operator_metrics: plain_client(&format!("http://{observe}")),
+            admission_metrics: plain_client(&format!("http://{admission_observe}")),
             _admission: admission,
             world,
             admin,
@@ -202,16 +210,23 @@ impl Installation {
         .await;
     }
 
+    /// Returns the metrics of the API server, the operator, admission and every node as one text.
+    pub(super) async fn read_metrics(&self) -> String {
+        let mut texts = Vec::new();
+        for client in [&self.admin, &self.operator_metrics, &self.admission_metrics] {
+            texts.push(scrape(client).await);
+        }
+        for ordinal in 0..NODES {
+            texts.push(scrape(&plain_client(&self.nodes.metrics_url(ordinal))).await);
+        }
+        texts.join("\n")
+    }
+
     /// Waits until no `ConfigNamespace` has been reconciled for longer than the operator batches changes.
     pub(super) async fn wait_idle(&self) {
         let mut previous = None;
         loop {
-            let request = Request::get("/metrics").body(Vec::new()).expect("a request");
-            let metrics = self
-                .operator_metrics
-                .request_text(request)
-                .await
-                .expect("the operator has metrics");
+            let metrics = scrape(&self.operator_metrics).await;
             let is_count = |line: &&str| line.contains("reconciles_total") && line.contains("ConfigNamespace");
             let counts = Some(metrics.lines().filter(is_count).collect::<String>());
             if counts == previous {

@@ -1,21 +1,17 @@
-//! Reads the API server's request counters, and the CPU time of the benchmark's processes.
+//! Reads the counters of calls and reconciles, and the CPU time of the benchmark's processes.
 
 use std::collections::BTreeMap;
-
-use kube::Client;
 
 const RESOURCES: [&str; 4] = ["configmaps", "confignamespaces", "confmanclusters", "events"];
 
 pub(super) struct Usage {
-    /// By verb and resource, from all clients.
+    /// Reconciles, and the calls of all clients to the API server, admission and the nodes' internal port.
     calls: BTreeMap<String, f64>,
     cpu_seconds: BTreeMap<String, f64>,
 }
 
 impl Usage {
-    pub(super) async fn read(admin: &Client) -> Self {
-        let request = http::Request::get("/metrics").body(Vec::new()).expect("a request");
-        let metrics = admin.request_text(request).await.expect("the API server has metrics");
+    pub(super) fn read(metrics: &str) -> Self {
         let processes = std::fs::read_dir("/proc").expect("a Linux machine").flatten();
         Self {
             calls: sum_by_name(metrics.lines().filter_map(parse_call_count)),
@@ -52,10 +48,31 @@ fn sum_by_name(values: impl Iterator<Item = (String, f64)>) -> BTreeMap<String, 
 }
 
 fn parse_call_count(line: &str) -> Option<(String, f64)> {
-    let (labels, value) = line.strip_prefix("apiserver_request_total{")?.rsplit_once(' ')?;
-    let label = |name: &str| labels.split_once(&format!(",{name}=\""))?.1.split('"').next();
-    let resource = label("resource").filter(|resource| RESOURCES.contains(resource))?;
-    Some((format!("{} {resource}", label("verb")?), value.parse().ok()?))
+    let (series, value) = line.rsplit_once("} ")?;
+    let (metric, labels) = series.split_once('{')?;
+    let label = |name: &str| find_label(labels, name);
+    let name = match metric {
+        "apiserver_request_total" => {
+            let resource = label("resource").filter(|resource| RESOURCES.contains(resource))?;
+            let suffix = if label("code")? == "409" { " (conflict)" } else { "" };
+            format!("{} {resource}{suffix}", label("verb")?)
+        }
+        "confman_admission_review_seconds_count" => "admission review".to_owned(),
+        "confman_admission_sign_seconds_count" => "admission sign".to_owned(),
+        "confman_http_requests_total" => {
+            let route = label("route")?.strip_prefix("/internal/v1/")?;
+            format!("node {} {route}", label("method")?)
+        }
+        "confman_operator_reconciles_total" => format!("reconcile {}", label("kind")?),
+        _ => return None,
+    };
+    Some((name, value.parse().ok()?))
+}
+
+fn find_label<'a>(labels: &'a str, name: &str) -> Option<&'a str> {
+    let mut pairs = labels.split(',').filter_map(|pair| pair.split_once('='));
+    let (_, value) = pairs.find(|(found, _)| *found == name)?;
+    Some(value.trim_matches('"'))
 }
 
 /// Returns the role and CPU time of process `pid`, if it belongs to this benchmark.
