@@ -61,8 +61,16 @@ pub(super) fn stage_changes<V: StateView>(
     };
     let publish = Publish::from_rows(context, &mut history, &withheld, command, source, rows)?;
     let mut updated = Vec::new();
+    // There can be a row for each descendant, so the few that write a namespace are picked out once.
+    let namespace_rows: Vec<_> = rows
+        .iter()
+        .filter(|row| matches!(row, Change::PutNamespace(_)))
+        .collect();
     for owner in &owners {
-        let written = rows.iter().rev().find_map(|row| written_namespace(row, &owner.path));
+        let written = namespace_rows
+            .iter()
+            .rev()
+            .find_map(|row| written_namespace(row, &owner.path));
         let owner = written.unwrap_or(owner);
         let Some(mut rollout) = owner.rollout.as_deref().cloned() else {
             continue;
