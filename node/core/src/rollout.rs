@@ -17,7 +17,7 @@ pub use self::batch::{Batch, Choice, waits_for_ancestor};
 pub use self::held_values::HeldValues;
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{
-    Attempt, HeldChange, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind,
+    Attempt, BaseVersions, HeldChange, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind,
 };
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::Terms;

@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
+use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
 use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::principal::{Actor, Principal};
@@ -66,7 +68,7 @@ pub struct HeldChange {
     /// The version before each one that the change wrote, deletions included. It lets a walk through a key's history skip
     /// all publishes of a merged entry.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub bases: BTreeMap<ConfigKey, u64>,
+    pub bases: BaseVersions,
     /// The earlier changes whose values this one lists or carries, by key and log index. It does not start without them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needs: BTreeSet<(ConfigKey, u64)>,
@@ -82,6 +84,37 @@ pub struct HeldChange {
     /// For an activation, the readers that earlier attempts have given it to. They keep it in every state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept_by: Option<Box<Attempt>>,
+}
+
+/// A copy-on-write map from keys to versions. A publish copies the ledger of every descendant, and the copies share it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(from = "BTreeMap<ConfigKey, u64>")]
+pub struct BaseVersions(Arc<BTreeMap<ConfigKey, u64>>);
+
+impl From<BTreeMap<ConfigKey, u64>> for BaseVersions {
+    fn from(versions: BTreeMap<ConfigKey, u64>) -> Self {
+        Self(Arc::new(versions))
+    }
+}
+
+impl Deref for BaseVersions {
+    type Target = BTreeMap<ConfigKey, u64>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.0
+    }
+}
+
+impl DerefMut for BaseVersions {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        Arc::make_mut(&mut self.0)
+    }
+}
+
+impl Serialize for BaseVersions {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(self.0.iter())
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{HeldChange, HeldState, TemporaryKind, direct_write_index};
+use super::{BaseVersions, HeldChange, HeldState, TemporaryKind, direct_write_index};
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::publish_request::PublishRequest;
 
 impl HeldChange {
     /// A queued, permanent change that was published at log `index`, and has no keys yet.
-    pub const fn new(namespace: NamespacePath, index: u64) -> Self {
+    pub fn new(namespace: NamespacePath, index: u64) -> Self {
         Self {
             index,
             first_index: index,
@@ -21,7 +21,7 @@ impl HeldChange {
             is_urgent: false,
             state: HeldState::Queued,
             temporary: None,
-            bases: BTreeMap::new(),
+            bases: BaseVersions::default(),
             needs: BTreeSet::new(),
             hidden_by: BTreeSet::new(),
             is_remainder: false,

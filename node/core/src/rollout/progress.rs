@@ -16,6 +16,8 @@ impl Rollout {
     }
 
     pub(crate) fn enqueue(&mut self, change: HeldChange) {
+        // The next publish works on a copy, so spare capacity would never be used.
+        self.changes.reserve_exact(1);
         self.changes.push(change);
         while self.changes.len() > MAX_CHANGES && self.merge_neighbours() {}
     }
@@ -34,7 +36,9 @@ impl Rollout {
         if let Some(later) = self.changes.get_mut(next - 1) {
             later.versions.extend(earlier.versions);
             later.finals.extend(earlier.finals);
-            later.bases.extend(earlier.bases);
+            later
+                .bases
+                .extend(earlier.bases.iter().map(|(key, base)| (key.clone(), *base)));
             later.hidden_by.extend(earlier.hidden_by);
             later.needs.extend(earlier.needs);
             later.needs.retain(|(_, index)| *index < earlier.first_index);

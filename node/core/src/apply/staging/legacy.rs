@@ -375,7 +375,7 @@ pub(in crate::apply) fn upgrade_ledgers<V: StateView>(view: &V) -> Result<Vec<Ch
             continue;
         };
         for change in &mut rollout.changes {
-            change.bases.clone_from(&change.versions);
+            change.bases = change.versions.clone().into();
             if let Some(id) = change
                 .request_id
                 .as_ref()
