@@ -70,7 +70,7 @@ impl<V: StateView> History<'_, V> {
             return Ok(layer);
         }
         // The way down may lead through an undo that a rollout has staged, which must stay a layer of its own.
-        let withheld = Withheld::around(self.view, namespace)?;
+        let withheld = self.withheld_around(namespace)?;
         let entries: Vec<_> = withheld.changes().iter().map(|unsettled| &unsettled.change).collect();
         self.layer_at(namespace, key, base, &entries)
     }

@@ -105,6 +105,7 @@ pub struct History<'v, V> {
     rows: BTreeMap<(NamespacePath, ConfigKey, u64), Row>,
     /// The temporary requests that were loaded; `None` for one that has ended.
     temporary: BTreeMap<RequestId, Option<Arc<Unsettled>>>,
+    withheld: BTreeMap<NamespacePath, Arc<Withheld>>,
 }
 
 impl<'v, V: StateView> History<'v, V> {
@@ -114,6 +115,7 @@ impl<'v, V: StateView> History<'v, V> {
             ending: None,
             rows: BTreeMap::new(),
             temporary: BTreeMap::new(),
+            withheld: BTreeMap::new(),
         }
     }
 
@@ -123,6 +125,16 @@ impl<'v, V: StateView> History<'v, V> {
             ending: Some(index),
             ..Self::new(view)
         }
+    }
+
+    /// Like [`Withheld::around`], but walks the ledgers only once for each `path`.
+    pub fn withheld_around(&mut self, path: &NamespacePath) -> Result<Arc<Withheld>, V::Error> {
+        if let Some(known) = self.withheld.get(path) {
+            return Ok(Arc::clone(known));
+        }
+        let withheld = Arc::new(Withheld::around(self.view, path)?);
+        self.withheld.insert(path.clone(), Arc::clone(&withheld));
+        Ok(withheld)
     }
 
     /// Returns the published layer of a key.

@@ -13,7 +13,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::assess_approval;
 use confman_core::rollout::{HeldChange, Rollout};
 use confman_core::state::StateView as _;
-use confman_core::unsettled::{History, Withheld};
+use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
@@ -151,9 +151,12 @@ impl Collector<'_, '_> {
             }
         }
         items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
+        let mut history = History::new(view);
         for (id, mut item) in self.limit(items) {
+            let withheld = history.withheld_around(&item.namespace)?;
+            // Requests can be large, so each is read again rather than kept.
             if let Some(request) = view.request(&id)?
-                && request.can_be_served(&mut History::new(view), &Withheld::around(view, &request.namespace)?)?
+                && request.can_be_served(&mut history, &withheld)?
             {
                 item.action = self.finder.undo(view, &request)?;
                 self.found.items.push(item);
