@@ -21,7 +21,7 @@ pub use crate::namespace::rollout_record::{
 };
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 use crate::publish_request::Terms;
-use crate::safeguards::{DEFAULT_SOAK, ReaderRules, RolloutPlan, RolloutScope};
+use crate::safeguards::{DEFAULT_SOAK, ReaderRules, RolloutPlan, RolloutScope, SAFEGUARDS_LABEL};
 
 /// The namespace label that lists the formats of the projections with inherited values.
 pub const EFFECTIVE_PROJECTIONS_LABEL: &str = "confman.io/effective-projections";
@@ -62,6 +62,15 @@ impl ConfigNamespace {
     /// The stages of the namespace's own ledger.
     pub fn rollout_plan(&self) -> Option<RolloutPlan> {
         Some(self.settings.safeguards().into_plan(self.rollout_or_watch()?.scope))
+    }
+
+    /// Whether the operator still runs the rollout of a projection by itself, outside the ledger.
+    pub fn has_legacy_rollout(&self) -> bool {
+        let Some(label) = self.settings.labels.get(SAFEGUARDS_LABEL) else {
+            return false;
+        };
+        let safeguards = self.settings.safeguards_cache.peek(label);
+        !safeguards.rollouts.is_empty() && safeguards.scope() != self.rollout_or_watch().map(|rollout| rollout.scope)
     }
 
     /// Whether inherited values can reach the applications of a ledger with this `scope`.

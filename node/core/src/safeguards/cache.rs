@@ -1,5 +1,6 @@
 //! Remembers the parsed safeguards label, so that stored settings parse it once rather than at each publish.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::OnceLock;
 
@@ -12,10 +13,19 @@ pub struct SafeguardsCache(OnceLock<Box<(String, Safeguards)>>);
 
 impl SafeguardsCache {
     pub(crate) fn get(&self, label: &str) -> Safeguards {
+        self.peek(label).into_owned()
+    }
+
+    /// Like [`Self::get`], without a copy.
+    pub(crate) fn peek(&self, label: &str) -> Cow<'_, Safeguards> {
         // Before cluster version 3, the label could have any text.
         let parse = || Safeguards::parse(label).unwrap_or_default();
         let (text, parsed) = &**self.0.get_or_init(|| Box::new((label.to_owned(), parse())));
-        if text == label { parsed.clone() } else { parse() }
+        if text == label {
+            Cow::Borrowed(parsed)
+        } else {
+            Cow::Owned(parse())
+        }
     }
 }
 

@@ -84,7 +84,8 @@ pub(super) fn of_change(
     let may_read = |owner: &ConfigNamespace| is_allowed(namespaces, caller, Action::ReadPublished, &owner.path);
     // The rows can be newer than the ledgers in memory, and a change that those lack would count as delivered.
     let is_ahead = view.applied_position().is_none_or(|applied| applied.index < index);
-    let mut found = Vec::new();
+    let rank = |state: DeliveryState| PRECEDENCE.iter().position(|listed| *listed == state);
+    let mut worst = None::<DeliveryView>;
     let may_read_source = is_allowed(namespaces, caller, Action::ReadPublished, source);
     let owners = relatives(namespaces, source);
     for &owner in &owners {
@@ -100,34 +101,31 @@ pub(super) fn of_change(
         let Some(change) = rollout.entries().find(|change| change.overlaps(source, index, index)) else {
             continue;
         };
-        if change.is_remainder && state_of(rollout, change) == DeliveryState::Replaced {
+        let state = state_of(rollout, change);
+        if change.is_remainder && state == DeliveryState::Replaced {
             // The rollout has accepted all of the change that can still be served.
             continue;
         }
+        if worst.as_ref().is_some_and(|known| rank(known.state) <= rank(state)) {
+            continue;
+        }
         if may_read(owner) {
-            found.push(of_entry(owner, rollout, change));
+            worst = Some(of_entry(owner, rollout, change));
         } else if may_read_source || relatives(namespaces, &owner.path).into_iter().any(may_read) {
             // The rollout decides what the caller's own applications get, but its details are not theirs to see.
-            found.push(plain(state_of(rollout, change)));
+            worst = Some(plain(state));
         }
     }
-    let rank = |delivery: &DeliveryView| PRECEDENCE.iter().position(|state| *state == delivery.state);
-    if let Some(worst) = found.into_iter().min_by_key(rank) {
-        return Ok(Some(worst));
+    if worst.is_some() {
+        return Ok(worst);
     }
     if is_replaced(view, source, versions)? {
         return Ok(Some(plain(DeliveryState::Replaced)));
     }
     let is_known = !owners
         .iter()
-        .any(|owner| has_legacy_rollout(owner) && inheritance_layers(namespaces, &owner.path).contains(source));
+        .any(|owner| owner.has_legacy_rollout() && inheritance_layers(namespaces, &owner.path).contains(source));
     Ok(is_known.then(|| plain(DeliveryState::Delivered)))
-}
-
-/// Whether the operator still runs the rollout of a projection by itself, outside the ledger.
-fn has_legacy_rollout(namespace: &ConfigNamespace) -> bool {
-    let settings = namespace.settings.safeguards();
-    !settings.rollouts.is_empty() && settings.scope() != namespace.rollout_or_watch().map(|rollout| rollout.scope)
 }
 
 fn is_replaced(
