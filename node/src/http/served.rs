@@ -10,11 +10,11 @@ use axum::body::Body;
 use confman_api::readers::Protocol;
 use confman_api::rollout::{HELD_CHANGES_HEADER, VIEW_HEADER};
 use confman_core::entry::Version;
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::inheritance_chain;
 use confman_core::principal::PrincipalKind;
-use confman_core::rollout::{Attempt, HeldChange, HeldValues};
-use confman_store::{ReadError, SnapshotView};
+use confman_core::rollout::{Attempt, HeldChange, HeldValues, Rollout};
+use confman_store::{ReadError, SnapshotView, StateReader};
 use http::{HeaderValue, Response};
 
 use super::App;
@@ -259,24 +259,41 @@ impl Served {
         }
         let rollout = self.owner.as_ref().map(|owner| view.stored_rollout(owner));
         let rollout = rollout.transpose()?.flatten().filter(|it| !it.changes.is_empty());
-        Ok(rollout.map(|rollout| {
-            let is_selected = rollout.attempt.as_ref().is_some_and(|it| it.id == self.attempt);
-            rollout.held_values(|change: &HeldChange| {
-                (is_selected && change.is_running()) || self.activations.contains(&change.index)
-            })
-        }))
+        Ok(rollout.map(|rollout| rollout.held_values(|change| self.includes(&rollout, change))))
     }
 
-    /// Whether every application gets `live`, which was read before `view` was taken. Reads no row.
-    pub(crate) fn is_delivered(&self, view: &SnapshotView<'_>, live: &Version) -> bool {
-        let owner = self.owner.as_ref().and_then(|owner| view.namespaces().get(owner));
-        let mut changes = owner
-            .iter()
-            .filter_map(|it| it.active_rollout())
-            .flat_map(|it| &it.changes);
-        view.applied_position()
-            .is_some_and(|it| live.position.index <= it.index)
-            && !changes.any(|it| it.namespace == live.namespace && it.versions.contains_key(&live.key))
+    fn includes(&self, rollout: &Rollout, change: &HeldChange) -> bool {
+        let is_selected = rollout
+            .attempt
+            .as_ref()
+            .is_some_and(|attempt| attempt.id == self.attempt);
+        (is_selected && change.is_running()) || self.activations.contains(&change.index)
+    }
+
+    /// Returns the version of a key that the caller's rollout serves, from the cache if possible.
+    pub(crate) fn staged_version(
+        &self,
+        state: &StateReader,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<Arc<Version>>, ReadError> {
+        state.read(|view| {
+            let owner = self.owner.as_ref().and_then(|owner| view.namespaces().get(owner));
+            let rollout = owner.and_then(|owner| owner.rollout.as_deref());
+            let held = rollout
+                .and_then(|rollout| rollout.held_version(namespace, key, |change| self.includes(rollout, change)));
+            let found = match held {
+                Some(0) => return Ok(None),
+                Some(number) => state.get_cached_version(namespace, key, number)?,
+                None => state.get_live_version(namespace, key)?,
+            };
+            // The rows can be ahead of the ledger in memory. If that may have made a difference, a snapshot decides.
+            let applied = view.applied_position().map_or(0, |position| position.index);
+            match found {
+                Some(version) if version.position.index <= applied && !version.is_erased() => Ok(Some(version)),
+                Some(_) | None => self.read(view, || Ok(view.get_live_version(namespace, key)?.map(Arc::new))),
+            }
+        })
     }
 
     /// Runs `read` while `view` shows what the caller is served.

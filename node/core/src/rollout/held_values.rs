@@ -60,6 +60,31 @@ impl Rollout {
         }
         held
     }
+
+    /// Returns what [`Self::held_values`] has for one key, without looking at the other keys.
+    pub fn held_version(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        is_included: impl Fn(&HeldChange) -> bool,
+    ) -> Option<u64> {
+        let mut held = None;
+        for change in self
+            .changes
+            .iter()
+            .rev()
+            .filter(|change| change.namespace == *namespace)
+        {
+            let Some(before) = change.versions.get(key) else {
+                continue;
+            };
+            if change.is_paused() || is_included(change) {
+                break;
+            }
+            held = Some(*before);
+        }
+        held
+    }
 }
 
 /// A key is served as it was before the first excluded change that follows the last included one.
@@ -69,6 +94,36 @@ fn overlay<T: Copy>(held: &mut BTreeMap<ConfigKey, T>, before: &BTreeMap<ConfigK
             held.remove(key);
         } else {
             held.entry(key.clone()).or_insert(*before);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rollout::HeldState;
+
+    #[test]
+    fn held_version_agrees_with_held_values() {
+        let paths = ["/a", "/b"].map(|path| NamespacePath::parse(path).expect("a path"));
+        let keys = ["x", "y"].map(|key| ConfigKey::parse(key).expect("a key"));
+        let states = [HeldState::Queued, HeldState::Running, HeldState::Paused];
+        // Each digit in base 12 picks the namespace, key and state of one change.
+        for mut digits in 0..12_usize.pow(3) {
+            let mut rollout = Rollout::default();
+            for index in 0..3 {
+                rollout.changes.push(HeldChange {
+                    versions: [(keys[digits / 2 % 2].clone(), index)].into(),
+                    state: states[digits / 4 % 3].clone(),
+                    ..HeldChange::new(paths[digits % 2].clone(), index)
+                });
+                digits /= 12;
+            }
+            assert_eq!(
+                rollout.held_version(&paths[0], &keys[0], HeldChange::is_running),
+                rollout.held_values(HeldChange::is_running).version(&paths[0], &keys[0]),
+                "{rollout:?}"
+            );
         }
     }
 }
