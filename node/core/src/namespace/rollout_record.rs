@@ -42,48 +42,50 @@ pub struct Rollout {
 }
 
 /// A published change that some applications do not get yet, or that can still fail.
+///
+/// The fields are in alphabetical order, so that canonical JSON need not sort them for each entry of each ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HeldChange {
-    /// Log index of the publish.
-    pub index: u64,
-    /// Lower than `index` if several publishes were merged to bound the list.
-    pub first_index: u64,
-    /// Where it was published.
-    pub namespace: NamespacePath,
-    pub request_id: Option<RequestId>,
-    /// The version that readers get without this change, for each key that no accepted change covers; 0 for no value.
-    pub versions: BTreeMap<ConfigKey, u64>,
+    /// The version before each one that the change wrote, deletions included. It lets a walk through a key's history skip
+    /// all publishes of a merged entry.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub bases: BaseVersions,
+    /// Log index of its last failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failed_at: Option<u64>,
     /// The `final` flag that each key had before, if the change flips it.
     pub finals: BTreeMap<ConfigKey, bool>,
+    /// Lower than `index` if several publishes were merged to bound the list.
+    pub first_index: u64,
+    /// Log indexes of the temporary changes that hide some of its values, which a stage would therefore not test.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub hidden_by: BTreeSet<u64>,
+    /// Log index of the publish.
+    pub index: u64,
+    /// True if the change has been accepted, except for the keys in `bases`, whose values no stage could vouch for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_remainder: bool,
     /// True for an undo from before cluster version 5 that needs no stages, only a check that the views stay valid.
     pub is_undo: bool,
     /// True if it goes ahead of the others, and soaks only briefly.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_urgent: bool,
+    /// For an activation, the readers that earlier attempts have given it to. They keep it in every state.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub kept_by: Option<Box<Attempt>>,
+    /// Where it was published.
+    pub namespace: NamespacePath,
+    /// The earlier changes whose values this one lists or carries, by key and log index. It does not start without them.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub needs: BTreeSet<(ConfigKey, u64)>,
+    pub request_id: Option<RequestId>,
     pub state: HeldState,
     /// `None` for a permanent change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub temporary: Option<TemporaryKind>,
-    /// The version before each one that the change wrote, deletions included. It lets a walk through a key's history skip
-    /// all publishes of a merged entry.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub bases: BaseVersions,
-    /// The earlier changes whose values this one lists or carries, by key and log index. It does not start without them.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub needs: BTreeSet<(ConfigKey, u64)>,
-    /// Log indexes of the temporary changes that hide some of its values, which a stage would therefore not test.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub hidden_by: BTreeSet<u64>,
-    /// True if the change has been accepted, except for the keys in `bases`, whose values no stage could vouch for.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_remainder: bool,
-    /// Log index of its last failure.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub failed_at: Option<u64>,
-    /// For an activation, the readers that earlier attempts have given it to. They keep it in every state.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub kept_by: Option<Box<Attempt>>,
+    /// The version that readers get without this change, for each key that no accepted change covers; 0 for no value.
+    pub versions: BTreeMap<ConfigKey, u64>,
 }
 
 /// A copy-on-write map from keys to versions. A publish copies the ledger of every descendant, and the copies share it.
