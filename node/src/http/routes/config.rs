@@ -16,7 +16,6 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::proposal::{Command, PutEntry};
 use confman_core::value::ConfigValue;
-use confman_store::{ReadError, StateReader};
 use http::{HeaderValue, Response, StatusCode};
 
 use super::write;
@@ -113,7 +112,7 @@ async fn read_value(
     let representation = negotiate::select_representation(ctx.headers())?;
     let state = app.reader.state();
     let found = match number {
-        None if served.is_staged() => served_version(state, served, target),
+        None if served.is_staged() => served.staged_version(state, &target.namespace, &target.key),
         None => state.get_live_version(&target.namespace, &target.key),
         Some(number) => {
             let version = state.get_version(&target.namespace, &target.key, number);
@@ -153,16 +152,6 @@ async fn read_value(
     served.set_headers(&mut response);
     reply::set_freshness_headers(&mut response, read_point);
     Ok(response)
-}
-
-/// Returns the version of a key that a rollout serves. A key without a pending change comes from the cache.
-fn served_version(state: &StateReader, served: &Served, target: &KeyTarget) -> Result<Option<Arc<Version>>, ReadError> {
-    let KeyTarget { namespace, key } = target;
-    let live = state.get_live_version(namespace, key)?;
-    state.read(|view| match live.filter(|live| served.is_delivered(view, live)) {
-        Some(live) => Ok(Some(live)),
-        None => served.read(view, || Ok(view.get_live_version(namespace, key)?.map(Arc::new))),
-    })
 }
 
 fn version_parameter(ctx: &RequestContext) -> Result<Option<u64>, Problem> {
