@@ -277,6 +277,7 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd a
 	@$(LOAD) change-sets
 	@$(LOAD) activity
 	@$(LOAD) views
+	@$(LOAD) rollouts
 	@ulimit -n hard; $(LOAD) pods
 	@$(if $(CONSUL),,$(STEP) "Consul" e2e/scripts/go -C e2e/consul build -ldflags "-s -w" -o "$(BUILT_CONSUL)" tool)
 	@ulimit -n hard; $(LOAD) consul --consul "$(or $(CONSUL),$(BUILT_CONSUL))"

@@ -28,6 +28,7 @@ pub mod pods;
 pub mod publish;
 pub mod report;
 pub mod retention;
+pub mod rollouts;
 pub mod views;
 pub mod watches;
 mod wrapper;

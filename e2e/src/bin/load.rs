@@ -12,6 +12,7 @@ use confman_e2e::load::cpu::{self, CpuOptions};
 use confman_e2e::load::growth::{self, GrowthOptions};
 use confman_e2e::load::instructions::{self, InstructionOptions};
 use confman_e2e::load::large_reads::{self, LargeReadOptions};
+use confman_e2e::load::rollouts::{self, RolloutOptions};
 use confman_e2e::load::{
     activity, bare, change_sets, limits, memory, pages, pods, report, retention, scratch_dir, views, watches,
 };
@@ -59,6 +60,8 @@ enum Command {
     Consul(ConsulOptions),
     /// Reads of 200 values of 1 MB from a node as shipped, compared with one that keeps freed memory.
     LargeReads(LargeReadOptions),
+    /// Reads of a withheld key, and publishes in a parent of many children, with and without rollouts.
+    Rollouts(RolloutOptions),
     /// etcd alone.
     Etcd(LoadOptions),
     /// Scaling with the number of nodes, value size and number of keys.
@@ -199,6 +202,7 @@ async fn main() -> anyhow::Result<()> {
             print(&measured.to_string());
             return Ok(());
         }
+        Command::Rollouts(options) => return rollouts::measure(&options, dir.path()).await.map(|table| print(&table)),
         Command::Activity => return activity::measure(dir.path()).await.map(|table| print(&table)),
         Command::Views => return views::measure(dir.path()).await.map(|table| print(&table)),
         Command::Pods { count } => {
