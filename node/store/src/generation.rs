@@ -6,6 +6,7 @@
 mod database;
 mod live_values;
 mod queue;
+mod row;
 mod row_cache;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use rocksdb::{Cache, ColumnFamily, DB, ReadOptions, WriteBatch, WriteOptions};
 use self::database::{column_family_descriptors, db_options};
 use self::live_values::LiveValueCache;
 use self::queue::QueueHead;
+pub(crate) use self::row::{Row, StateRecord};
 use self::row_cache::RowCache;
 use crate::codec::{self, AppliedRow, CodecError, Record};
 use crate::keys::{self, Family};
@@ -116,7 +118,7 @@ impl Drop for GenerationDir {
 }
 
 /// Pending row changes by key. `None` deletes the row.
-pub(crate) type RowChanges = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+pub(crate) type RowChanges = BTreeMap<Vec<u8>, Option<Row>>;
 
 pub(crate) struct Generation {
     // Field order matters: the database must close before its directory is deleted.
@@ -217,31 +219,36 @@ impl Generation {
     }
 
     /// Like `get_record`, but through the row cache. For the state machine, which reads the same few rows repeatedly.
-    pub(crate) fn get_cached_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+    pub(crate) fn get_cached_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         if !is_cached_family(family) {
             return self.get_record(family, key);
         }
-        let mut cache = self.row_cache.lock();
-        if let Some(cached) = cache.get(key) {
-            return cached.map(|bytes| decode_row(key, bytes)).transpose();
+        let cached = self.row_cache.lock().get(key);
+        if let Some(cached) = cached {
+            return read_row(key, cached.row.as_deref());
         }
-        let bytes = self.get_row(family, key)?;
-        let record = bytes.as_deref().map(|bytes| decode_row(key, bytes)).transpose();
-        cache.set(key.to_vec(), bytes);
+        let row = self.get_row(family, key)?.map(|bytes| Row::from_stored(key, bytes));
+        let record = read_row(key, row.as_ref());
+        self.row_cache.lock().set(key.to_vec(), row);
         record
+    }
+
+    #[cfg(test)]
+    pub(crate) fn clear_row_cache(&self) {
+        self.row_cache.lock().clear();
     }
 
     /// Writes `rows` atomically and updates the caches. Skips the WAL, because the Raft log already has every change.
     pub(crate) fn write_rows(&self, rows: RowChanges) -> Result<(), rocksdb::Error> {
-        let row_bytes = |(key, row): (&Vec<u8>, &Option<Vec<u8>>)| {
-            BATCH_ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, Vec::len)
+        let row_bytes = |(key, row): (&Vec<u8>, &Option<Row>)| {
+            BATCH_ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, |row| row.bytes().len())
         };
         let mut batch =
             WriteBatch::with_capacity_bytes(BATCH_ROW_OVERHEAD_BYTES + rows.iter().map(row_bytes).sum::<usize>());
         for (key, row) in &rows {
             let family = self.column_family(Family::for_key(key));
             match row {
-                Some(bytes) => batch.put_cf(family, key, bytes),
+                Some(row) => batch.put_cf(family, key, row.bytes()),
                 None => batch.delete_cf(family, key),
             }
         }
@@ -318,6 +325,17 @@ fn check_format(bytes: &[u8]) -> Result<(), GenerationError> {
         Ok(())
     } else {
         Err(GenerationError::Format { found })
+    }
+}
+
+/// Returns the record in `row`, which is decoded only if the row does not have it in that form.
+pub(crate) fn read_row<R: StateRecord>(key: &[u8], row: Option<&Row>) -> Result<Option<R>, ReadError> {
+    let Some(row) = row else {
+        return Ok(None);
+    };
+    match row.decoded::<R>() {
+        Some(record) => Ok(Some(record.clone())),
+        None => decode_row(key, row.bytes()).map(Some),
     }
 }
 

@@ -10,6 +10,8 @@
 //! A failure to apply an entry or to install a snapshot raises a storage fault, which stops the node. Errors from the
 //! entry stream, and from joining a blocking task, are only returned to openraft.
 
+#[cfg(test)]
+mod cache_tests;
 mod overlay;
 mod replay;
 #[cfg(test)]

@@ -36,8 +36,8 @@ pub use self::audit::{AuditPosition, AuditRange, FilterAction};
 pub use self::listing::{LiveRange, Page, PageBudget, ScanOrder};
 pub use self::requests::RequestRange;
 use self::rows::{RowSource, View};
-use crate::codec::{AppliedRow, Record};
-use crate::generation::{Generation, ReadError, decode_row};
+use crate::codec::AppliedRow;
+use crate::generation::{Generation, ReadError, StateRecord, decode_row};
 use crate::keys::{self, Family};
 use crate::model::NodeId;
 use crate::state::{NamespaceMap, SharedState, VisibleState};
@@ -69,7 +69,7 @@ struct LatestRows<'r> {
 }
 
 impl RowSource for LatestRows<'_> {
-    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+    fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         self.shared
             .raise_fault_if_corrupt(self.state.generation.get_record(family, key))
     }
@@ -96,7 +96,7 @@ impl RowSource for LatestRows<'_> {
 }
 
 impl RowSource for SnapshotRows<'_> {
-    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+    fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         let family = self.state.generation.column_family(family);
         let row = self.snapshot().get_pinned_cf(family, key).map_err(ReadError::from);
         let record = row.and_then(|row| row.map(|bytes| decode_row(key, &bytes)).transpose());

@@ -138,7 +138,7 @@ impl Record for LiveRowHead {
 }
 
 /// A [`LiveRow`] decoded only to its version number, or to `None` unless the row shows that the version never expires.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct PermanentLiveVersion(pub(crate) Option<u64>);
 
 impl Record for PermanentLiveVersion {

@@ -1,100 +1,133 @@
-//! Caches encoded rows that the state machine recently read or wrote. Most log entries need the same few rows.
+//! Caches the rows that the state machine recently read or wrote. Most log entries need the same few rows.
 
 use std::collections::HashMap;
+use std::sync::Arc;
+
+use super::row::Row;
 
 /// Size limit of the cache in bytes. Once it is exceeded, the next insert clears the whole cache.
 const MAX_CACHE_BYTES: usize = 8 << 20;
-/// Size of the largest row that is cached, in bytes.
+/// Encoded size of the largest row that is cached, in bytes.
 const MAX_ROW_BYTES: usize = 8 << 10;
-/// Approximate memory of a cached row, excluding its key and value.
-const ROW_OVERHEAD_BYTES: usize = 96;
+/// Memory of a cached row beyond its key and contents: a slot in a half-empty table, and an `Arc` with its counts.
+const ROW_OVERHEAD_BYTES: usize = 2 * size_of::<(Vec<u8>, CachedRow)>() + size_of::<Row>() + 2 * size_of::<usize>();
 
-/// Encoded rows by key. A `None` value records that the row does not exist.
+#[derive(Clone)]
+pub(super) struct CachedRow {
+    /// `None` records that the row does not exist.
+    pub(super) row: Option<Arc<Row>>,
+    bytes: usize,
+}
+
 #[derive(Default)]
 pub(super) struct RowCache {
-    rows: HashMap<Vec<u8>, Option<Vec<u8>>>,
+    rows: HashMap<Vec<u8>, CachedRow>,
     bytes: usize,
 }
 
 impl RowCache {
-    /// Returns `None` on a cache miss, and `Some(None)` if the row is known not to exist.
-    #[expect(clippy::option_option, reason = "a cache miss differs from a cached absence")]
-    pub(super) fn get(&self, key: &[u8]) -> Option<Option<&[u8]>> {
-        self.rows.get(key).map(Option::as_deref)
+    pub(super) fn get(&self, key: &[u8]) -> Option<CachedRow> {
+        self.rows.get(key).cloned()
     }
 
-    /// Records a write. Deleted rows and index rows, which have no value, are rarely read back and so are not cached.
-    pub(super) fn record_write(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
-        if row.as_ref().is_none_or(Vec::is_empty) {
-            self.remove(&key);
-        } else {
-            self.set(key, row);
+    /// Records a write. Deleted rows, and others that are rarely read back, only leave the cache.
+    pub(super) fn record_write(&mut self, key: Vec<u8>, row: Option<Row>) {
+        match row.filter(Row::is_read_back) {
+            Some(row) => self.set(key, Some(row)),
+            None => self.remove(&key),
         }
     }
 
     fn remove(&mut self, key: &[u8]) {
         if let Some(before) = self.rows.remove(key) {
-            self.bytes -= ROW_OVERHEAD_BYTES + key.len() + before.map_or(0, |row| row.len());
+            self.bytes -= before.bytes;
         }
     }
 
     /// Caches `row` under `key`. If the row is too large to cache, only removes the previous entry for `key`.
-    pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
-        let size = |row: &Option<Vec<u8>>| row.as_ref().map_or(0, Vec::len);
-        let key_bytes = ROW_OVERHEAD_BYTES + key.len();
-        if size(&row) > MAX_ROW_BYTES {
+    pub(super) fn set(&mut self, key: Vec<u8>, row: Option<Row>) {
+        if row.as_ref().is_some_and(|row| row.bytes().len() > MAX_ROW_BYTES) {
             return self.remove(&key);
         }
         if self.bytes > MAX_CACHE_BYTES {
-            *self = Self::default();
+            self.clear();
         }
-        self.bytes += size(&row);
-        match self.rows.insert(key, row) {
-            Some(before) => self.bytes -= size(&before),
-            None => self.bytes += key_bytes,
+        let cached = CachedRow {
+            bytes: ROW_OVERHEAD_BYTES + key.capacity() + row.as_ref().map_or(0, Row::memory_bytes),
+            row: row.map(Arc::new),
+        };
+        self.bytes += cached.bytes;
+        if let Some(before) = self.rows.insert(key, cached) {
+            self.bytes -= before.bytes;
         }
+    }
+
+    pub(super) fn clear(&mut self) {
+        self.rows = HashMap::new();
+        self.bytes = 0;
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use confman_core::publish_request::RequestState;
+    use confman_store_samples as samples;
+
     use super::*;
 
     fn key(number: u32) -> Vec<u8> {
         number.to_be_bytes().to_vec()
     }
 
+    fn row(length: usize) -> Row {
+        Row::from_bytes(vec![0; length])
+    }
+
+    fn request(state: RequestState) -> Row {
+        Row::from_request(Box::new(samples::request("r1", state, 1)))
+    }
+
     #[test]
     fn last_written_row_is_cached_unless_too_large() {
         let mut cache = RowCache::default();
-        assert_eq!(cache.get(&key(1)), None);
-        cache.set(key(1), Some(vec![1]));
+        assert!(cache.get(&key(1)).is_none());
+        cache.set(key(1), Some(row(1)));
         cache.set(key(1), None);
-        assert_eq!(cache.get(&key(1)), Some(None), "the absence is cached");
-        cache.set(key(1), Some(vec![2, 3]));
-        assert_eq!(cache.get(&key(1)), Some(Some(&[2, 3][..])));
+        assert!(cache.get(&key(1)).expect("the absence is cached").row.is_none());
+        cache.set(key(1), Some(row(2)));
+        let cached = cache.get(&key(1)).expect("a hit").row.expect("a row");
+        assert_eq!(cached.bytes().len(), 2);
         assert_eq!(cache.bytes, ROW_OVERHEAD_BYTES + 4 + 2);
-        cache.set(key(1), Some(vec![0; MAX_ROW_BYTES + 1]));
-        assert_eq!((cache.get(&key(1)), cache.bytes), (None, 0));
+        cache.set(key(1), Some(row(MAX_ROW_BYTES + 1)));
+        assert_eq!((cache.rows.len(), cache.bytes), (0, 0));
     }
 
     #[test]
-    fn deletion_and_index_row_drop_the_cached_row() {
-        for (before, written) in [(Some(vec![1]), None), (None, Some(Vec::new()))] {
+    fn deletion_index_row_and_closed_request_drop_the_cached_row() {
+        for (before, written) in [
+            (Some(row(1)), None),
+            (None, Some(row(0))),
+            (
+                Some(request(RequestState::Approved)),
+                Some(request(RequestState::Published)),
+            ),
+        ] {
             let mut cache = RowCache::default();
             cache.set(key(1), before);
             cache.record_write(key(1), written);
-            assert_eq!((cache.get(&key(1)), cache.bytes), (None, 0));
+            assert_eq!((cache.rows.len(), cache.bytes), (0, 0));
         }
     }
 
     #[test]
-    fn memory_is_bounded() {
+    fn memory_of_both_forms_is_bounded() {
         let mut cache = RowCache::default();
-        for number in 0..10_000 {
-            cache.set(key(number), Some(vec![0; MAX_ROW_BYTES]));
-            assert!(cache.bytes <= MAX_CACHE_BYTES + 2 * MAX_ROW_BYTES, "{}", cache.bytes);
+        let most_rows = MAX_CACHE_BYTES / request(RequestState::Approved).memory_bytes();
+        for number in 0..2_000 {
+            cache.set(key(number), Some(request(RequestState::Approved)));
+            assert!(cache.rows.len() <= most_rows);
         }
-        assert!(cache.get(&key(9_999)).is_some());
+        assert!(cache.get(&key(0)).is_none());
+        assert!(cache.get(&key(1_999)).is_some());
     }
 }

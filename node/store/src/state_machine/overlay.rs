@@ -16,9 +16,9 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::{Change, StateView as _};
 
-use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InlineLiveRow, LiveRow, NonceUse, Record, Revision};
+use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
-use crate::generation::{LARGE_VALUE_BYTES, ReadError, RowChanges, decode_row};
+use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateRecord, read_row};
 use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::replica_hash::RowHash;
@@ -30,7 +30,7 @@ pub(crate) struct Overlay {
     base: Arc<VisibleState>,
     /// The staged rows. Sorted by key, because RocksDB inserts rows fastest in order.
     rows: RowChanges,
-    /// Total size of all staged writes, including overwritten ones.
+    /// Total memory of all staged writes, including overwritten ones.
     staged_bytes: usize,
     /// The namespaces that this batch changed; `None` marks a deleted one.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
@@ -44,9 +44,9 @@ pub(crate) struct Overlay {
 }
 
 impl RowSource for Overlay {
-    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+    fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
         match self.rows.get(key) {
-            Some(row) => row.as_deref().map(|bytes| decode_row(key, bytes)).transpose(),
+            Some(row) => read_row(key, row.as_ref()),
             None => self.base.generation.get_cached_record(family, key),
         }
     }
@@ -171,9 +171,9 @@ impl View<Overlay> {
             Change::PutEntry(entry) => return self.put_entry(&entry),
             Change::PutVersion(version) => {
                 let key = keys::version_key(&version.namespace, &version.key, version.number);
-                self.put(key, &*version);
+                self.stage_row(key, Some(Row::from_version(&version)));
             }
-            Change::PutRequest(request) => return self.put_request(&request),
+            Change::PutRequest(request) => return self.put_request(request),
             Change::AppendAudit(event) => return self.append_audit(&event),
             Change::ReplaceAudit(event) => self.put(keys::audit_event_key(event.position.index, event.seq), &*event),
             Change::PutSettingsRecord(it) => self.put(keys::settings_record_key(it.index, it.seq), &*it),
@@ -239,10 +239,10 @@ impl View<Overlay> {
             return Ok(());
         };
         let written = self.0.rows.get(&keys::version_key(namespace, key, *number));
-        let written = written.and_then(Option::as_deref);
-        if let Some(bytes) = written.filter(|bytes| bytes.len() < LARGE_VALUE_BYTES) {
-            let row = InlineLiveRow::from_encoded_version(bytes);
-            self.put(live_key, &row);
+        let written = written.and_then(Option::as_ref);
+        if let Some(version) = written.filter(|row| row.bytes().len() < LARGE_VALUE_BYTES) {
+            let row = version.to_inline_live_row();
+            self.stage_row(live_key, Some(row));
         } else if let Some(version) = self.version(namespace, key, *number)? {
             self.put(live_key, &to_live_row(version));
         }
@@ -250,14 +250,14 @@ impl View<Overlay> {
     }
 
     /// Stages a request and updates the indexes that list it.
-    fn put_request(&mut self, request: &PublishRequest) -> Result<(), ReadError> {
+    fn put_request(&mut self, request: Box<PublishRequest>) -> Result<(), ReadError> {
         let before = self.request(&request.id)?;
         let previous_state = before.as_ref().map(|before| before.state);
         if let Some(state) = previous_state.filter(|state| *state != request.state) {
             self.delete_row(keys::request_state_index_key(state, &request.id));
         }
         self.put_index_row(keys::request_state_index_key(request.state, &request.id));
-        self.index_request_in_subtrees(previous_state, request);
+        self.index_request_in_subtrees(previous_state, &request);
         if request.awaits_expiry() {
             self.put_index_row(keys::expiring_request_index_key(&request.id));
         } else if before.is_some_and(|before| before.awaits_expiry()) {
@@ -269,7 +269,7 @@ impl View<Overlay> {
         } else {
             self.put_index_row(open);
         }
-        self.put(keys::request_key(&request.id), request);
+        self.stage_row(keys::request_key(&request.id), Some(Row::from_request(request)));
         Ok(())
     }
 
@@ -313,21 +313,21 @@ impl View<Overlay> {
     }
 
     fn put<R: Record>(&mut self, key: Vec<u8>, record: &R) {
-        self.stage_row(key, Some(codec::encode(record)));
+        self.stage_row(key, Some(Row::from_bytes(codec::encode(record))));
     }
 
     /// Stages a secondary-index row, which has a key and an empty value.
     fn put_index_row(&mut self, key: Vec<u8>) {
-        self.stage_row(key, Some(Vec::new()));
+        self.stage_row(key, Some(Row::from_bytes(Vec::new())));
     }
 
     fn delete_row(&mut self, key: Vec<u8>) {
         self.stage_row(key, None);
     }
 
-    fn stage_row(&mut self, key: Vec<u8>, row: Option<Vec<u8>>) {
-        self.0.row_hash.add_row(&key, row.as_deref());
-        self.0.staged_bytes += key.len() + row.as_ref().map_or(0, Vec::len);
+    fn stage_row(&mut self, key: Vec<u8>, row: Option<Row>) {
+        self.0.row_hash.add_row(&key, row.as_ref().map(Row::bytes));
+        self.0.staged_bytes += key.len() + row.as_ref().map_or(0, Row::memory_bytes);
         self.0.rows.insert(key, row);
     }
 

@@ -10,7 +10,7 @@ use confman_store_samples::{key, path, request_id, version};
 use super::PageBudget;
 use crate::Store;
 use crate::codec;
-use crate::generation::{LARGE_VALUE_BYTES, ReadError, RowChanges};
+use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges};
 use crate::keys::{self, Family};
 use crate::test_store::{temp_store, write};
 
@@ -36,7 +36,9 @@ fn assert_raises_fault(damage: impl FnOnce(&Store), query: Query) {
 fn set_row(row_key: Vec<u8>, row: Option<Vec<u8>>) -> impl FnOnce(&Store) {
     move |store: &Store| {
         let state = store.stats.state.visible_state();
-        let written = state.generation.write_rows(RowChanges::from([(row_key, row)]));
+        let written = state
+            .generation
+            .write_rows(RowChanges::from([(row_key, row.map(Row::from_bytes))]));
         written.expect("the state can be written");
     }
 }

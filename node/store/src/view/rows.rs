@@ -17,13 +17,13 @@ use confman_core::rollout::HeldValues;
 use confman_core::state::{Occupant, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
-use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Record, Revision};
-use crate::generation::ReadError;
+use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Revision};
+use crate::generation::{ReadError, StateRecord};
 use crate::keys::{self, Family};
 
 /// A source of database rows and in-memory namespaces for a [`View`].
 pub trait RowSource {
-    fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError>;
+    fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError>;
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>>;
     /// Namespaces strictly below `path`, in path order.
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>>;
@@ -434,7 +434,7 @@ mod tests {
     }
 
     impl<S: RowSource> RowSource for CountedRows<S> {
-        fn get_record<R: Record>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+        fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
             self.count.set(self.count.get() + 1);
             self.rows.get_record(family, key)
         }
