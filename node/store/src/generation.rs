@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use rocksdb::{Cache, ColumnFamily, DB, ReadOptions, WriteBatch, WriteOptions};
 
 use self::database::{column_family_descriptors, db_options};
@@ -124,8 +124,8 @@ pub(crate) struct Generation {
     // Field order matters: the database must close before its directory is deleted.
     database: DB,
     dir: GenerationDir,
-    /// Row cache for the state machine, which is the only writer.
-    row_cache: Mutex<RowCache>,
+    /// Only the state machine, which is the only writer of rows, changes this cache.
+    row_cache: RwLock<RowCache>,
     /// Cached start of the expiry index, where the state machine starts its search for expired idempotency keys.
     idempotency_expiry_head: Mutex<QueueHead>,
     /// Cache of decoded live values, for readers.
@@ -180,7 +180,7 @@ impl Generation {
                 path: dir.to_owned(),
                 replaced: AtomicBool::new(false),
             },
-            row_cache: Mutex::default(),
+            row_cache: RwLock::default(),
             idempotency_expiry_head: Mutex::new(QueueHead::new(keys::IDEMPOTENCY_BY_EXPIRY_PREFIX)),
             live_values: LiveValueCache::default(),
         })
@@ -223,19 +223,34 @@ impl Generation {
         if !is_cached_family(family) {
             return self.get_record(family, key);
         }
-        let cached = self.row_cache.lock().get(key);
+        let cached = self.row_cache.read().get(key);
         if let Some(cached) = cached {
             return read_row(key, cached.row.as_deref());
         }
         let row = self.get_row(family, key)?.map(|bytes| Row::from_stored(key, bytes));
         let record = read_row(key, row.as_ref());
-        self.row_cache.lock().set(key.to_vec(), row);
+        self.row_cache.write().set(key.to_vec(), row);
         record
+    }
+
+    /// Reads a record as of RocksDB's `sequence` number from the row cache. Returns `None` if the cache cannot tell, or is
+    /// being written: readers never wait for the writer.
+    pub(crate) fn get_cached_record_at<R: StateRecord>(
+        &self,
+        family: Family,
+        key: &[u8],
+        sequence: u64,
+    ) -> Option<Result<Option<R>, ReadError>> {
+        if !is_cached_family(family) {
+            return None;
+        }
+        let cached = self.row_cache.try_read()?.get_at(key, sequence)?;
+        Some(read_row(key, cached.row.as_deref()))
     }
 
     #[cfg(test)]
     pub(crate) fn clear_row_cache(&self) {
-        self.row_cache.lock().clear();
+        self.row_cache.write().clear();
     }
 
     /// Writes `rows` atomically and updates the caches. Skips the WAL, because the Raft log already has every change.
@@ -256,7 +271,8 @@ impl Generation {
         let live = rows.keys().filter(|key| key.first() == Some(&keys::LIVE_VALUES_PREFIX));
         self.live_values
             .invalidate_during(live.map(Vec::as_slice), || self.write_without_wal(batch))?;
-        let mut cache = self.row_cache.lock();
+        let mut cache = self.row_cache.write();
+        cache.advance_to(self.database.latest_sequence_number());
         for (key, row) in rows {
             if is_cached_family(Family::for_key(&key)) {
                 cache.record_write(key, row);

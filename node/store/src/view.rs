@@ -70,8 +70,11 @@ struct LatestRows<'r> {
 
 impl RowSource for LatestRows<'_> {
     fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
-        self.shared
-            .raise_fault_if_corrupt(self.state.generation.get_record(family, key))
+        let generation = &self.state.generation;
+        let sequence = generation.database().latest_sequence_number();
+        let cached = generation.get_cached_record_at(family, key, sequence);
+        let record = cached.unwrap_or_else(|| generation.get_record(family, key));
+        self.shared.raise_fault_if_corrupt(record)
     }
 
     fn namespace(&self, path: &NamespacePath) -> Option<Arc<ConfigNamespace>> {
@@ -97,6 +100,10 @@ impl RowSource for LatestRows<'_> {
 
 impl RowSource for SnapshotRows<'_> {
     fn get_record<R: StateRecord>(&self, family: Family, key: &[u8]) -> Result<Option<R>, ReadError> {
+        let sequence = self.snapshot().sequence_number();
+        if let Some(cached) = self.generation().get_cached_record_at(family, key, sequence) {
+            return self.shared.raise_fault_if_corrupt(cached);
+        }
         let family = self.state.generation.column_family(family);
         let row = self.snapshot().get_pinned_cf(family, key).map_err(ReadError::from);
         let record = row.and_then(|row| row.map(|bytes| decode_row(key, &bytes)).transpose());

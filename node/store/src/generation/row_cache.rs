@@ -1,4 +1,6 @@
 //! Caches the rows that the state machine recently read or wrote. Most log entries need the same few rows.
+//!
+//! Readers use it too, but never fill it. RocksDB's sequence numbers tell whether a cached row belongs to their snapshot.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,17 +19,33 @@ pub(super) struct CachedRow {
     /// `None` records that the row does not exist.
     pub(super) row: Option<Arc<Row>>,
     bytes: usize,
+    /// The row has not changed after this sequence number.
+    since: u64,
 }
 
 #[derive(Default)]
 pub(super) struct RowCache {
     rows: HashMap<Vec<u8>, CachedRow>,
     bytes: usize,
+    /// Every write up to this sequence number has been recorded.
+    sequence: u64,
 }
 
 impl RowCache {
     pub(super) fn get(&self, key: &[u8]) -> Option<CachedRow> {
         self.rows.get(key).cloned()
+    }
+
+    /// Returns the row only if the database had the same one at `sequence`. An older reader must not see a later write,
+    /// and a newer one may see a write that is not recorded yet.
+    pub(super) fn get_at(&self, key: &[u8], sequence: u64) -> Option<CachedRow> {
+        self.get(key)
+            .filter(|cached| (cached.since..=self.sequence).contains(&sequence))
+    }
+
+    /// Starts recording the batch that has brought the database to `sequence`. Keep the cache locked until its last row.
+    pub(super) fn advance_to(&mut self, sequence: u64) {
+        self.sequence = sequence;
     }
 
     /// Records a write. Deleted rows, and others that are rarely read back, only leave the cache.
@@ -55,6 +73,7 @@ impl RowCache {
         let cached = CachedRow {
             bytes: ROW_OVERHEAD_BYTES + key.capacity() + row.as_ref().map_or(0, Row::memory_bytes),
             row: row.map(Arc::new),
+            since: self.sequence,
         };
         self.bytes += cached.bytes;
         if let Some(before) = self.rows.insert(key, cached) {
@@ -117,6 +136,16 @@ mod tests {
             cache.record_write(key(1), written);
             assert_eq!((cache.rows.len(), cache.bytes), (0, 0));
         }
+    }
+
+    #[test]
+    fn row_is_served_from_its_write_to_the_last_recorded_one() {
+        let mut cache = RowCache::default();
+        cache.advance_to(5);
+        cache.record_write(key(1), Some(row(1)));
+        cache.advance_to(8);
+        let hits = [4, 5, 8, 9].map(|sequence| cache.get_at(&key(1), sequence).is_some());
+        assert_eq!(hits, [false, true, true, false]);
     }
 
     #[test]

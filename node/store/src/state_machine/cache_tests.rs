@@ -9,6 +9,7 @@ use confman_testing::acts::any_history;
 use confman_testing::history::{play, play_at};
 use confman_testing::world::LoggedProposal;
 use proptest::prelude::{ProptestConfig, any, proptest};
+use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
 use crate::Store;
 use crate::codec::AppliedRow;
@@ -73,4 +74,26 @@ fn value_removed_from_request_is_not_served() {
             assert_eq!(found.expect("a read").as_ref(), Some(&erased));
         }
     }
+}
+
+#[test]
+fn snapshot_uses_cached_row_only_until_it_changes() {
+    let (_dir, store) = temp_store();
+    let pending = request("r1", RequestState::PendingReview, 1);
+    put_request(&store, 1, &pending);
+    set_perf_stats(PerfStatsLevel::EnableCount);
+    store.reader.read(|view| {
+        let count_lookups = || {
+            let mut counted = PerfContext::default();
+            counted.reset();
+            assert_eq!(view.request(&pending.id).expect("a read").as_ref(), Some(&pending));
+            counted.metric(PerfMetric::GetFromMemtableCount)
+        };
+        assert_eq!(count_lookups(), 0);
+        put_request(&store, 2, &request("r2", RequestState::PendingReview, 2));
+        assert_eq!(count_lookups(), 0);
+        assert_eq!(view.request(&request_id("r2")).expect("a read"), None);
+        put_request(&store, 3, &request("r1", RequestState::Approved, 1));
+        assert_eq!(count_lookups(), 1);
+    });
 }
