@@ -59,16 +59,23 @@ impl RowSource for Overlay {
     }
 
     fn namespaces_below(&self, path: &NamespacePath) -> Vec<Arc<ConfigNamespace>> {
-        let mut found: BTreeMap<_, _> = descendant_namespaces(&self.base.namespaces, path)
-            .map(|(path, namespace)| (path.clone(), Arc::clone(namespace)))
-            .collect();
-        for (changed, namespace) in self.namespaces.iter().filter(|(changed, _)| changed.is_below(path)) {
+        let stored = descendant_namespaces(&self.base.namespaces, path);
+        let mut staged = self
+            .namespaces
+            .iter()
+            .filter(|(changed, _)| changed.is_below(path))
+            .peekable();
+        if staged.peek().is_none() {
+            return stored.map(|(_, namespace)| Arc::clone(namespace)).collect();
+        }
+        let mut found: BTreeMap<_, _> = stored.collect();
+        for (changed, namespace) in staged {
             match namespace {
-                Some(namespace) => found.insert(changed.clone(), Arc::clone(namespace)),
+                Some(namespace) => found.insert(changed, namespace),
                 None => found.remove(changed),
             };
         }
-        found.into_values().collect()
+        found.into_values().cloned().collect()
     }
 
     fn cluster(&self) -> Option<Arc<ClusterRecord>> {
