@@ -19,6 +19,8 @@ pub(crate) const LAST_LEVEL: i32 = 6;
 const OLDEST_READ: &CStr = c"rocksdb.oldest-snapshot-sequence";
 const RUNNING_COMPACTIONS: &CStr = c"rocksdb.num-running-compactions";
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// No snapshot can be built or installed during a rewrite, so it does not wait for a stuck read.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A replaced file stays until the last read that uses it has ended.
 const DELETION_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -30,15 +32,28 @@ const BLOB_CUTOFF: &str = "blob_garbage_collection_age_cutoff";
 /// Rewrites all `families`, of which `with_blobs` has blob files. Returns the number up to which no table or blob file
 /// is left. Blocking; reads and writes go on meanwhile.
 pub(crate) fn rewrite(database: &DB, families: &[&ColumnFamily], with_blobs: Option<&ColumnFamily>) -> io::Result<u64> {
-    let written = database.latest_sequence_number();
-    // A compaction keeps the rows that a running read can still see.
-    while (1..written).contains(&read_property(database, OLDEST_READ)?) {
-        std::thread::sleep(POLL_INTERVAL);
-    }
+    wait_for_old_reads(database, READ_TIMEOUT)?;
     // An automatic compaction could copy a replaced row to a new file, and would need space of its own.
     let paused = set_options(database, families, &WHILE_REWRITING);
     let rewritten = paused.and_then(|()| replace_files(database, families, with_blobs));
     set_options(database, families, &AFTERWARDS).and(rewritten)
+}
+
+/// Waits for the reads that began before the last write, because a compaction keeps the rows that they can still see.
+fn wait_for_old_reads(database: &DB, timeout: Duration) -> io::Result<()> {
+    let written = database.latest_sequence_number();
+    let started = Instant::now();
+    while (1..written).contains(&read_property(database, OLDEST_READ)?) {
+        if started.elapsed() >= timeout {
+            let message = format!(
+                "a read still uses replaced rows after {timeout:?}; the purge is tried again, and a restart of this \
+                 node ends the read"
+            );
+            return Err(io::Error::new(io::ErrorKind::TimedOut, message));
+        }
+        std::thread::sleep(POLL_INTERVAL);
+    }
+    Ok(())
 }
 
 fn replace_files(database: &DB, families: &[&ColumnFamily], with_blobs: Option<&ColumnFamily>) -> io::Result<u64> {
@@ -136,4 +151,23 @@ fn set_options(database: &DB, families: &[&ColumnFamily], options: &[(&str, &str
         result = result.and(database.set_options_cf(*family, options));
     }
     result.map_err(io::Error::other)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wait_for_old_read_times_out_and_can_be_repeated() {
+        let dir = tempfile::tempdir().expect("a folder");
+        let database = DB::open_default(dir.path()).expect("a database");
+        database.put("key", "secret").expect("a write");
+        let old_read = database.snapshot();
+        database.put("key", "erased").expect("a write");
+        let _new_read = database.snapshot();
+        let error = wait_for_old_reads(&database, Duration::ZERO).expect_err("the old read is running");
+        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
+        drop(old_read);
+        wait_for_old_reads(&database, Duration::ZERO).expect("the new read sees no replaced row");
+    }
 }
