@@ -42,7 +42,7 @@ pub struct Options {
     /// Size of one of the log's two write buffers, in bytes. Default 8 MiB.
     pub log_write_buffer_bytes: usize,
     /// Total size of the state's write buffers, in bytes. A restart after a crash replays at most about this much.
-    /// Default 32 MiB.
+    /// Default 16 MiB.
     pub state_write_buffer_bytes: usize,
     /// Size at which the flusher stops adding writes to one batch, in bytes. Default 4 MiB.
     pub flush_batch_bytes: usize,
@@ -58,7 +58,7 @@ impl Default for Options {
             tail_cache_bytes: 32 << 20,
             block_cache_bytes: 32 << 20,
             log_write_buffer_bytes: 8 << 20,
-            state_write_buffer_bytes: 32 << 20,
+            state_write_buffer_bytes: 16 << 20,
             flush_batch_bytes: 4 << 20,
             read_batch_bytes: 1 << 20,
             floor_lag_ms: 100,
