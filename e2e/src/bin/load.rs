@@ -4,9 +4,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use clap::{Parser, Subcommand};
+use clap::{Args, Parser, Subcommand};
 use confman_e2e::harness::nodes;
-use confman_e2e::load::compare::{Findings, LoadOptions, STALE_READS, System, TASKS, Target, WRITE_TASKS, WRITES};
+use confman_e2e::load::compare::{
+    Findings, GOAL_TASKS, LoadOptions, STALE_READS, System, TASKS, Target, Task, WRITE_TASKS, WRITES,
+};
 use confman_e2e::load::consul::{self, ConsulOptions};
 use confman_e2e::load::cpu::{self, CpuOptions};
 use confman_e2e::load::growth::{self, GrowthOptions};
@@ -30,13 +32,7 @@ struct Arguments {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Confman, etcd and a bare HTTP server, in alternating rounds; what `make bench` runs.
-    Compare {
-        #[command(flatten)]
-        load: LoadOptions,
-        /// Measures only direct and reviewed writes, against etcd's writes.
-        #[arg(long)]
-        writes_only: bool,
-    },
+    Compare(CompareOptions),
     /// Authenticated stale reads of Confman compared with the bare server, in alternating rounds.
     Reads(LoadOptions),
     /// Writes of Confman and etcd, in alternating rounds.
@@ -102,7 +98,11 @@ enum Command {
     /// The activity feed and search of one node with 1,000 namespaces and 100,000 keys and audit events.
     Activity,
     /// Effective views of one node, compared with a single-key read, the bare server and etcd's range read.
-    Views,
+    Views {
+        /// Leaves etcd out.
+        #[arg(long)]
+        confman_only: bool,
+    },
     /// Many pods that start at once, and that all wait for a change. Needs one open file per pod.
     Pods {
         /// Number of pods.
@@ -137,6 +137,32 @@ enum Command {
     },
 }
 
+#[derive(Debug, Args)]
+struct CompareOptions {
+    #[command(flatten)]
+    load: LoadOptions,
+    /// Measures only direct and reviewed writes, against etcd's writes.
+    #[arg(long)]
+    writes_only: bool,
+    /// Measures only writes with 1, 256 and 1,024 clients and linearizable reads with 256, over equal connections.
+    #[arg(long, conflicts_with = "writes_only")]
+    goals_only: bool,
+}
+
+impl CompareOptions {
+    /// Returns the name of the report, and what to measure for it.
+    fn into_comparison(self) -> (&'static str, LoadOptions, &'static [Task], &'static [System]) {
+        if self.goals_only {
+            return ("goals", self.load, &GOAL_TASKS, &[System::Confman, System::Etcd]);
+        }
+        if self.writes_only {
+            return ("writes", self.load, &WRITE_TASKS, &[System::Confman, System::Etcd]);
+        }
+        let systems = &[System::Confman, System::Etcd, System::Bare];
+        ("comparison", self.load, &TASKS, systems)
+    }
+}
+
 #[tokio::main(worker_threads = 2)]
 async fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
@@ -147,16 +173,7 @@ async fn main() -> anyhow::Result<()> {
             drop(dir);
             return bare::serve(port, body_bytes).await;
         }
-        Command::Compare {
-            load,
-            writes_only: true,
-        } => ("writes", load, &WRITE_TASKS[..], &[System::Confman, System::Etcd][..]),
-        Command::Compare { load, .. } => (
-            "comparison",
-            load,
-            &TASKS[..],
-            &[System::Confman, System::Etcd, System::Bare][..],
-        ),
+        Command::Compare(options) => options.into_comparison(),
         Command::Reads(load) => ("reads", load, &[STALE_READS][..], &[System::Confman, System::Bare][..]),
         Command::Writes(load) => ("writes", load, &[WRITES][..], &[System::Confman, System::Etcd][..]),
         Command::Confman {
@@ -204,7 +221,10 @@ async fn main() -> anyhow::Result<()> {
         }
         Command::Rollouts(options) => return rollouts::measure(&options, dir.path()).await.map(|table| print(&table)),
         Command::Activity => return activity::measure(dir.path()).await.map(|table| print(&table)),
-        Command::Views => return views::measure(dir.path()).await.map(|table| print(&table)),
+        Command::Views { confman_only } => {
+            let measured = views::measure_systems(dir.path(), !confman_only).await;
+            return measured.map(|table| print(&table));
+        }
         Command::Pods { count } => {
             let (count, dir) = (usize::from(count), dir.path());
             print(&pods::measure_long_polls(&dir.join("follow"), count).await?);

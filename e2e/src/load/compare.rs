@@ -1,5 +1,6 @@
 //! Compares Confman with etcd and a bare HTTP server: the same workload and client counts, in alternating rounds.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::Context as _;
@@ -22,7 +23,7 @@ use crate::harness::processes::{MemoryUsage, Process};
 pub enum Task {
     /// A single-key operation, its name in the report, and the client counts.
     Each(Operation, &'static str, &'static [u16]),
-    /// Like `Each`, with clients that share HTTP/2 connections; Confman only.
+    /// Like `Each`, with clients that share HTTP/2 connections, as etcd's always do.
     OverHttp2(Operation, &'static str, &'static [u16]),
     /// Publish requests that one user submits and another approves.
     Publish(&'static [u16]),
@@ -34,6 +35,11 @@ const HTTP2_WRITES: Task = Task::OverHttp2(Operation::Put, report::PUT, &[1, 64,
 const REVIEWED_WRITES: Task = Task::Publish(&[256]);
 /// The members of [`TASKS`] that write.
 pub const WRITE_TASKS: [Task; 3] = [WRITES, HTTP2_WRITES, REVIEWED_WRITES];
+/// The rows in which Confman aims to match or beat etcd, with as many connections to each.
+pub const GOAL_TASKS: [Task; 2] = [
+    Task::OverHttp2(Operation::Put, report::PUT, &[1, 256, 1024]),
+    Task::OverHttp2(Operation::GetLinearizable, "get linearizable", &[256]),
+];
 pub const TASKS: [Task; 7] = [
     WRITES,
     HTTP2_WRITES,
@@ -163,13 +169,19 @@ impl Findings {
         };
         let fillers = open(FILL_CLIENTS, Operation::Put);
         drive(fill_plan(load.keys), fillers, 0).await.context("fill etcd")?;
+        // etcd has one protocol, so tasks that differ only in theirs are measured once.
+        let mut measured = BTreeSet::new();
         for task in tasks.iter().copied() {
-            let Task::Each(operation, name, default_clients) = task else {
+            let (Task::Each(operation, name, default_clients) | Task::OverHttp2(operation, name, default_clients)) =
+                task
+            else {
                 continue;
             };
             for clients in load.client_counts(default_clients) {
-                let opened = open(clients, operation);
-                self.run(report::ETCD, name, load.plan(clients), opened).await?;
+                if measured.insert((name, clients)) {
+                    let opened = open(clients, operation);
+                    self.run(report::ETCD, name, load.plan(clients), opened).await?;
+                }
             }
         }
         self.record_memory(report::ETCD, idle_kib, cluster.processes());

@@ -50,7 +50,7 @@ pub struct ConsulOptions {
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=120))]
     seconds: u64,
     /// Number of rounds; each round measures both systems in turn.
-    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=10))]
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=10))]
     rounds: u32,
     /// Consul's binary.
     #[arg(long, env = "CONSUL", default_value = "consul")]

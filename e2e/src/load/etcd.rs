@@ -59,7 +59,8 @@ impl LocalEtcd {
                 .args(["--initial-advertise-peer-urls", peer_url])
                 .args(["--initial-cluster", &peers.join(","), "--initial-cluster-state", "new"])
                 .args(["--log-level", "error"]);
-            processes.push(Process::start(&format!("etcd-{index}"), &mut command, dir)?);
+            let process = Process::start(&format!("etcd-{index}"), &mut command, dir);
+            processes.push(process.context("start etcd, which `make etcd` builds")?);
         }
         let endpoints: Vec<_> = client_urls.iter().cycle().take(count * CONNECTIONS).collect();
         let channels = endpoints
@@ -97,10 +98,10 @@ impl LocalEtcd {
     }
 }
 
-/// Path of the etcd binary that `e2e/kube` builds.
+/// Path of the etcd binary that `make etcd` builds from `e2e/etcd`.
 pub fn default_binary() -> PathBuf {
     let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-    home.join(".cache/confman/kube/bin/etcd")
+    home.join(".cache/confman/etcd/etcd")
 }
 
 #[derive(Debug)]

@@ -28,7 +28,7 @@ pub struct LoadOptions {
     #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..=120))]
     pub seconds: u64,
     /// Number of rounds; each round measures every system in turn.
-    #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=10))]
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u32).range(1..=10))]
     pub rounds: u32,
     /// Size of a value, in bytes.
     #[arg(long, default_value_t = 256, value_parser = clap::value_parser!(u32).range(16..=1_048_576))]
@@ -51,7 +51,7 @@ impl fmt::Display for LoadOptions {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             formatter,
-            "{} nodes, {} keys, values of {} bytes; {} rounds of {} s for each line.",
+            "{} nodes, {} keys, values of {} bytes; medians of {} rounds of {} s for each line.",
             self.nodes, self.keys, self.value_bytes, self.rounds, self.seconds
         )
     }

@@ -28,6 +28,15 @@ pub struct Row {
     pub measured: Measurement,
 }
 
+/// The system, operation and number of clients.
+type RowKey = (&'static str, &'static str, usize);
+
+impl Row {
+    fn key(&self) -> RowKey {
+        (self.system, self.operation, self.clients)
+    }
+}
+
 /// Resident memory of one system's processes.
 #[derive(Clone, Copy, Debug)]
 pub struct Memory {
@@ -40,35 +49,65 @@ pub struct Memory {
 
 #[derive(Clone, Debug, Default)]
 pub struct Report {
+    /// The latencies and failures of all rounds together.
     rows: Vec<Row>,
-    memory: BTreeMap<&'static str, Memory>,
+    /// The throughput in each round.
+    rates: BTreeMap<RowKey, Vec<f64>>,
+    /// Each system's memory use in each round.
+    memory: BTreeMap<&'static str, Vec<Memory>>,
 }
 
 impl Report {
     /// Adds `row`, merging it with an earlier round of the same measurement.
     pub fn add(&mut self, row: Row) -> anyhow::Result<()> {
-        let same = |existing: &&mut Row| {
-            existing.system == row.system && existing.operation == row.operation && existing.clients == row.clients
-        };
-        if let Some(existing) = self.rows.iter_mut().find(same) {
+        self.rates.entry(row.key()).or_default().push(row.measured.per_second());
+        if let Some(existing) = self.rows.iter_mut().find(|existing| existing.key() == row.key()) {
             return existing.measured.merge(&row.measured);
         }
         self.rows.push(row);
         Ok(())
     }
 
-    /// Records a system's memory use, keeping the maximum over all rounds.
+    /// Records a system's memory use in one round.
     pub fn record_memory(&mut self, memory: Memory) {
-        let existing = self.memory.entry(memory.system).or_insert(memory);
-        existing.idle_kib = existing.idle_kib.max(memory.idle_kib);
-        existing.loaded_kib = existing.loaded_kib.max(memory.loaded_kib);
+        self.memory.entry(memory.system).or_default().push(memory);
     }
 
-    /// Confman's throughput in the first measurement of `operation`.
+    /// For each system, the round with the median peak; of two such rounds, the higher.
+    fn median_memory(&self) -> Vec<Memory> {
+        let mut medians = Vec::new();
+        for rounds in self.memory.values() {
+            let mut sorted = rounds.clone();
+            sorted.sort_by_key(|memory| memory.loaded_kib);
+            medians.extend(sorted.get(sorted.len() / 2).copied());
+        }
+        medians
+    }
+
+    /// Confman's peak memory divided by etcd's.
+    fn memory_ratio(&self) -> Option<f64> {
+        median_ratio(&self.peaks(CONFMAN), &self.peaks(ETCD))
+    }
+
+    #[expect(clippy::cast_precision_loss, reason = "sizes in KiB are far below 2^52")]
+    fn peaks(&self, system: &str) -> Vec<f64> {
+        let rounds = self.memory.get(system).into_iter().flatten();
+        rounds.map(|memory| memory.loaded_kib as f64).collect()
+    }
+
+    fn rates_of(&self, row: &Row) -> &[f64] {
+        self.rates.get(&row.key()).map(Vec::as_slice).unwrap_or_default()
+    }
+
+    fn median_rate(&self, row: &Row) -> f64 {
+        median(self.rates_of(row).iter().copied()).unwrap_or_default()
+    }
+
+    /// Confman's median throughput in the first measurement of `operation`.
     pub fn per_second(&self, operation: &str) -> Option<f64> {
         let mut rows = self.rows.iter().filter(|row| row.system == CONFMAN);
         rows.find(|row| row.operation == operation)
-            .map(|row| row.measured.per_second())
+            .map(|row| self.median_rate(row))
     }
 
     /// The throughput of a Confman `row` divided by that of `system` under the same load.
@@ -82,7 +121,7 @@ impl Report {
         };
         let is_confman = [CONFMAN, CONFMAN_HTTP2].contains(&row.system);
         let other = self.rows.iter().find(same).filter(|_| is_confman)?;
-        Some(row.measured.per_second() / other.measured.per_second())
+        median_ratio(self.rates_of(row), self.rates_of(other))
     }
 
     /// The rows in the order in which their operations first ran, with the systems under the same load adjacent.
@@ -102,7 +141,7 @@ impl Report {
                 row.operation.to_owned(),
                 row.clients.to_string(),
                 row.system.to_owned(),
-                format!("{:.0}", measured.per_second()),
+                format!("{:.0}", self.median_rate(row)),
                 format!("{:.2}", latency_ms(measured, 0.50)),
                 format!("{:.2}", latency_ms(measured, 0.99)),
                 ratio(self.ratio_to(row, ETCD), " ×"),
@@ -132,12 +171,16 @@ impl Report {
                 "\nFirst failure of {system}, {operation}, {clients} clients: {failure}"
             );
         }
-        for (system, memory) in &self.memory {
+        for memory in self.median_memory() {
+            let system = memory.system;
             let (idle, loaded) = (memory.idle_kib / 1024, memory.loaded_kib / 1024);
             let _ = writeln!(
                 text,
-                "\nMemory of the largest process of {system}: {idle} MiB idle, {loaded} MiB at most."
+                "\nMemory of the largest process of {system}: {idle} MiB idle, {loaded} MiB at its peak."
             );
+        }
+        if let Some(factor) = self.memory_ratio() {
+            let _ = writeln!(text, "\nPeak memory against etcd: {factor:.2} ×.");
         }
         text
     }
@@ -148,7 +191,8 @@ impl Report {
                 "system": row.system,
                 "operation": row.operation,
                 "clients": row.clients,
-                "perSecond": row.measured.per_second(),
+                "perSecond": self.median_rate(row),
+                "perSecondByRound": self.rates_of(row),
                 "p50Ms": latency_ms(&row.measured, 0.50),
                 "p99Ms": latency_ms(&row.measured, 0.99),
                 "maxMs": latency_ms(&row.measured, 1.0),
@@ -158,7 +202,7 @@ impl Report {
         let memory = |memory: &Memory| json!({"system": memory.system, "idleKib": memory.idle_kib, "loadedKib": memory.loaded_kib});
         json!({
             "loads": self.sorted().into_iter().map(row).collect::<Vec<_>>(),
-            "memory": self.memory.values().map(memory).collect::<Vec<_>>(),
+            "memory": self.median_memory().iter().map(memory).collect::<Vec<_>>(),
         })
     }
 }
@@ -200,9 +244,59 @@ pub(super) fn median(figures: impl Iterator<Item = f64>) -> Option<f64> {
     Some(f64::midpoint(sorted[last / 2], sorted[sorted.len() / 2]))
 }
 
+/// Divides within each round first, because the machine's speed drifts between rounds.
+fn median_ratio(ours: &[f64], theirs: &[f64]) -> Option<f64> {
+    median(ours.iter().zip(theirs).map(|(own, other)| own / other))
+}
+
 fn latency_ms(measured: &Measurement, quantile: f64) -> f64 {
     // Latencies are capped at 60 s, so the microseconds are exact in an `f64`.
     #[expect(clippy::cast_precision_loss, reason = "at most 6 * 10^7")]
     let micros = measured.latency_us.value_at_quantile(quantile) as f64;
     micros / 1_000.0
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn figures_are_medians_and_ratios_pair_the_rounds() {
+        let mut report = Report::default();
+        for (system, rounds) in [(CONFMAN, [10, 900, 30, 40, 20]), (ETCD, [5, 10, 60, 20, 40])] {
+            for figure in rounds {
+                let measured = Measurement {
+                    operations: figure,
+                    failures: 0,
+                    first_failure: None,
+                    elapsed: Duration::from_secs(1),
+                    latency_us: hdrhistogram::Histogram::new(1).expect("a histogram"),
+                    driver_processor: Duration::ZERO,
+                };
+                let row = Row {
+                    system,
+                    operation: PUT,
+                    clients: 1,
+                    measured,
+                };
+                report.add(row).expect("the rounds merge");
+                report.record_memory(Memory {
+                    system,
+                    idle_kib: 0,
+                    loaded_kib: figure * 1024,
+                });
+            }
+        }
+        let text = report.to_markdown();
+        for expected in [
+            "| confman | 30 ",
+            "| 2.00 × ",
+            "30 MiB at its peak",
+            "against etcd: 2.00 ×",
+        ] {
+            assert!(text.contains(expected), "no {expected:?} in:\n{text}");
+        }
+    }
 }

@@ -38,8 +38,29 @@ async fn response_size(address: &str, request: &str) -> anyhow::Result<usize> {
     Ok(Connection::open(address).await?.send(request.as_bytes()).await?.1.len())
 }
 
+fn workload(operation: Operation) -> Workload {
+    Workload {
+        operation,
+        keys: KEYS,
+        value_bytes: VALUE_BYTES,
+    }
+}
+
+/// Starts one etcd with as many keys as a view has.
+async fn start_etcd(dir: &Path) -> anyhow::Result<LocalEtcd> {
+    let etcd = LocalEtcd::start(&etcd::default_binary(), &dir.join("etcd"), 1).await?;
+    let fill = Plan::fixed_count(1, KEYS, Duration::from_mins(1));
+    drive(fill, vec![etcd.client(0, workload(Operation::Put))], 0).await?;
+    Ok(etcd)
+}
+
 /// Measures one node and one etcd under `dir`, in alternating rounds, and returns a Markdown table.
 pub async fn measure(dir: &Path) -> anyhow::Result<String> {
+    measure_systems(dir, true).await
+}
+
+/// Like [`measure`], but etcd is optional.
+pub async fn measure_systems(dir: &Path, with_etcd: bool) -> anyhow::Result<String> {
     let nodes = LocalNodes::start(&Options::new(dir, 1)?).await?;
     let token = ServiceAccount::trusted_by(&nodes).await?.token(0)?;
     let app = application::fill(&nodes, "/shop", KEYS).await?;
@@ -74,22 +95,18 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
         ("View through Consul KV", node, [consul].into(), 5),
         ("View through Azure App Configuration", node, [azure].into(), 5),
     ];
-    let etcd = LocalEtcd::start(&etcd::default_binary(), &dir.join("etcd"), 1).await?;
-    let work = |operation| Workload {
-        operation,
-        keys: KEYS,
-        value_bytes: VALUE_BYTES,
-    };
-    let fill = Plan::fixed_count(1, KEYS, Duration::from_mins(1));
-    drive(fill, vec![etcd.client(0, work(Operation::Put))], 0).await?;
+    let etcd = if with_etcd { Some(start_etcd(dir).await?) } else { None };
 
     let (mut rates, mut etcd_rate) = ([0.0; 9], 0.0);
     for _ in 0..ROUNDS {
         for ((_, address, requests, _), rate) in rows.iter().zip(&mut rates) {
             *rate += measure_reads(address, requests).await? / f64::from(ROUNDS);
         }
-        let clients = (0..CLIENTS).map(|index| etcd.client(index, work(Operation::GetStale)).with_range_reads());
-        etcd_rate += measure_throughput(clients.collect()).await? / f64::from(ROUNDS);
+        if let Some(etcd) = &etcd {
+            let work = workload(Operation::GetStale);
+            let clients = (0..CLIENTS).map(|index| etcd.client(index, work).with_range_reads());
+            etcd_rate += measure_throughput(clients.collect()).await? / f64::from(ROUNDS);
+        }
     }
     let mut table = "| Read | Bytes | Per second | Ratio |\n|---|---|---|---|\n".to_owned();
     for (index, (name, address, requests, base)) in rows.iter().enumerate() {
@@ -97,6 +114,7 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
             (true, _) => String::new(),
             (false, 0) => format!("{:.0}% of one key", 100.0 * rates[index] / rates[0]),
             (false, 5) => format!("{:.0}% of the view as JSON", 100.0 * rates[index] / rates[5]),
+            (false, _) if !with_etcd => format!("{:.0}% of bare axum", 100.0 * rates[index] / rates[*base]),
             (false, _) => format!(
                 "{:.0}% of bare axum, {:.1}× etcd",
                 100.0 * rates[index] / rates[*base],
@@ -106,10 +124,12 @@ pub async fn measure(dir: &Path) -> anyhow::Result<String> {
         let bytes = response_size(address, &requests[0]).await?;
         writeln!(table, "| {name} | {bytes} | {:.0} | {ratio} |", rates[index])?;
     }
-    writeln!(
-        table,
-        "| etcd, serializable range read of the same keys | | {etcd_rate:.0} | |"
-    )?;
+    if with_etcd {
+        writeln!(
+            table,
+            "| etcd, serializable range read of the same keys | | {etcd_rate:.0} | |"
+        )?;
+    }
     nodes.stop()?;
     Ok(table)
 }
