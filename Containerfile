@@ -4,11 +4,12 @@
 # Untested: CI has no container engine.
 
 FROM rust:1.95-bookworm AS build
-RUN apt-get update && apt-get install -y --no-install-recommends clang libclang-dev
+RUN apt-get update && apt-get install -y --no-install-recommends clang libclang-dev procps
 WORKDIR /source
 COPY . .
 ENV CARGO_TARGET_DIR=/target
-RUN e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator
+# This also runs nodes on the loopback address, to train the PGO profile.
+RUN e2e/scripts/release build confman-operator
 # One root filesystem for each binary, with the same files as e2e/kube/local/image.go writes.
 RUN set -eu; for binary in confman-node confman-operator; do \
         rootfs=/rootfs/$binary; \

@@ -17,6 +17,8 @@ STEP := e2e/scripts/step
 override WORKSPACE_VERSION := $(shell sed -n 's/^version = "\(.*\)"$$/\1/p' Cargo.toml)
 PREFIX ?= $(HOME)/.local
 LOAD := $(CARGO_TARGET_DIR)/release/load
+TUNING := $(CARGO_TARGET_DIR)/tuning
+BASELINE := $(CARGO_TARGET_DIR)/tuning-baseline/confman-node
 FLUX := $(HOME)/.cache/confman/flux
 BUILT_CONSUL := $(HOME)/.cache/confman/consul/consul
 NEWEST := $(HOME)/.cache/confman/kube/bin/newest
@@ -238,11 +240,11 @@ schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from it
 	@$(STEP) "schemathesis" e2e/scripts/schemathesis
 
 .PHONY: model-check
-model-check: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (release build)
+model-check: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (tuning build)
 	@$(STEP) "random workflows, checked against their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
-	e2e/scripts/release test --workspace --locked --release --test audit -- random_workflows_never_break_audit_rules --nocapture
+	cargo test --workspace --locked --profile tuning --test audit -- random_workflows_never_break_audit_rules --nocapture
 	@$(STEP) "all orderings of commands" env CONFMAN_MODEL_DEPTH=6 \
-	e2e/scripts/release test --workspace --locked --release --test core -- model:: --nocapture
+	cargo test --workspace --locked --profile tuning --test core -- model:: --nocapture
 
 .PHONY: mutation-tests
 mutation-tests: prepare ## Mutation testing: apply each patch of e2e/mutations to a copy and expect its tests to fail (MUTATION= SEED=; chaos needs root)
@@ -269,9 +271,8 @@ clients: build ## Read a node with real Consul and Azure clients, and compare it
 ##@ Benchmarks
 
 .PHONY: bench
-bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd and Consul for comparison (CONSUL=PATH; 50 minutes, after a release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
-	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+bench: prepare etcd $(if $(CONSUL),,consul) ## Benchmark writes, reads, growth, views and memory, with etcd and Consul for comparison (CONSUL=PATH; 70 minutes, after a release build)
+	@$(STEP) "release build" e2e/scripts/release build load
 	@$(LOAD) compare --report docs/reference/benchmarks
 	@$(LOAD) growth
 	@$(LOAD) change-sets
@@ -279,7 +280,6 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd a
 	@$(LOAD) views
 	@$(LOAD) rollouts
 	@ulimit -n hard; $(LOAD) pods
-	@$(if $(CONSUL),,$(STEP) "Consul" e2e/scripts/go -C e2e/consul build -ldflags "-s -w" -o "$(BUILT_CONSUL)" tool)
 	@ulimit -n hard; $(LOAD) consul --consul "$(or $(CONSUL),$(BUILT_CONSUL))"
 	@$(LOAD) large-reads
 	@if command -v valgrind >/dev/null; then $(LOAD) instructions; else echo "skipped, needs valgrind: load instructions"; fi
@@ -288,15 +288,36 @@ bench: prepare ## Benchmark writes, reads, growth, views and memory, with etcd a
 	@if [[ $$EUID -eq 0 ]]; then $(LOAD) memory --cgroup-mib 512; else echo "skipped, needs root: load memory --cgroup-mib 512"; fi
 	@if [[ $$EUID -eq 0 ]]; then $(LOAD) limits --cgroup-mib 256 && $(LOAD) limits --cgroup-mib 512; else $(LOAD) limits; fi
 
+# The systems that `load` compares with.
+.PHONY: etcd consul
+etcd consul:
+	@$(STEP) "$@" e2e/scripts/go -C e2e/$@ build -ldflags "-s -w" -o "$(HOME)/.cache/confman/$@/$@" tool
+
+.PHONY: tuning-build
+tuning-build:
+	@e2e/scripts/prepare node
+	@$(STEP) "tuning build" cargo build --workspace --profile tuning --locked --bin confman-node --bin load
+
+.PHONY: tune-baseline
+tune-baseline: tuning-build ## Build the node without LTO or PGO, and keep it as the baseline of make tune
+	@install -D "$(TUNING)/confman-node" "$(BASELINE)"
+
+.PHONY: tune
+tune: ## Build the node without LTO or PGO, and compare its instruction counts with the baseline (OPERATIONS=write,publish KEEP=DIR; needs valgrind)
+	@[[ -x "$(BASELINE)" ]] || { echo "There is no baseline at $(BASELINE): run 'make tune-baseline' without your change." >&2; exit 1; }
+	@$(MAKE) tuning-build
+	@"$(TUNING)/load" instructions "$(BASELINE)" "$(TUNING)/confman-node" \
+	$(if $(OPERATIONS),--operations "$(OPERATIONS)") $(if $(KEEP),--keep "$(KEEP)")
+
 .PHONY: bench-instructions
 bench-instructions: prepare ## Count a node's instructions per write and read with valgrind (KEEP=DIR keeps the profiles; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+	@$(STEP) "release build" e2e/scripts/release build load
 	@$(LOAD) instructions $(if $(KEEP),--keep "$(KEEP)")
 
 .PHONY: bench-node
 bench-node: prepare ## Benchmark validation, authorization, paging and watches on one node (release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
-	@$(STEP) "validation and authorization" e2e/scripts/release bench --workspace --locked --quiet --bench goals
+	@$(STEP) "release build" e2e/scripts/release build load
+	@$(STEP) "validation and authorization" e2e/scripts/release bench --quiet --bench goals
 	@$(STEP) "stale reads of one node" $(LOAD) reads --nodes 1 --clients 64,256
 	@$(STEP) "stale reads of three nodes" $(LOAD) reads --nodes 3 --clients 64,256
 	@$(STEP) "pages of 100,000 keys" $(LOAD) pages
@@ -304,24 +325,24 @@ bench-node: prepare ## Benchmark validation, authorization, paging and watches o
 
 .PHONY: bench-retention
 bench-retention: prepare ## Compare a history of publish requests with a tenth of it, with retention on (REQUESTS=1000000; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin load
+	@$(STEP) "release build" e2e/scripts/release build load
 	@$(LOAD) retention --requests $(or $(REQUESTS),1000000)
 
 .PHONY: bench-fanout
 bench-fanout: prepare ## Measure one publish to many ConfigMaps, and many new namespaces (COUNT=1000; release build, or CONFMAN_BINARIES=DIR)
-	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin confman-operator)
+	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" e2e/scripts/release build confman-operator)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release))" COUNT=$(or $(COUNT),1000) \
 	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_fanout
 
 .PHONY: bench-validate
 bench-validate: prepare ## Time offline validation of 1,000 and 4,000 ConfigSets (release build, or CONFMAN_BINARIES=DIR)
-	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin kubectl-confman)
+	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" cargo build --workspace --release --locked --bin kubectl-confman)
 	@e2e/scripts/bench-validate "$(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release)/kubectl-confman"
 
 .PHONY: bench-console
 bench-console: prepare ## Measure the console's first load, a namespace of 10,000 keys and a diff of 1,000 (release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node
+	@$(STEP) "release build" e2e/scripts/release build
 	@$(STEP) "console" env CONFMAN_BINARIES="$(CARGO_TARGET_DIR)/release" e2e/scripts/console bench
 
 .PHONY: failover
@@ -332,23 +353,18 @@ failover: prepare build ## Measure write downtime after a leader crash and a lea
 
 .PHONY: large-state
 large-state: prepare ## Take snapshots of 1 GiB and replace a member that has it, under 1,000 writes a second (MIB=1024 RATE=1000; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node --bin large-state
+	@$(STEP) "release build" e2e/scripts/release build large-state
 	@$(STEP) "large state" $(CARGO_TARGET_DIR)/release/large-state --mib "$(or $(MIB),1024)" --rate "$(or $(RATE),1000)"
 
 .PHONY: many-requests
 many-requests: prepare ## Decide many PublishRequests at once; measure time, memory and API calls (REQUESTS="100 1000 10000"; release build)
-	@$(STEP) "release build" e2e/scripts/release build --workspace --release --locked --bin confman-node
+	@$(STEP) "release build" e2e/scripts/release build
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@for count in $(or $(REQUESTS),100 1000 10000); do \
 	$(STEP) "$$count requests" env REQUESTS=$$count \
-	e2e/scripts/release test --workspace --locked --release --test controllers -- --ignored --nocapture many_requests_at_once; done
+	e2e/scripts/release test --test controllers -- --ignored --nocapture many_requests_at_once; done
 
 ##@ Release
-
-.PHONY: pgo-profile
-pgo-profile: prepare ## Regenerate the profile for profile-guided optimisation of release builds (instrumented build: 20 minutes)
-	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@$(STEP) "PGO profile" e2e/scripts/profile
 
 .PHONY: release
 release: override OUT = target/release-$(WORKSPACE_VERSION)$(if $(filter 1,$(DRY_RUN)),-dry-run)
@@ -368,8 +384,11 @@ packaged-binaries:
 	@e2e/scripts/go version >/dev/null
 ifeq ($(CONFMAN_BINARIES),)
 	@e2e/scripts/prepare node
-	@$(STEP) "build" $(if $(filter debug,$(PROFILE)),cargo build,e2e/scripts/release build --release) --workspace --locked \
-	--bin confman-node --bin confman-operator --bin kubectl-confman
+ifeq ($(PROFILE),debug)
+	@$(STEP) "build" cargo build --workspace --locked --bin confman-node --bin confman-operator --bin kubectl-confman
+else
+	@$(STEP) "release build" e2e/scripts/release build confman-operator kubectl-confman
+endif
 endif
 
 .PHONY: images
@@ -387,10 +406,10 @@ krew: build ## Package the plugin for krew, for this platform
 	@e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/krew" krew
 
 # Aliases for the target names of earlier releases.
-.PHONY: proofs mistakes damage readers profile screens
+.PHONY: proofs mistakes damage readers profile pgo-profile screens
 proofs: model-check
 mistakes: mutation-tests
 damage: corruption
 readers: format-parsers
-profile: pgo-profile
+profile pgo-profile: packaged-binaries
 screens: plugin-output

@@ -37,6 +37,8 @@ impl Checkout {
         command.args(["-c", &format!("exec 2>&1; {script}")]);
         command.current_dir(&self.root).env_clear();
         command.env("PATH", std::env::var_os("PATH").expect("PATH is set"));
+        // The toolchain need not be under the home directory.
+        command.envs(std::env::vars_os().filter(|(name, _)| name == "RUSTUP_HOME" || name == "CARGO_HOME"));
         command.env("GIT_CEILING_DIRECTORIES", env!("CARGO_TARGET_TMPDIR"));
         command
     }

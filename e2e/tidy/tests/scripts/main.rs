@@ -1,7 +1,8 @@
-//! Runs the scripts behind `make nightly` and `make release` in scratch checkouts. Nothing is built.
+//! Runs the scripts behind `make nightly` and `make release` in scratch checkouts. Only a tiny crate is built.
 
 #![cfg(target_os = "linux")]
 
 mod check_release;
 mod checkout;
 mod nightly;
+mod release;
