@@ -176,6 +176,9 @@ impl Release {
         let (head, body) = response.into_parts();
         let bytes = to_bytes(body, usize::MAX).await;
         let bytes = bytes.map_err(|error| Problem::new(ProblemType::Internal, error.to_string()))?;
+        if !may_need_edit(&bytes, &paths) {
+            return Ok(Response::from_parts(head, Body::from(bytes)));
+        }
         let bytes = edit_json(bytes, |json| {
             for path in &paths {
                 remove(json, path);
@@ -248,6 +251,15 @@ pub(super) fn hide_audit_members(headers: &HeaderMap, events: &mut [AuditEvent])
     for change in events.iter_mut().filter_map(|event| event.change.as_mut()) {
         change.rests_on = None;
     }
+}
+
+/// Whether a response mentions an erasure or the first member of any of the `paths`. A request that changes values has
+/// neither, and searching it is much cheaper than parsing it.
+fn may_need_edit(response: &[u8], paths: &[Vec<&str>]) -> bool {
+    let text = std::str::from_utf8(response).unwrap_or_default();
+    let mut names: Vec<&str> = paths.iter().filter_map(|path| path.first().copied()).collect();
+    names.dedup();
+    text.contains("erasure") || names.into_iter().any(|name| name == "*" || text.contains(name))
 }
 
 /// Release 0.4 cannot decode a request whose erasure has a `place`. Without any target, its plugin would approve the

@@ -268,7 +268,12 @@ impl Generation {
             }
         }
         self.idempotency_expiry_head.lock().record_writes(&rows);
-        let live = rows.keys().filter(|key| key.first() == Some(&keys::LIVE_VALUES_PREFIX));
+        let live = rows.keys().filter(|key| {
+            matches!(
+                key.first().copied(),
+                Some(keys::LIVE_VALUES_PREFIX | keys::VERSIONS_PREFIX)
+            )
+        });
         self.live_values
             .invalidate_during(live.map(Vec::as_slice), || self.write_without_wal(batch))?;
         let mut cache = self.row_cache.write();

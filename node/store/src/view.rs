@@ -262,6 +262,27 @@ impl StateReader {
         self.latest_view().version(namespace, key, number)
     }
 
+    /// Like [`Self::get_version`], through the cache of live values. For a version that a rollout serves in their place.
+    pub fn get_cached_version(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Option<Arc<Version>>, ReadError> {
+        let view = self.latest_view();
+        let cache = view.0.state.generation.live_values();
+        let row = keys::version_key(namespace, key, number);
+        let epoch = match cache.get(&row) {
+            Ok(version) => return Ok(Some(version)),
+            Err(epoch) => epoch,
+        };
+        let found = view.version(namespace, key, number)?.map(Arc::new);
+        if let Some(version) = &found {
+            cache.insert(row, version, epoch);
+        }
+        Ok(found)
+    }
+
     pub fn get_request(&self, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
         self.latest_view().request(id)
     }

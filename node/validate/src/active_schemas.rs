@@ -2,7 +2,7 @@
 //! written, so the cache is only rebuilt when the namespaces change.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{iter_lineage, schema_lineage};
@@ -36,7 +36,8 @@ impl ActiveSchemas {
 /// The `ActiveSchemas` of each namespace, valid only for the namespace map `as_of`.
 #[derive(Default)]
 pub(super) struct ActiveSchemaCache {
-    as_of: Arc<NamespaceMap>,
+    /// Identifies the map without keeping outdated namespaces in memory.
+    as_of: Weak<NamespaceMap>,
     by_namespace: BTreeMap<NamespacePath, Arc<ActiveSchemas>>,
     /// The schemas that `by_namespace` keeps alive, even if the schema cache has evicted them, and their size.
     counted: BTreeSet<usize>,
@@ -72,7 +73,7 @@ impl Validator {
 
     pub fn cached_schemas(&self, as_of: &Arc<NamespaceMap>, namespace: &NamespacePath) -> Option<Arc<ActiveSchemas>> {
         let cache = self.active_schemas.read();
-        let is_current = Arc::ptr_eq(&cache.as_of, as_of);
+        let is_current = cache.as_of.as_ptr() == Arc::as_ptr(as_of);
         is_current.then(|| cache.by_namespace.get(namespace).cloned()).flatten()
     }
 
@@ -91,9 +92,9 @@ impl Validator {
         });
         let cache = &mut *self.active_schemas.write();
         let is_full = cache.by_namespace.len() >= MAX_CACHED_NAMESPACES || cache.bytes > cache.max_bytes;
-        if !Arc::ptr_eq(&cache.as_of, view.namespaces()) || is_full {
+        if cache.as_of.as_ptr() != Arc::as_ptr(view.namespaces()) || is_full {
             *cache = ActiveSchemaCache {
-                as_of: Arc::clone(view.namespaces()),
+                as_of: Arc::downgrade(view.namespaces()),
                 ..ActiveSchemaCache::new(cache.max_bytes)
             };
         }

@@ -2,7 +2,7 @@
 //! change but that of a schema binding or of `inherit`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use confman_core::digest::Digest;
 use confman_core::effect::inheriting_descendants;
@@ -39,7 +39,8 @@ impl Entries {
 
 /// The schema bindings in the namespace map `as_of`.
 struct Bindings {
-    as_of: Arc<NamespaceMap>,
+    /// Identifies the map without keeping outdated namespaces in memory.
+    as_of: Weak<NamespaceMap>,
     /// The revision of each namespace that binds a schema, and the digest of the binding.
     digests: BTreeMap<NamespacePath, (u64, Digest)>,
     fingerprint: Digest,
@@ -48,7 +49,7 @@ struct Bindings {
 impl Default for Bindings {
     fn default() -> Self {
         Self {
-            as_of: Arc::default(),
+            as_of: Weak::new(),
             digests: BTreeMap::new(),
             fingerprint: Digest::of(&[]),
         }
@@ -77,7 +78,7 @@ impl Bindings {
             digests.extend(digest.map(|digest| (path.clone(), (namespace.revision, digest))));
         }
         Self {
-            as_of: Arc::clone(namespaces),
+            as_of: Arc::downgrade(namespaces),
             digests,
             fingerprint: Digest::of(&inputs),
         }
@@ -92,7 +93,7 @@ impl Validator {
 
     fn bindings(&self, namespaces: &Arc<NamespaceMap>) -> Arc<Bindings> {
         let known = Arc::clone(&self.secret_schemas.entries.read().bindings);
-        if Arc::ptr_eq(&known.as_of, namespaces) {
+        if known.as_of.as_ptr() == Arc::as_ptr(namespaces) {
             return known;
         }
         let bindings = Arc::new(known.update(namespaces));

@@ -156,7 +156,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         );
     }
     // The oldest nodes do not even store the settings.
-    if scope != declared.settings.safeguards().scope() || (has_older_nodes && scope.is_none()) {
+    if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
         let declared_at = saturating_i64(declared.revision);
         results.extend(Box::pin(legacy::advance(&owner, cluster_id, declared_at, &mut progress)).await);
     }
@@ -188,7 +188,7 @@ async fn advance(
     progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
     let safeguards = declared.settings.safeguards();
-    let covers_all = Some(state.scope) == safeguards.scope();
+    let covers_all = !safeguards.awaits_handover(Some(state.scope));
     let plan = safeguards.into_plan(state.scope);
     if !state.view.stages.iter().eq(plan.stages.iter().map(|stage| &stage.name)) {
         return Err(Error::RolloutMoved);

@@ -68,6 +68,12 @@ impl Safeguards {
         }
     }
 
+    /// Whether the operator has yet to hand some of these settings over to the namespace's ledger, which has the scope
+    /// `ledger` if it exists. Until then the operator runs them itself.
+    pub fn awaits_handover(&self, ledger: Option<RolloutScope>) -> bool {
+        self.scope() != ledger
+    }
+
     /// Joins the settings that `scope` covers.
     pub fn into_plan(self, scope: RolloutScope) -> RolloutPlan {
         let mut plan = RolloutPlan {

@@ -1,7 +1,7 @@
 //! Decides when each open request is checked, and how many checks run at once.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
 use confman_core::cluster::ClusterRecord;
@@ -37,7 +37,8 @@ struct Pending {
 pub(super) struct Queue {
     position: Option<LogPosition>,
     cluster: Option<Arc<ClusterRecord>>,
-    namespaces: Arc<NamespaceMap>,
+    /// Identifies the map without keeping outdated namespaces in memory.
+    namespaces: Weak<NamespaceMap>,
     /// The lineage of each namespace that sets `workflow.pullRequests`.
     lineages: BTreeMap<NamespacePath, Vec<Arc<ConfigNamespace>>>,
     /// The namespace of every open request, so that each is read once. `None` for a governance request.
@@ -49,7 +50,7 @@ pub(super) struct Queue {
 impl Queue {
     /// Returns whether anything that `refresh` depends on has changed. Most log entries change none of it.
     pub(super) fn is_outdated(&self, state: &StateReader) -> bool {
-        if !Arc::ptr_eq(&self.namespaces, &state.namespaces()) {
+        if self.namespaces.as_ptr() != Arc::as_ptr(&state.namespaces()) {
             return true;
         }
         let has_same_cluster = self.cluster.as_ref().map(Arc::as_ptr) == state.cluster().as_ref().map(Arc::as_ptr);
@@ -98,7 +99,8 @@ impl Queue {
             Some((id.clone(), pending))
         });
         self.pending = pending.collect();
-        (self.position, self.namespaces) = (view.applied_position(), Arc::clone(namespaces));
+        self.position = view.applied_position();
+        self.namespaces = Arc::downgrade(namespaces);
         (self.cluster, self.lineages, self.known) = (cluster, lineages, known);
         Ok(())
     }

@@ -13,7 +13,7 @@ const MAX_VALUE_BYTES: usize = 16 << 10;
 /// Approximate memory of a version, excluding its value.
 const VERSION_OVERHEAD_BYTES: usize = 512;
 
-/// Cached live versions, by database row key.
+/// Cached live versions, and those that rollouts serve in their place, by database row key.
 #[derive(Default)]
 pub(crate) struct LiveValueCache(RwLock<Inner>);
 

@@ -35,6 +35,31 @@ fn delete(at: &str, name: &str, number: u64) -> Change {
 }
 
 #[test]
+fn cached_version_follows_rewrite_and_deletion() {
+    let (_dir, store) = temp_store();
+    let cached = || {
+        store
+            .reader
+            .get_cached_version(&path("/a"), &key("k"), 1)
+            .expect("a read")
+    };
+    for (index, value) in [(1, "leaked"), (2, "rewritten")] {
+        let written = version("/a", "k", 1, value);
+        write(&store, index, vec![Change::PutVersion(Box::new(written.clone()))]);
+        let first = cached().expect("a version");
+        assert_eq!(*first, written);
+        assert!(std::sync::Arc::ptr_eq(&first, &cached().expect("a version")));
+    }
+    let deletion = Change::DeleteVersion {
+        namespace: path("/a"),
+        key: key("k"),
+        number: 1,
+    };
+    write(&store, 3, vec![deletion]);
+    assert_eq!(cached(), None);
+}
+
+#[test]
 fn api_keys_are_found_by_digest_and_listed() {
     let (_dir, store) = temp_store();
     let named = |name: &str| confman_core::api_key::ApiKeyRecord {

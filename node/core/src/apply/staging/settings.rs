@@ -49,7 +49,7 @@ fn wanted_scope<V: StateView>(
         return Ok(full);
     }
     let stored = context.view.namespace(&namespace.path).map_err(ApplyError::Storage)?;
-    let awaits_handover = stored.is_some_and(|stored| stored.settings.safeguards().scope() != scope_of(&stored));
+    let awaits_handover = stored.is_some_and(|stored| stored.settings.safeguards().awaits_handover(scope_of(&stored)));
     if awaits_handover || namespace.claim.is_none() {
         return Ok(safeguards.rollout.map(|_| RolloutScope::Readers));
     }

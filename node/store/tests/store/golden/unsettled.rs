@@ -1,5 +1,6 @@
 //! Samples of the fields that cluster version 5 stores for unsettled changes.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_core::digest::Digest;
@@ -59,7 +60,7 @@ fn namespace_with_ledger() -> ConfigNamespace {
     rollout.covered.push(HeldChange {
         state: HeldState::Failed("the canary crashes".to_owned()),
         temporary: Some(TemporaryKind::Expiring),
-        bases: [(key("limit"), 1)].into(),
+        bases: BTreeMap::from([(key("limit"), 1)]).into(),
         needs: [(key("limit"), 3)].into(),
         hidden_by: [6].into(),
         failed_at: Some(5),
