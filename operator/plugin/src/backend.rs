@@ -13,6 +13,7 @@ use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
 use crate::change::proposal::Proposal;
+use crate::change::sensitive;
 use crate::change::value::RequestArgs;
 use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options, is_uid};
@@ -125,6 +126,7 @@ impl Backend {
         match self {
             Self::Kubernetes(connection) => {
                 let object = Box::pin(proposal.to_object(connection, args)).await?;
+                Box::pin(sensitive::check_object(proposal, args)).await?;
                 Box::pin(kubernetes::submit(connection, object, wait)).await
             }
             Self::Direct(nodes) => Box::pin(http_api::submit(options, nodes, proposal, args, wait)).await,

@@ -4,6 +4,7 @@ pub(crate) mod draft;
 mod infer;
 pub(crate) mod merge;
 pub(crate) mod proposal;
+pub(crate) mod sensitive;
 pub(crate) mod spelling;
 pub(crate) mod terms;
 pub(crate) mod value;

@@ -65,8 +65,36 @@ async fn prepare(cluster: &Cluster, terminal: &Terminal) {
         namespaces.wait_condition(name, "Ready", "True").await;
     }
     send(terminal, "PUT", "config/shop/web/port", "80");
+    send(terminal, "PUT", "config/shop/http-only/pin", r#""marker""#);
     let files = "echo 'rate-limit: 101' >high.yaml && echo 'port: 80' >same.yaml && printf %200000s x >large.txt";
     assert_shows(&terminal.capture(files), 0, &[]);
+}
+
+/// The key `pin` has no value yet, so only its schema says that it is sensitive.
+fn assert_new_sensitive_key_stays_hidden(terminal: &Terminal, direct: &str) {
+    let files = r"printf 'pin: marker\nzone: west\n' >pin.yaml && cat pin.yaml high.yaml >invalid.yaml";
+    assert_shows(&terminal.capture(files), 0, &[]);
+    let import = "import /shop/web --from-file";
+    let edit = "TMPDIR=. EDITOR='cp pin.yaml' kubectl confman edit web";
+    let refusal = "pin is sensitive, and a request object would show it; leave it out";
+    for (line, code, shown) in [
+        (format!("{direct} {import} pin.yaml --dry-run"), 0, "west"),
+        (
+            format!("{direct} {import} pin.yaml --dry-run -o json"),
+            0,
+            "a secret value",
+        ),
+        (format!("{direct} {import} invalid.yaml"), 3, "/rate-limit: "),
+        (format!("kubectl confman {import} invalid.yaml"), 3, "/rate-limit: "),
+        (format!("kubectl confman {import} pin.yaml --dry-run"), 3, refusal),
+        (format!("kubectl confman {import} pin.yaml"), 3, refusal),
+        (edit.to_owned(), 3, refusal),
+        ("kubectl confman promote http-only web".to_owned(), 3, refusal),
+    ] {
+        let output = terminal.capture(&line);
+        assert_shows(&output, code, &[shown]);
+        assert!(!output.0.contains("marker"), "{line}: {output:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -78,6 +106,7 @@ async fn dry_run_exits_as_the_real_command() {
     Box::pin(prepare(&cluster, &terminal)).await;
 
     let direct = format!("KUBECONFIG=/nowhere CONFMAN_API_KEY={OPS_API_KEY} kubectl-confman");
+    assert_new_sensitive_key_stays_hidden(&terminal, &direct);
     // Cleo may create objects, but has no role.
     let without_role = "kubectl confman submit web/port 82 --context cleo";
     let mut commands = vec![(without_role.to_owned(), 3, "no role")];

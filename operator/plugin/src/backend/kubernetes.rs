@@ -12,6 +12,7 @@ use kube::ResourceExt as _;
 use kube::api::PostParams;
 
 use crate::change::proposal::Proposal;
+use crate::change::sensitive;
 use crate::change::value::RequestArgs;
 use crate::client::connection::Connection;
 use crate::client::nodes::NodeConnection;
@@ -38,6 +39,7 @@ pub(super) async fn dry_run(
     wait: WaitArgs,
 ) -> Result<Option<PublishRequestView>, Failure> {
     let object = Box::pin(proposal.to_object(connection, args)).await?;
+    Box::pin(sensitive::check_object(proposal, args)).await?;
     if wait.wait == Some(WaitUntil::Delivered) {
         delivery::require_rollout_or_watch(connection, &object).await?;
     }

@@ -16,6 +16,7 @@ use serde_json::json;
 use super::submit::ChangeSetArgs;
 use crate::backend::{Backend, Target};
 use crate::change::proposal::Proposal;
+use crate::change::sensitive::SensitiveKeys;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
@@ -82,22 +83,12 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         .await
 }
 
-/// With Kubernetes, rejects values that are too large or too secret for an object.
+/// With Kubernetes, rejects values that are too large for an object.
 fn check_fits_object(backend: &Backend, view: &EffectiveView, changes: &Changes) -> Result<(), Failure> {
     if backend.kubernetes().is_none() {
         return Ok(());
     }
-    check_sizes(&view.path, changes)?;
-    if let Some((key, _)) = changes
-        .iter()
-        .find(|(key, value)| is_sensitive(view, key) && value.is_some())
-    {
-        return Err(FailureKind::Rejected.with_message(format!(
-            "{} is sensitive, and a request object would show it; remove it from the file, and use `submit --draft`",
-            key.shown()
-        )));
-    }
-    Ok(())
+    check_sizes(&view.path, changes)
 }
 
 async fn dry_run(
@@ -188,14 +179,23 @@ async fn plan_changes(
         print_messages(&messages);
         changes.extend(deleted.into_iter().map(|key| (key.clone(), None)));
     }
-    if changes.is_empty() {
+    let mut listed = changes.clone();
+    let republished = if changes.is_empty() {
         view.warn_about_mixed_lists();
-    }
+        Vec::new()
+    } else {
+        let is_urgent = args.change_set.terms.urgent;
+        Box::pin(add_withheld_values(view, imported, is_urgent, &mut listed)).await?
+    };
+    let request_args = args.change_set.to_request_args(None);
+    let sensitive = Box::pin(SensitiveKeys::find(view, &listed, &request_args)).await?;
     let (mut diff, mut keys) = (String::new(), BTreeMap::<&str, Vec<&ConfigKey>>::new());
     for (key, after) in &changes {
         let before = live(key)?;
-        let lines = if is_sensitive_or_credential(view, imported, key) {
+        let lines = if sensitive.marked.contains(key) || is_sensitive_or_credential(view, imported, key) {
             " a secret value, which is not shown here\n".to_owned()
+        } else if sensitive.unknown.contains(key) {
+            " a new value, which is not shown because the nodes did not say whether it is secret\n".to_owned()
         } else {
             let effective = view.values.get(key).map(parse_live_value).transpose()?;
             // Overriding an inherited value with the same one adds a key.
@@ -210,15 +210,11 @@ async fn plan_changes(
         };
         keys.entry(kind).or_default().push(key);
     }
-    let mut listed = changes.clone();
-    if !changes.is_empty() {
-        let is_urgent = args.change_set.terms.urgent;
-        for key in Box::pin(add_withheld_values(view, imported, is_urgent, &mut listed)).await? {
-            let lines = changes::render_between(None, live(key)?.as_ref());
-            diff.extend(["@ ", &*key.shown(), "\n", REPUBLISHED_NOTE, &lines]);
-            keys.entry("changed").or_default().push(key);
-            unchanged -= 1;
-        }
+    for key in republished {
+        let lines = changes::render_between(None, live(key)?.as_ref());
+        diff.extend(["@ ", &*key.shown(), "\n", REPUBLISHED_NOTE, &lines]);
+        keys.entry("changed").or_default().push(key);
+        unchanged -= 1;
     }
     let is_submitted = !args.dry_run && !changes.is_empty();
     // Preview the inherited values only in a dry run; a submitted request reports them itself.
@@ -292,14 +288,10 @@ fn parse_live_value(live: &EffectiveValueView) -> Result<ConfigValue, Failure> {
     parse_value(live.value.get(), live.value_type)
 }
 
-fn is_sensitive(view: &EffectiveView, key: &ConfigKey) -> bool {
-    view.values.get(key).is_some_and(|live| live.sensitive)
-}
-
-/// Returns whether the schema marks `key` as sensitive, or its new or live value looks like a credential.
+/// Returns whether the live value of `key` is sensitive, or its new or live value looks like a credential.
 fn is_sensitive_or_credential(view: &EffectiveView, imported: &ImportResult, key: &ConfigKey) -> bool {
     let live = view.values.get(key).and_then(|live| parse_live_value(live).ok());
-    is_sensitive(view, key)
+    view.values.get(key).is_some_and(|value| value.sensitive)
         || imported.entries.get(key).is_some_and(|it| it.is_credential)
         || live.is_some_and(|live| find_credential(key.as_str(), &to_flat_text(&live)).is_some())
 }
