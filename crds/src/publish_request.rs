@@ -302,7 +302,7 @@ pub struct PublishRequestStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 32))]
     pub state: Option<String>,
-    /// Digest of the cluster, path, key, operation, value, base version, and terms such as the undo window. A review
+    /// Digest of the cluster, path, key, operation, value, base version, and publishing options. A review
     /// must give it as `reviewedDigest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]

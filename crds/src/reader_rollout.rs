@@ -59,7 +59,7 @@ pub struct ReaderStage {
     #[garde(length(max = 16), inner(length(chars, min = 1, max = 512)))]
     pub namespaces: Vec<String>,
     /// Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
-    /// is only held back. Default: false.
+    /// is only withheld. Default: false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[garde(skip)]
     pub accept_checks: bool,
@@ -92,7 +92,7 @@ pub struct ReaderStage {
 pub enum PromoteMode {
     /// The next stage begins.
     Automatic,
-    /// The stage waits for a publisher.
+    /// The stage waits for a reviewer.
     Manual,
 }
 

@@ -11,7 +11,7 @@ pub struct ApproverRule {
     /// 1 to 16 key patterns, such as `db.*` or `db/*`; `*` matches any text.
     #[garde(length(min = 1, max = 16), inner(length(chars, min = 1, max = 256)))]
     pub keys: Vec<String>,
-    /// 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
+    /// 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
     #[garde(length(min = 1, max = 32), inner(length(chars, min = 1, max = 320)))]
     pub subjects: Vec<String>,
     /// How many of the change's approvers must be among `subjects`. Default: 1.

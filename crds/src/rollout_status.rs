@@ -77,7 +77,7 @@ pub struct RolloutStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub held: Vec<i64>,
     /// Log indexes of the changes that the content leaves out until their turn: an undo or an urgent change goes first,
-    /// or an ancestor's rollout holds them back.
+    /// or an ancestor's rollout withholds them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deferred: Vec<i64>,
     /// Log indexes above `lastGood.revision` that are part of the last good content, because they went first.

@@ -14,7 +14,7 @@ pub struct Terms {
     pub urgent: bool,
     /// How long after publishing the change is taken back. For a standby change, the longest activation.
     pub expires_after: Option<String>,
-    /// The name under which the approved change waits for a publisher to activate it.
+    /// The name under which the approved change waits for a reviewer to activate it.
     pub standby: Option<String>,
     /// How long after submission a standby change can be activated.
     pub available_for: Option<String>,
@@ -36,7 +36,7 @@ macro_rules! with_terms {
         pub struct $name {
             $($before)*
             #[cfg_attr($request,
-                doc = "How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no",
+                doc = "How long after publishing the requester or any reviewer can undo the change alone, such as `1h`; `0s` for no",
                 doc = "undo. Default: `workflow.defaultUndoWindow`.")]
             #[cfg_attr($set,
                 doc = "The undo window of each edit's request, such as `1h`; `0s` for no undo. Changing it replaces an open request.",
@@ -81,7 +81,7 @@ macro_rules! with_terms {
             pub expires_after: Option<String>,
 
             #[cfg_attr(not($edit),
-                doc = "Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher",
+                doc = "Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer",
                 doc = "can then activate it alone with `kubectl confman activate`. Needs cluster version 4.")]
             #[cfg_attr($edit, doc = "`spec.standby` at the time of the edit.")]
             #[cfg_attr(not($edit), schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?$"), length(max = 63)))]

@@ -13,7 +13,7 @@ use crate::validation::byte_limit;
 #[schemars(rename = "Workflow")]
 #[garde(allow_unvalidated)]
 pub struct Workflow {
-    /// Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+    /// Whether changes need approval. If false, the role `publisher` can write directly over HTTP, which is audited as
     /// unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
     #[serde(default = "default_require_approval")]
     #[schemars(skip_serializing_if = "is_inherited")]
@@ -190,23 +190,23 @@ fn default_min_approvers() -> i32 {
     1
 }
 
-/// How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+/// How an approved change is published. `automatic`: by the last approval. `manual`: by a reviewer. Default:
 /// inherited, else `automatic`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PublishMode {
     /// The last approval publishes the change.
     Automatic,
-    /// A publisher publishes the change once it is approved.
+    /// A reviewer publishes the change once it is approved.
     Manual,
 }
 
-/// Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+/// Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
 /// approval. Default: inherited, else `reviewed`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum RollbackMode {
-    /// A publisher can roll back immediately, without review.
+    /// A reviewer can roll back immediately, without review.
     Instant,
     /// A rollback needs an approved publish request.
     Reviewed,

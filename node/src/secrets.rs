@@ -32,15 +32,15 @@ const MAX_FILE_BYTES: u64 = 64 * 1024;
 /// An error loading the encryption key file. Messages never contain key material.
 #[derive(Debug, thiserror::Error)]
 pub enum KeysError {
-    #[error("the sealing keys cannot be read from {path}")]
+    #[error("the encryption keys cannot be read from {path}")]
     Read { path: String, source: std::io::Error },
     /// A line is malformed. `line` is 1-based.
     #[error(
-        "line {line} of the sealing keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
+        "line {line} of the encryption keys must be NAME:BASE64 with a name of 1 to 64 of [A-Za-z0-9._-] and 32 bytes"
     )]
     Line { line: usize },
     /// The file is empty, too large, has too many keys or repeats a name.
-    #[error("the sealing keys must be 1 to {MAX_KEYS} lines with different names")]
+    #[error("the encryption keys must be 1 to {MAX_KEYS} lines with different names")]
     Count,
 }
 

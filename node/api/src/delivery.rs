@@ -65,7 +65,7 @@ pub struct DeliveryStep {
     /// When it happened.
     #[schema(value_type = String, format = DateTime)]
     pub at: Timestamp,
-    /// A publisher, or the operator.
+    /// A reviewer, or the operator.
     #[schema(value_type = String)]
     pub by: Principal,
     /// The namespace that has the rollout.
@@ -139,7 +139,7 @@ impl ActionKind {
 pub enum ActionNeeds {
     /// Nobody else.
     Nobody,
-    /// Another publisher must do the same.
+    /// Another reviewer must do the same.
     SecondPublisher,
     /// Reviewers must approve.
     Approvals,
@@ -208,7 +208,7 @@ pub struct NowItem {
 pub enum NowKind {
     /// A change has failed or was aborted, or cannot expire.
     Failure,
-    /// A rollout waits for a publisher, and the caller can promote it.
+    /// A rollout waits for a reviewer, and the caller can promote it.
     Promotion,
     /// A standby change is active.
     Switch,

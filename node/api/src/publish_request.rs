@@ -174,7 +174,7 @@ with_terms! {
 /// The undo of a published request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UndoneView {
-    /// Who undid the change: the requester, a publisher or the operator.
+    /// Who undid the change: the requester, a reviewer or the operator.
     #[schema(value_type = String)]
     pub by: Principal,
     /// Time of the undo.
@@ -206,7 +206,7 @@ impl UndoneView {
     }
 }
 
-/// A schedule or freeze that holds back an open request, regardless of approvals.
+/// A schedule or freeze that an open request waits for, regardless of approvals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct WaitingView {
     /// Why the request waits: `Scheduled` or `Frozen`.
@@ -292,7 +292,7 @@ pub struct ReviewView {
     /// For an open request: the first 50 changes through which readers can have another value than the diff's old side.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unsettled: Vec<UnsettledView>,
-    /// True if the approvers must include an admin of both the namespace and its parent; publishers can give the other
+    /// True if the approvers must include an admin of both the namespace and its parent; reviewers can give the other
     /// approvals. This applies if a `final` value would override a descendant's own, or if a change of `final` or
     /// `inherit` needs several approvals.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -447,7 +447,7 @@ pub struct PublishRequestItem {
     /// For a change set: the number of keys that it changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub keys: Option<usize>,
-    /// How long after publication the requester or any publisher can undo the change without review.
+    /// How long after publication the requester or any reviewer can undo the change without review.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, example = "1h")]
     pub undo_window: Option<Period>,
@@ -471,7 +471,7 @@ pub struct PublishRequestItem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub publish_at: Option<Timestamp>,
-    /// The schedule or freeze that holds back an open request. A descendant's freeze may show only once it is approved.
+    /// The schedule or freeze that an open request waits for. A descendant's freeze may show only once it is approved.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<WaitingView>,
     /// End of the undo window, while it is open and none of the keys has changed since publication.

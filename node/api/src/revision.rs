@@ -51,7 +51,7 @@ pub struct RevisionDiffView {
     pub id: RequestId,
     /// True if the caller has reviewed it or commented on it.
     pub seen: bool,
-    /// True if the terms differ, such as `publishAt`.
+    /// True if the publishing options differ, such as `publishAt`.
     pub terms_changed: bool,
     /// The keys that differ.
     pub keys: Vec<KeyDiffView>,

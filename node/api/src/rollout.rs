@@ -63,7 +63,7 @@ pub struct RolloutView {
     /// True if the namespace has only `spec.watch`, so that nothing can be withheld or aborted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_watch: bool,
-    /// True if it needs the operator, but its `ConfigNamespace` has been deleted. Only publishers can move it.
+    /// True if it needs the operator, but its `ConfigNamespace` has been deleted. Only reviewers can move it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_orphaned: bool,
     /// What the operator last saw of the workloads and checks; absent if it has not reported recently.
@@ -154,7 +154,7 @@ pub struct AttemptView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub ends_at: Option<Timestamp>,
-    /// True if the soak is over, so that one publisher can promote.
+    /// True if the soak is over, so that one reviewer can promote.
     pub has_soaked: bool,
     /// True if every application gets the changes.
     pub is_for_everyone: bool,
@@ -217,7 +217,7 @@ pub struct RolloutReaderView {
     pub is_spared: bool,
 }
 
-/// A publisher's decision on a rollout.
+/// A reviewer's decision on a rollout.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema, Validate)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[garde(allow_unvalidated)]
@@ -243,7 +243,7 @@ pub struct RolloutDecisionBody {
     pub comment: Option<String>,
 }
 
-/// What a publisher can do with a rollout.
+/// What a reviewer can do with a rollout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum RolloutAction {

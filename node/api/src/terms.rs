@@ -19,11 +19,11 @@ macro_rules! with_terms {
         pub struct $name {
             $($before)*
             #[cfg_attr($is_body,
-                doc = "How long after publication the requester or any publisher can undo the change without review, such as `1h`. `0s`",
+                doc = "How long after publication the requester or any reviewer can undo the change without review, such as `1h`. `0s`",
                 doc = "opts out of the namespace's default.",
                 schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h"))]
             #[cfg_attr(not($is_body),
-                doc = "How long after publication the requester or any publisher can undo the change without review. Part of the",
+                doc = "How long after publication the requester or any reviewer can undo the change without review. Part of the",
                 doc = "digest.",
                 schema(value_type = Option<String>, example = "1h"))]
             #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -51,7 +51,7 @@ macro_rules! with_terms {
             #[schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h")]
             pub expires_after: Option<confman_core::ids::Period>,
 
-            /// The name under which the approved change waits for a publisher to activate it.
+            /// The name under which the approved change waits for a reviewer to activate it.
             #[serde(default, skip_serializing_if = "Option::is_none")]
             #[schema(value_type = Option<String>, example = "payments-off")]
             pub standby: Option<confman_core::ids::StandbyName>,

@@ -96,7 +96,7 @@ pub fn find_obstacles(lineage: &[Arc<ConfigNamespace>], identity: &Identity) -> 
     );
     if workflow.require_approval && people < usize::from(needed) {
         let message = format!(
-            "{path} needs {needed} approvers, but the number of people with the role publisher is {people}; grant that \
+            "{path} needs {needed} approvals, but the number of people with the role publisher is {people}; grant that \
              role, or lower minApprovers"
         );
         add("workflow.minApprovers", message);

@@ -45,17 +45,17 @@ impl<E> From<TakesLong> for ValidationError<E> {
 pub enum SecretError {
     /// No encryption keys are loaded.
     #[error(
-        "the nodes have no sealing key: name the Secret with the existing keys in spec.encryptionKeySecretRef of the ConfmanCluster, or \
+        "the nodes have no encryption key: name the Secret with the existing keys in spec.encryptionKeySecretRef of the ConfmanCluster, or \
          start them with --sealing-keys"
     )]
     NoKey,
     /// The key that encrypted the value is no longer in the key file.
-    #[error("the key that encrypted this value is not among the sealing keys: add its line to their file again")]
+    #[error("the key that encrypted this value is not among the encryption keys: add its line to their file again")]
     UnknownKey,
     /// Authentication failed: the envelope is corrupt, belongs to another config key, or was encrypted with a different
     /// key of the same name.
     #[error(
-        "cannot decrypt the value: it was encrypted with a different sealing key of the same name, or it is damaged"
+        "cannot decrypt the value: it was encrypted with a different encryption key of the same name, or it is damaged"
     )]
     Damaged,
     #[error("there is no randomness")]

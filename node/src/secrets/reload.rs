@@ -89,10 +89,7 @@ impl EncryptionKeySet {
 }
 
 fn log_load_error(error: &str) {
-    tracing::error!(
-        error,
-        "cannot load the encryption keys (sealing keys); the previous ones stay in use"
-    );
+    tracing::error!(error, "cannot load the encryption keys; the previous ones stay in use");
 }
 
 #[cfg(test)]

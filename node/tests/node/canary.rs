@@ -189,10 +189,10 @@ async fn backup_stays_encrypted_and_needs_original_key() {
         response.contains(part).then_some(()).ok_or(response)
     };
     for (name, expected_error) in [
-        ("second", "is not among the sealing keys"),
+        ("second", "is not among the encryption keys"),
         (
             "first",
-            "it was encrypted with a different sealing key of the same name",
+            "it was encrypted with a different encryption key of the same name",
         ),
     ] {
         set_encryption_key(&new, name, 8);

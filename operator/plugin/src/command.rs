@@ -103,7 +103,7 @@ pub(crate) enum Command {
     Undo(undo::Undo),
     /// Activate a standby change on your own, end its activation, or list the standby changes.
     Activate(activate::Activate),
-    /// Hold back all changes of a namespace, for some time or until it is unfrozen.
+    /// Make all changes of a namespace wait, for some time or until it is unfrozen.
     Freeze(freeze::FreezeArgs),
     /// Lift the freeze of a namespace, once another admin approves.
     Unfreeze(freeze::NamespaceArgs),

@@ -1,4 +1,4 @@
-//! Lists standby changes, which wait for a publisher to activate them.
+//! Lists standby changes, which wait for a reviewer to activate them.
 
 use confman_api::client::RequestFilter;
 use confman_api::ids::{ConfigKey, NamespacePath, Period, RequestId, StandbyName, Timestamp};

@@ -109,7 +109,7 @@ pub(super) async fn add_to_request_status(
         let awaited = if is_undo_reported { &[][..] } else { &descendants[..] };
         report.map(|report| below::wait_for_undo(report, awaited, indexes))
     } else {
-        let finished = || DeliveryReport::new(DeliveryReason::Delivered, "no namespace below holds it back");
+        let finished = || DeliveryReport::new(DeliveryReason::Delivered, "no namespace below withholds it");
         let report = below::add_descendants(report, &descendants, revision);
         report.or_else(|| (was_in_progress && !descendants.is_empty()).then(finished))
     };

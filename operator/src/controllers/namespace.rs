@@ -233,11 +233,11 @@ fn declaration_event(plan: &Plan, result: &DeclareResult, view: &ClusterView) ->
     Some(match result {
         DeclareResult::NotSent => return None,
         DeclareResult::Declared(revision) if view.has_active_stamp(&command.governance) => {
-            let note = format!("{path} is declared, revision {revision}");
+            let note = format!("{path} is declared at index {revision}");
             EventSpec::normal("Declared", format!("Declare at {revision}"), note)
         }
         DeclareResult::Declared(revision) => {
-            let note = format!("{actor} declared {path}, revision {revision}");
+            let note = format!("{actor} declared {path} at index {revision}");
             EventSpec::normal("Declared", format!("Declare at {revision} as {actor}"), note)
         }
         DeclareResult::Pending(request) => {
@@ -320,11 +320,11 @@ mod tests {
         let plan = Plan::Declare(Vec::new(), Box::new(command));
         // No stamp covers a change such as new labels, so its author is unknown.
         let labelled = declaration_event(&plan, &DeclareResult::Declared(8), &same).expect("an Event");
-        assert_eq!(labelled.note, "/payments is declared, revision 8");
+        assert_eq!(labelled.note, "/payments is declared at index 8");
         let note = |result| declaration_event(&plan, &result, &new).expect("an Event").note;
         assert_eq!(
             note(DeclareResult::Declared(7)),
-            "user:ann declared /payments, revision 7"
+            "user:ann declared /payments at index 7"
         );
         assert!(note(DeclareResult::Pending("pr-7".to_owned())).starts_with("user:ann requests looser governance"));
         let refused = note(DeclareResult::Rejected(Reason::InvalidStamp.with("it is forged")));

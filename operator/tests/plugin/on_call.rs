@@ -27,7 +27,7 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
     assert_shows(
         &approved,
         0,
-        &["any publisher can activate it alone", "activate payments-off"],
+        &["any reviewer can activate it alone", "activate payments-off"],
     );
     assert_eq!(run("get payments/enabled").0, "true");
     assert_shows(&run("status"), 0, &["No request is open", "STANDBY", "payments-off"]);

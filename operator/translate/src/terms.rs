@@ -126,7 +126,7 @@ pub(crate) fn past_schedule_error(at: Timestamp) -> FieldError {
 pub fn check_allowed(terms: Terms, namespace: &ConfigNamespace) -> Result<(), FieldError> {
     let workflow = namespace.spec.workflow.as_ref();
     if terms.publish_at.is_some() && workflow.is_some_and(|workflow| workflow.publish == Some(PublishMode::Manual)) {
-        let detail = "workflow.publish is manual, so a publisher chooses the time; remove it";
+        let detail = "workflow.publish is manual, so a reviewer chooses the time; remove it";
         return Err(FieldError::new(PUBLISH_AT_FIELD, detail));
     }
     let limit = workflow.and_then(|workflow| Period::parse(workflow.max_undo_window.as_deref()?).ok());

@@ -12,7 +12,7 @@ use crate::rollout::{
 };
 
 impl Client {
-    /// Returns a client that reads the published values even where a rollout holds them back from applications. It is
+    /// Returns a client that reads the published values even where a rollout withholds them from applications. It is
     /// for tools that prepare changes; people always get those values.
     #[must_use]
     pub fn with_live_values(mut self) -> Self {

@@ -45,7 +45,7 @@ struct ReaderStageSchema {
     /// How long the stage must stay healthy. Default: at least `2m`.
     #[schema(pattern = "^([0-9]+[dhms])+$")]
     soak: Option<String>,
-    /// Whether the stage waits for a publisher after its soak.
+    /// Whether the stage waits for a reviewer after its soak.
     #[schema(required = false)]
     is_manual: bool,
     /// What must stay healthy.

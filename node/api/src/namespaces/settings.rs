@@ -106,17 +106,17 @@ pub struct RolesSchema {
 #[schema(as = Workflow, rename_all = "camelCase")]
 #[expect(dead_code, reason = "only its schema is used")]
 pub struct WorkflowSchema {
-    /// Whether changes need approval. If false, publishers can write directly. Default: true on `/` or with
+    /// Whether changes need approval. If false, the role `publisher` can write directly. Default: true on `/` or with
     /// `minApprovers`, else inherited.
     #[schema(required = false)]
     require_approval: bool,
     /// How many other people must approve, 1 to 16. Default: inherited, else 1.
     #[schema(required = false, minimum = 1, maximum = 16)]
     min_approvers: u8,
-    /// How an approved request is published: `automatic` (by the last approval) or `manual` (by a publisher).
+    /// How an approved request is published: `automatic` (by the last approval) or `manual` (by a reviewer).
     #[schema(example = "manual")]
     publish: Option<String>,
-    /// How a rollback works: `instant` (a publisher does it directly) or `reviewed` (through a publish request).
+    /// How a rollback works: `instant` (a reviewer does it directly) or `reviewed` (through a publish request).
     #[schema(example = "reviewed")]
     rollback: Option<String>,
     /// The channels through which requests can be submitted and reviewed. Default: the channel that manages the

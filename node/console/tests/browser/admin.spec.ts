@@ -149,7 +149,7 @@ test("approval settings stay inherited until they are set", async ({ node, open 
   await save(page);
   expect(await workflow()).toEqual({ maxKeysPerRequest: 5, requireApproval: true, minApprovers: 3 });
   await visit(page, "/browse/strict/eu?tab=policy");
-  await expect(page.getByText("/strict/eu needs 3 approvers")).toBeVisible();
+  await expect(page.getByText("/strict/eu needs 3 approvals")).toBeVisible();
 });
 
 test("a role in another namespace shows without a reload", async ({ node, open }) => {

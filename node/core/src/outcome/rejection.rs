@@ -268,7 +268,7 @@ pub enum Rejection {
 }
 
 const ADMIN_NEEDED_SUFFIX: &str = ", including one from an admin of the namespace and of its parent";
-const NO_SEALING_KEY_MESSAGE: &str = "the nodes have no sealing key; set spec.encryptionKeySecretRef of the ConfmanCluster, or \
+const NO_SEALING_KEY_MESSAGE: &str = "the nodes have no encryption key; set spec.encryptionKeySecretRef of the ConfmanCluster, or \
                               --sealing-keys, or give a reference";
 const STORED_IN_PLAIN_TEXT_MESSAGE: &str = "this value was stored in plain text before a schema said so; submit a new value, \
                                     which will be protected";

@@ -20,7 +20,7 @@ fn is_stored(path: &Path, text: &str) -> bool {
 #[track_caller]
 fn assert_rejected_as_unencrypted(response: &HttpResponse) {
     assert_rejected(response, "notSealed");
-    response.assert_omits("no sealing key");
+    response.assert_omits("no encryption key");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -120,7 +120,7 @@ async fn operator_cannot_pass_manual_stage_and_stale_decision_is_refused() {
     let revision = staged.state().await.view.revision;
     staged.start(json!({"colour": "red"})).await;
     let advanced = staged.try_step_in(&staged.path, RolloutStep::Advance).await;
-    assert_refused(advanced, "waits for a publisher");
+    assert_refused(advanced, "waits for a reviewer");
     let stale = staged.decide("pat", json!({"action": "promote", "revision": revision}));
     stale.await.assert_contains("has moved meanwhile");
     staged.decide("pat", promote()).await.assert_status(200);

@@ -4,10 +4,10 @@ use confman_api::ids::{Period, StandbyName, Timestamp};
 use confman_api::publish_request::Terms;
 use serde_json::{Value, json};
 
-/// The terms of a request, which reviewers approve together with its values.
+/// The publishing options of a request, which reviewers approve together with its values.
 #[derive(Clone, Copy, Debug, Default, clap::Args)]
 pub(crate) struct TermOptions {
-    /// How long after publishing you or any publisher can undo the change without a review, such as 1h; 0s for no undo.
+    /// How long after publishing you or any reviewer can undo the change without a review, such as 1h; 0s for no undo.
     /// Default: the namespace's default undo window.
     #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
     pub(crate) undo_window: Option<Period>,
@@ -24,7 +24,7 @@ pub(crate) struct TermOptions {
     /// Take the change back this long after publishing, such as 1h. With --standby, the longest activation.
     #[arg(long, value_name = "DURATION", value_parser = Period::parse)]
     pub(crate) expires_after: Option<Period>,
-    /// Publish nothing on approval; any publisher can then activate the change under this name.
+    /// Publish nothing on approval; any reviewer can then activate the change under this name.
     #[arg(long, value_name = "NAME", value_parser = StandbyName::parse, conflicts_with = "publish_at")]
     pub(crate) standby: Option<StandbyName>,
     /// How long after submission the standby change can be activated. Default: 90d.

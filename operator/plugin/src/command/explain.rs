@@ -131,7 +131,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             None => (
                 format!("{name} is approved, and on standby."),
                 format!(
-                    "Any publisher: {} activate {standby_name}",
+                    "Any reviewer: {} activate {standby_name}",
                     prefix_for_other_user(object)
                 ),
             ),
@@ -140,8 +140,8 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             (format!("{name} is {reason}."), explain_held(object, &status))
         }
         (Some(Approved), _) => (
-            format!("{name} is approved and not live: its namespace leaves that to a publisher."),
-            format!("A publisher or admin: {} publish {name}", prefix_for_other_user(object)),
+            format!("{name} is approved and not live: its namespace leaves that to a reviewer."),
+            format!("A reviewer or admin: {} publish {name}", prefix_for_other_user(object)),
         ),
         (Some(Published), Some(undone)) => (
             format!("{name} was published, and {undone}."),
@@ -151,7 +151,7 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
             let until = status.undo_until.as_ref().filter(|_| is_undoable(object));
             let undo = |until| {
                 format!(
-                    "Until {until}, its requester or a publisher: {} undo {name}",
+                    "Until {until}, its requester or a reviewer: {} undo {name}",
                     prefix_for_other_user(object)
                 )
             };

@@ -92,7 +92,7 @@ async fn print_held_changes(nodes: &NodeConnection, namespace: &NamespacePath) {
         count => format!("{count} published changes"),
     };
     print_notice(&format!(
-        "note: a rollout holds back {changes} from some or all applications: see `{KUBECTL_CONFMAN} rollout status {}`",
+        "note: a rollout withholds {changes} from some or all applications: see `{KUBECTL_CONFMAN} rollout status {}`",
         shell_quote(namespace.as_str())
     ));
 }

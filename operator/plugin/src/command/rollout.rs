@@ -23,7 +23,7 @@ use crate::{backend, candidates};
 pub(crate) enum Rollout {
     /// Show which applications get which changes, what the others wait for, and what you can do.
     Status(Status),
-    /// Start queued changes, or move on to the next stage. Skipping a soak or the bake takes two publishers.
+    /// Start queued changes, or move on to the next stage. Skipping a soak or the bake takes two reviewers.
     Promote(Promote),
     /// Take changes from the applications of the rollout. They stay published. An activation is never aborted.
     Abort(DecisionArgs),
@@ -44,7 +44,7 @@ pub(crate) struct Status {
 pub(crate) struct Promote {
     #[command(flatten)]
     decision: DecisionArgs,
-    /// Skip all remaining stages. It takes two publishers.
+    /// Skip all remaining stages. It takes two reviewers.
     #[arg(long)]
     full: bool,
     /// The same as `rollout retry`.
@@ -57,7 +57,7 @@ pub(crate) struct Promote {
 pub(crate) struct Retry {
     #[command(flatten)]
     decision: DecisionArgs,
-    /// Give the changes to all applications at once. It takes two publishers.
+    /// Give the changes to all applications at once. It takes two reviewers.
     #[arg(long)]
     full: bool,
 }
@@ -206,7 +206,7 @@ async fn decide(
             None => KUBECTL_CONFMAN.to_string(),
         };
         format!(
-            "Nothing has moved: this takes two people. Another publisher runs:\n  {prefix} rollout {verb} {}{}{}\n",
+            "Nothing has moved: this takes two people. Another reviewer runs:\n  {prefix} rollout {verb} {}{}{}\n",
             shell_quote(target),
             body.request
                 .as_ref()

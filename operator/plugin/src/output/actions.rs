@@ -44,7 +44,7 @@ fn command(action: &ActionView, has_kubernetes: bool) -> String {
 pub(crate) fn needs(action: &ActionView) -> String {
     match (action.needs, action.approvals) {
         (ActionNeeds::Nobody, _) => "needs nobody else".to_owned(),
-        (ActionNeeds::SecondPublisher, _) => "needs a second publisher".to_owned(),
+        (ActionNeeds::SecondPublisher, _) => "needs a second reviewer".to_owned(),
         (ActionNeeds::Approvals, Some(1)) => "needs 1 approval".to_owned(),
         (ActionNeeds::Approvals, Some(count)) => format!("needs {count} approvals"),
         (ActionNeeds::Approvals, None) => "needs approval".to_owned(),

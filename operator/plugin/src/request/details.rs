@@ -113,7 +113,11 @@ fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
     let mut changes = Vec::new();
     if let Some(since) = &view.since {
         let seen = if since.seen { ", your last look" } else { "" };
-        let terms = if since.terms_changed { "other terms, and " } else { "" };
+        let terms = if since.terms_changed {
+            "other publishing options, and "
+        } else {
+            ""
+        };
         changes.push(format!("{}{seen}: {terms}{} of the keys", since.id, since.keys.len()));
         let diffs = since.keys.iter();
         changes.extend(diffs.map(|it| format!("@ {}\n{}", it.key.shown(), render_full(&it.diff).trim_end())));

@@ -209,7 +209,7 @@ fn recorded_review_outcome(
         (Some(Approved), _) if let Some(message) = standby_message(object) => Some(Ok(message)),
         (Some(Approved), _) if let Some(reason) = hold_reason(status) => Some(Ok(format!("{name}: {reason}"))),
         (Some(Approved), _) => Some(Ok(format!(
-            "{name}: approved. A publisher can publish it: {} publish {name}",
+            "{name}: approved. A reviewer can publish it: {} publish {name}",
             prefix_for_other_user(object)
         ))),
         (Some(PendingReview), _) => Some(Ok(pending_message(&name, status))),

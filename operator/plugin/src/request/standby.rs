@@ -14,7 +14,7 @@ pub(crate) fn approved_name(object: &PublishRequest) -> Option<&str> {
 
 /// Says that `request` is available as `name`. `prefix` begins the suggested command.
 pub(crate) fn available_message(request: &str, name: &str, prefix: &str) -> String {
-    format!("{request}: approved, and on standby. Any publisher can activate it: {prefix} activate {name}")
+    format!("{request}: approved, and on standby. Any reviewer can activate it: {prefix} activate {name}")
 }
 
 /// Returns a suffix such as `; it expires at …`; empty for a change that stays.

@@ -23,7 +23,7 @@ pub(crate) fn refuse(name: &str, unknown: &BTreeSet<String>) -> Result<(), Failu
         unknown.iter().map(|path| path.trim_start_matches('/')),
     ));
     Err(FailureKind::Rejected.with_message(format!(
-        "{name} has terms or changes that this plugin cannot show: {paths}.\nUpgrade kubectl-confman, or use the \
+        "{name} has publishing options or changes that this plugin cannot show: {paths}.\nUpgrade kubectl-confman, or use the \
          console that the nodes serve"
     )))
 }

@@ -161,7 +161,7 @@ fn consequences(terms: Terms) -> Vec<String> {
         .map(|longest| format!(", for up to {longest} each time"));
     let temporary = match terms.standby {
         Some(_) => Some(format!(
-            "standby: any publisher can activate it alone, repeatedly{}",
+            "standby: any reviewer can activate it alone, repeatedly{}",
             limit.unwrap_or_default()
         )),
         None => terms
@@ -340,7 +340,7 @@ pub(crate) fn status_line(request: &PublishRequestView) -> String {
             format!("{id}: approved; {reason}")
         }
         (RequestState::Approved, _) => {
-            format!("{id}: approved. A publisher can publish it: {KUBECTL_CONFMAN} publish {id}")
+            format!("{id}: approved. A reviewer can publish it: {KUBECTL_CONFMAN} publish {id}")
         }
         (RequestState::Published, _) if erasure::body_of(request).is_some() => format!("{id}: approved"),
         (RequestState::Published, _) if let Some(undone) = response_undo_summary(request) => format!("{id}: {undone}"),

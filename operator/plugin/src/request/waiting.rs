@@ -93,7 +93,7 @@ fn describe_failure(view: &RolloutView, change: &RolloutChangeView) -> String {
     } else if is_returning(view) {
         "has failed, and the pods that have it are being replaced".to_owned()
     } else {
-        "is held back from all applications".to_owned()
+        "is withheld from all applications".to_owned()
     }
 }
 
@@ -129,7 +129,7 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     };
     if view.is_orphaned {
         return Some(format!(
-            "{name} waits for publishers, since the ConfigNamespace was deleted. See: {KUBECTL_CONFMAN} rollout status {target}"
+            "{name} waits for reviewers, since the ConfigNamespace was deleted. See: {KUBECTL_CONFMAN} rollout status {target}"
         ));
     }
     if let Some(why) = &change.message {
@@ -139,9 +139,9 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let Some(attempt) = &view.attempt else {
         let blocked = view.blocked.as_ref().map(|why| format!(" ({why})")).unwrap_or_default();
         return Some(if has_kubernetes && blocked.is_empty() {
-            format!("{name} rolls out next. If the operator is down, a publisher can start it: {promote}")
+            format!("{name} rolls out next. If the operator is down, a reviewer can start it: {promote}")
         } else {
-            format!("{name} waits for its rollout to start{blocked}. A publisher can start it: {promote}")
+            format!("{name} waits for its rollout to start{blocked}. A reviewer can start it: {promote}")
         });
     };
     let phase = attempt.stage.as_deref().map_or_else(|| "the bake".to_owned(), soak_in);
@@ -149,16 +149,16 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
     let running = running.filter(|it| matches!(it.state, RolloutChangeState::RollingOut | RolloutChangeState::Baking));
     let owner = comma_separated(running.map(name_of));
     let (end, who) = if attempt.is_urgent && attempt.stage.is_some() {
-        ("which is brief".to_owned(), "After that, a publisher can move on")
+        ("which is brief".to_owned(), "After that, a reviewer can move on")
     } else if attempt.has_soaked {
-        ("which is over".to_owned(), "A publisher can move on")
+        ("which is over".to_owned(), "A reviewer can move on")
     } else if attempt.ends_at.is_some() && !has_kubernetes {
         (
             describe_end(attempt.ends_at),
-            "One publisher can move on then, or two can skip it",
+            "One reviewer can move on then, or two can skip it",
         )
     } else {
-        (describe_end(attempt.ends_at), "Two publishers can skip it")
+        (describe_end(attempt.ends_at), "Two reviewers can skip it")
     };
     Some(if is_queued {
         format!("{name} is queued behind {owner}: it waits for {phase}, {end}. {URGENT_ADVICE}. {who}: {promote}")
@@ -299,7 +299,7 @@ mod tests {
         let view = json!({"namespace": "/shop", "revision": 12, "stages": [], "readers": [], "changes": [
             {"index": 14, "namespace": "/shop", "requestId": "pr-13", "keys": [], "state": "Failed", "message": "aborted"}]});
         let view: RolloutView = serde_json::from_value(view).expect("a rollout");
-        let note = describe_reader_wait(&view, &view.changes[0], false).expect("it is held back");
+        let note = describe_reader_wait(&view, &view.changes[0], false).expect("it is withheld");
         assert!(
             note.contains("(aborted)") && note.ends_with("rollout status /shop"),
             "{note}"

@@ -35,7 +35,7 @@ pub(super) fn compute_status(
         .unwrap_or_default();
     let ready_conditions = |revision: u64| {
         Reason::Declared
-            .with(format!("{path} is as declared since revision {revision}{missing}"))
+            .with(format!("{path} is as declared since index {revision}{missing}"))
             .ready()
     };
     let mut next = ConfigNamespaceStatus {

@@ -38,7 +38,7 @@ pub(super) fn next_delay(view: &PublishRequestView, now: jiff::Timestamp) -> Opt
         return view.undo_until.filter(|_| view.undone.is_none()).and_then(delay_before);
     }
     // If a schedule or freeze holds the request, requeue when that ends. The request may then wait for something else:
-    // a freeze, or a publisher.
+    // a freeze, or a reviewer.
     let publish_hold = view.review.as_ref().and_then(|review| review.waiting.as_ref());
     let delay =
         publish_hold.and_then(|publish_hold| publish_hold.until.map_or(Some(FROZEN_REQUEUE_INTERVAL), delay_before));

@@ -263,7 +263,7 @@ fn temporary_conditions(request: &PublishRequestView) -> Option<Vec<ConditionSpe
         let freeze = request.review.as_ref().and_then(|review| review.waiting.as_ref());
         let freeze = freeze.map(|it| format!("; {}", it.message)).unwrap_or_default();
         let cause = Reason::Standby.with(format!(
-            "until {until}, a publisher can activate it for up to {longest} with `kubectl confman activate {name}`{freeze}"
+            "until {until}, a reviewer can activate it for up to {longest} with `kubectl confman activate {name}`{freeze}"
         ));
         return Some(vec![
             cause.condition("Ready", "True"),
@@ -336,7 +336,7 @@ fn approved_condition(request: &PublishRequestView, obstacle: Option<Cause>) -> 
             Cause::from_code(&publish_hold.reason, format!("approved; {}", publish_hold.message))
         }
         None if is_approved => {
-            let message = "approved; a publisher or admin publishes it, with a review whose decision is Publish";
+            let message = "approved; a reviewer or admin publishes it, with a review whose decision is Publish";
             Reason::WaitingForPublisher.with(message)
         }
         None => {

@@ -15,7 +15,7 @@ pub(super) fn new_event(reason: &str, action: String, note: String) -> EventSpec
 }
 
 pub(super) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<EventSpec> {
-    let event = |reason, note| new_event(reason, format!("Watch revision {}", new.revision), note);
+    let event = |reason, note| new_event(reason, format!("Watch index {}", new.revision), note);
     let mut events = Vec::new();
     let [before, after] = [old, new].map(|it| it.rollout.as_ref().map(|it| (it.attempt, &it.stage, it.failed_attempt)));
     if let Some(rollout) = new.rollout.as_ref().filter(|it| it.attempt > 0)
@@ -62,7 +62,7 @@ pub(super) fn passed_event(progress: &WatchProgress) -> EventSpec {
     let name = watch_name(progress);
     new_event(
         reason,
-        format!("Pass {name} at revision {}", progress.revision),
+        format!("Pass {name} at index {}", progress.revision),
         format!("{name} has passed"),
     )
 }

@@ -376,7 +376,7 @@ impl<'a> Pass<'a> {
         } else if is_manual && !attempt.is_urgent {
             let path = &observed.state.view.namespace;
             self.own.message = Some(format!(
-                "waiting for a publisher: kubectl confman rollout promote {path}"
+                "waiting for a reviewer: kubectl confman rollout promote {path}"
             ));
         } else if attempt.stage.is_some() {
             self.propose(RolloutStep::Advance);

@@ -110,7 +110,8 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
 
 /** The audit log's wording is hashed, so it is put into plain words only here. */
 function plainMove(text: string): string {
-  return capitalized(text.replace(/^rollout: /, "").replace(/^holding back/, "withheld"));
+  const move = text.replace(/^rollout: /, "").replace(/^holding back/, "withheld");
+  return capitalized(move.replace(/^waiting for a publisher/, "waiting for a reviewer"));
 }
 
 /** How many readers have fetched since the change, or had no need to. */

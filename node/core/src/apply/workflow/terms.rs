@@ -49,7 +49,7 @@ pub(crate) fn check_terms(terms: Terms, lineage: &Lineage, now: Timestamp) -> Re
             format!("{time} is in the past; give a later time, or remove it to publish on approval")
         }
         Some(_) if workflow.waits_for_publisher() => {
-            "workflow.publish is manual, so a publisher chooses the time; remove it".to_owned()
+            "workflow.publish is manual, so a reviewer chooses the time; remove it".to_owned()
         }
         Some(_) | None => return Ok(()),
     };

@@ -26,7 +26,7 @@ pub(super) fn leave_out(
 ) -> Result<Result<HeldValues, Problem>, ReadError> {
     let refuse = |why: String| {
         let detail =
-            format!("a change that has failed or is not proven yet is held back, and {why}; revert or retry it");
+            format!("a change that has failed or is not proven yet is withheld, and {why}; revert or retry it");
         Ok(Err(Problem::new(ProblemType::NotAcceptable, detail)))
     };
     let mut held = served.clone().unwrap_or_default();

@@ -168,7 +168,7 @@ fn describe_hold(request: &PublishRequest, hold: Hold<'_>) -> WaitingView {
         .map(|parent| format!(", one of them an admin of {parent},"));
     let role = frozen
         .is_below(&request.namespace)
-        .then(|| format!(", as publishers or admins of {}", request.namespace));
+        .then(|| format!(", as reviewers or admins of {}", request.namespace));
     let [above, role] = [above, role].map(Option::unwrap_or_default);
     WaitingView {
         message: format!(

@@ -50,7 +50,7 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
     let mut notes = notes.transpose()?.unwrap_or_default();
     if state.config_namespace.is_none() && !input.args.has_reviewers() {
         notes.push(format!(
-            "without --reviewers or --admins, only the publishers and admins above {path} can approve the team's changes"
+            "without --reviewers or --admins, only the reviewers and admins above {path} can approve the team's changes"
         ));
     }
     if input.namespace == input.cluster_namespace {

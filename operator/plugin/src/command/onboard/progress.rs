@@ -21,7 +21,7 @@ pub(super) enum Step {
     /// An object needs a fix, which the message gives.
     Stalled(String),
     Approve(Approval),
-    /// An approved change waits for a publisher, the end of a freeze, or its rollout.
+    /// An approved change waits for a reviewer, the end of a freeze, or its rollout.
     Held(String),
     Switch,
     Done,
@@ -184,7 +184,7 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
             Step::Held(match request::hold_reason(request_status) {
                 Some(reason) => format!("{name} is {reason}"),
                 None => format!(
-                    "{name} is approved. A publisher can publish it: kubectl confman -n {} publish {name}",
+                    "{name} is approved. A reviewer can publish it: kubectl confman -n {} publish {name}",
                     input.namespace
                 ),
             })

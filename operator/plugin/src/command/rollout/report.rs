@@ -124,14 +124,14 @@ impl Report<'_> {
             fields.push(("Operator:", format!("reported {age} ago{message}")));
         }
         fields.extend(view.blocked.clone().map(|why| ("Blocked:", why)));
-        // Once the soak is over, a request to skip only that needs no second publisher.
+        // Once the soak is over, a request to skip only that needs no second reviewer.
         let has_soaked = view.attempt.as_ref().is_some_and(|attempt| attempt.has_soaked);
         if let Some(person) = view
             .promoted_by
             .as_ref()
             .filter(|_| view.is_promoted_fully || !has_soaked)
         {
-            let text = format!("{person} asks to skip; a second publisher repeats their command");
+            let text = format!("{person} asks to skip; a second reviewer repeats their command");
             fields.push(("Promotion:", text));
         }
         let lines = fields.iter().map(|(label, text)| line(&format!("{label:<11}{text}")));
@@ -357,7 +357,7 @@ impl Report<'_> {
     fn legacy_next_steps(&self) -> String {
         let target = shell_quote(self.target);
         let promote = |flags: &str| format!("rollout promote {target}{flags}");
-        let full = ("To skip all stages, two publishers each run", promote(" --full"));
+        let full = ("To skip all stages, two reviewers each run", promote(" --full"));
         let queued = self.changes_in(RolloutChangeState::Queued);
         let mut failed = self.changes_in(RolloutChangeState::Failed);
         failed.retain(|change| !change.is_activation);
@@ -368,8 +368,8 @@ impl Report<'_> {
             }
             let purpose = match (attempt.has_soaked, attempt.stage.is_some()) {
                 (true, _) => "To move on",
-                (false, true) => "To skip the soak, two publishers each run",
-                (false, false) => "To skip the bake, two publishers each run",
+                (false, true) => "To skip the soak, two reviewers each run",
+                (false, false) => "To skip the bake, two reviewers each run",
             };
             steps.push((purpose, promote("")));
             let is_last_stage = attempt.stage.as_ref() == self.view.stages.last();
@@ -398,11 +398,11 @@ impl Report<'_> {
         if !failed.is_empty() {
             text = line(STILL_PUBLISHED);
             let (again, purpose) = if self.view.is_watch {
-                ("To watch them again", "To accept them, two publishers each run")
+                ("To watch them again", "To accept them, two reviewers each run")
             } else {
                 (
                     "To roll them out again",
-                    "To give them to everyone at once, two publishers each run",
+                    "To give them to everyone at once, two reviewers each run",
                 )
             };
             steps.push((again, format!("rollout retry {target}")));
@@ -560,7 +560,7 @@ mod tests {
         view["actions"] = json!([{"action": "promote", "namespace": "/shop", "needs": "secondPublisher",
             "command": "kubectl confman rollout promote /shop"}]);
         let text = render(&view, true);
-        assert!(text.contains("To move on (needs a second publisher):"), "{text}");
+        assert!(text.contains("To move on (needs a second reviewer):"), "{text}");
         assert!(
             text.contains("kubectl confman rollout promote shop") && !text.contains("abort"),
             "{text}"
@@ -586,9 +586,9 @@ READER       POD        LAST READ   HAS
 key:canary   <none>     60s ago     limit-2000
 key:web      10.0.0.7   10s ago     last good values
 
-To skip the soak, two publishers each run:
+To skip the soak, two reviewers each run:
   kubectl confman rollout promote shop
-To skip all stages, two publishers each run:
+To skip all stages, two reviewers each run:
   kubectl confman rollout promote shop --full
 To return all applications to the last good values:
   kubectl confman rollout abort shop
@@ -600,7 +600,7 @@ To return all applications to the last good values:
     fn soaked_stage_needs_one_publisher_and_skipping_needs_two() {
         let mut view = canary();
         view["promotedBy"] = json!("user:ada");
-        assert!(render(&view, true).contains("Promotion: user:ada asks to skip; a second publisher"));
+        assert!(render(&view, true).contains("Promotion: user:ada asks to skip; a second reviewer"));
         view["attempt"]["hasSoaked"] = json!(true);
         let text = render(&view, true);
         assert!(text.contains("Waits for: a promotion; the soak is over"), "{text}");

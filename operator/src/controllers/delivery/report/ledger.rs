@@ -16,8 +16,7 @@ use crate::rollout_phase::{
 };
 use crate::runtime::conditions::DeliveryReason;
 
-const LEGACY_REPLACED_MESSAGE: &str =
-    "it has failed; since then it was replaced, or two publishers have overridden the hold";
+const LEGACY_REPLACED_MESSAGE: &str = "it has failed; since then it was replaced, or two reviewers have let it through";
 
 /// How far a change has come. Among several changes, the greatest value decides what the workloads show.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -269,7 +268,7 @@ impl Ledger<'_> {
                 let state = if is_only_watched(self.status) {
                     "has failed"
                 } else {
-                    "is held back"
+                    "is withheld"
                 };
                 (DeliveryReason::RolloutFailed, format!("{source} {state}: {cause}"))
             }

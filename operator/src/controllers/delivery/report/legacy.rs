@@ -14,7 +14,7 @@ use crate::rollout_phase::{
 use crate::runtime::conditions::DeliveryReason;
 
 const DEFERRED_MESSAGE: &str = "waiting for an ancestor's rollout, or for a change that goes first";
-const HELD_MESSAGE: &str = "It is held back from pods";
+const HELD_MESSAGE: &str = "It is withheld from pods";
 const RESTORED_MESSAGE: &str = "it has returned to the last good values";
 
 impl ReportBuilder {

@@ -15,11 +15,11 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
         let Some(before) = old.stages.iter().find(is_same) else {
             continue;
         };
-        let action = || format!("Roll out revision {revision} to {}", stage.config_map_name);
+        let action = || format!("Roll out index {revision} to {}", stage.config_map_name);
         if let (Some(failure), None) = (&stage.failure, &before.failure) {
             events.push(new_event("RolloutFailed", action(), failure.clone()));
         }
-        let stage_description = format!("stage {} of {name} at revision {}", stage.name, stage.revision);
+        let stage_description = format!("stage {} of {name} at index {}", stage.name, stage.revision);
         let (reason, note) = match &stage.restart {
             restart if *restart == before.restart => continue,
             Some(_) if stage.digest == new.digest => ("StageStarted", format!("restarting {stage_description}")),
@@ -32,13 +32,13 @@ pub(super) fn rollout_events(old: &RolloutStatus, new: &RolloutStatus) -> Vec<Ev
         };
         events.push(new_event(reason, action(), note));
     }
-    let action = format!("Roll out revision {revision} of {name}");
+    let action = format!("Roll out index {revision} of {name}");
     match (phase(old), phase(new)) {
         (RolloutPhase::Running, RolloutPhase::Blocked) => {
             events.push(new_event("RolloutBlocked", action, rollout_blockers(new).join("; ")));
         }
         (RolloutPhase::Running, RolloutPhase::Complete) => {
-            let note = format!("all stages of {name} run revision {revision}");
+            let note = format!("all stages of {name} run index {revision}");
             events.push(new_event("RolloutFinished", action, note));
         }
         _ => {}

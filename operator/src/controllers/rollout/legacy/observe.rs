@@ -60,7 +60,7 @@ impl<'a> RolloutOwner<'a> {
             };
             if can_leave_out && LeftOut::choose(self.object, stored, &all) != left_out {
                 return Err(Error::Incomplete(
-                    "content without the held changes, since a publish came between",
+                    "content without the withheld changes, since a publish came between",
                 ));
             }
             (held, publications) = left_out.split(stored, all);

@@ -25,7 +25,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoRollou
     check_digest_matches(request.digest, *digest)?;
     if request.activates().is_some() && context.has(Feature::UnsettledChanges) {
         Err(undo_unavailable(
-            "an activation is never undone automatically; a publisher can end it",
+            "an activation is never undone automatically; a reviewer can end it",
         ))?;
     }
     if !request.terms.auto_undo {
@@ -85,7 +85,7 @@ pub(crate) fn check_restores_no_secret<V: StateView>(
     let was_secret = restored.map_err(ApplyError::Storage)?.is_some_and(|it| it.is_secret());
     if was_secret || rules_for_key(verdict, key).is_masked() {
         Err(undo_unavailable(format!(
-            "{key} is a secret, which workflow.autoUndo never restores; a publisher can take it back"
+            "{key} is a secret, which workflow.autoUndo never restores; a reviewer can take it back"
         )))?;
     }
     Ok(())

@@ -1,5 +1,5 @@
 //! Moves a rollout for the operator. It can only choose who gets published changes first, and never passes a stage that
-//! waits for a publisher.
+//! waits for a reviewer.
 
 use std::collections::BTreeSet;
 
@@ -56,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
             let position = position?;
             if let Some(stage) = moving.manual_stage() {
                 Err(refuse(format!(
-                    "stage {} waits for a publisher to promote it",
+                    "stage {} waits for a reviewer to promote it",
                     stage.name
                 )))?;
             }
