@@ -134,7 +134,7 @@ async fn samples_apply_in_file_name_order() {
 #[tokio::test(flavor = "multi_thread")]
 async fn documented_publish_requests_are_admitted() {
     let world = World::new().await;
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/guides/publishing.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/reference/publishing.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let examples: Vec<_> = page
         .split("```yaml\n")
