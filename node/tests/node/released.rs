@@ -148,6 +148,10 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
     match (found, recorded) {
         (Value::Object(found), Value::Object(recorded)) => {
             for (name, value) in recorded {
+                // From cluster version 5 on, a machine that is a publisher may reject.
+                if name == "reject" && value["code"] == "notHuman" && !found.contains_key(name) {
+                    continue;
+                }
                 assert!(found.contains_key(name), "{at}: {name} is missing from {found:?}");
                 assert_contains(&found[name], value, &format!("{at} .{name}"));
             }
