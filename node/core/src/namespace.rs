@@ -348,7 +348,7 @@ pub struct NamespaceSettings {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub webhooks: Vec<WebhookTarget>,
     pub governance: Governance,
-    /// Serves [`Self::safeguards`]. Leave it at its default.
+    /// Caches the result of [`Self::safeguards`]. Leave it at its default.
     #[serde(skip)]
     pub safeguards_cache: SafeguardsCache,
 }
@@ -521,10 +521,10 @@ pub struct ConfigNamespace {
     /// when a rejection does not fit into the ledger, and past the pull requests of each published request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pull_requests_merged_after: Option<Timestamp>,
-    /// Left out for released operators, like `rollout`.
+    /// This is not serialized with the namespace, because released operators would reject it.
     #[serde(skip)]
     pub pull_request_ledger: Option<Arc<Ledger>>,
-    /// The progress of the rollout to HTTP readers. It is not a setting, and released operators would reject it.
+    /// The progress of the namespace's rollout. It is not a setting, and released operators would reject it.
     #[serde(skip)]
     pub rollout: Option<Arc<Rollout>>,
     /// When the schema was bound. It is not a setting, so no client can set or lose it.

@@ -95,7 +95,8 @@ pub trait StateView {
     ) -> Result<Option<Version>, Self::Error> {
         Ok(self.version(namespace, key, number)?.filter(|it| it.expiry.is_some()))
     }
-    /// The version that `version` returns to, if it is temporary. Nothing returns from a namespace that was deleted.
+    /// The version that `version` returns to, if it is temporary. `None` if its namespace has been deleted since, even
+    /// if the namespace was then created again.
     fn returns_to(&self, version: &Version) -> Result<Option<u64>, Self::Error> {
         let Some(expiry) = version.expiry else { return Ok(None) };
         let namespace = self.namespace(&version.namespace)?;

@@ -115,7 +115,8 @@ impl Withheld {
     pub fn by<'n>(namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>) -> Self {
         let mut found = BTreeMap::<_, (&NamespacePath, &HeldChange)>::new();
         let rank = |change: &HeldChange| {
-            // Unlike `keys`, this follows no pointer, which counts when thousands of descendants list each change.
+            // This is cheaper than iterating over `keys()`, which matters when thousands of descendants list each
+            // change.
             let has_keys = !(change.versions.is_empty() && change.finals.is_empty());
             (!change.is_remainder, change.has_failed(), has_keys)
         };

@@ -13,7 +13,7 @@ use sha2::{Digest as _, Sha256};
 use crate::canonical_json;
 use crate::digest::Digest;
 
-/// Neither is a valid name for an encryption key.
+/// These two IDs mark a value whose bytes were removed. Neither is a valid name for an encryption key.
 const ERASED_KEY_ID: &str = "(erased)";
 const EXPIRED_KEY_ID: &str = "(expired)";
 

@@ -215,7 +215,7 @@ impl Flattening<'_> {
 pub(crate) fn separator_offsets(key: &str, separator: &str) -> Vec<usize> {
     let masked = lists::mask_brackets(key);
     let offsets = masked.match_indices(separator).map(|(at, _)| at);
-    // The mask itself matches only a separator that the options refuse.
+    // The mask consists of slashes, so keep only the offsets where `key` itself has the separator.
     offsets
         .filter(|at| key.get(*at..).is_some_and(|rest| rest.starts_with(separator)))
         .collect()

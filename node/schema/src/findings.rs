@@ -160,7 +160,8 @@ impl Validation<'_> {
             readings
         };
         let validate = || budget.run(find_invalid);
-        // A parsed file takes many times the memory of its text.
+        // A parsed file takes many times the memory of its text, so full validations that parse files run one at a
+        // time.
         let invalid = if budget == Budget::Full && self.checks_content() {
             self.schema.run_exclusive(validate)
         } else {

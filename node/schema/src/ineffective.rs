@@ -25,7 +25,7 @@ use super::vocabulary::AppliesTo;
 
 /// Maximum warnings about a schema, and about the values under it.
 const MAX_WARNINGS: usize = 10;
-/// Keys that only further `patternProperties` describe get no warning.
+/// How many `patternProperties` are examined. A key that matches only later ones gets no warning.
 const MAX_NAME_PATTERNS: usize = 16;
 const STEPS_PER_LOOKUP: u64 = 16;
 
@@ -55,7 +55,7 @@ const HOW_TO_TYPE_TEXT: &str = "put it in a contentSchema, as in {\"type\": \"st
 const MEDIA_TYPES: &str =
     "application/json, application/yaml, application/toml, text/x-java-properties or text/x-dotenv";
 
-/// What `type` says about text. Of several, the last variant counts.
+/// What `type` says about text. Where subschemas differ, the variant that is declared last here wins.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Text {
     #[default]

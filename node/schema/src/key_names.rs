@@ -24,7 +24,8 @@ const STEPS_PER_NORMALIZED_BYTE: u64 = 8;
 /// Compiled `patternProperties`, by their text.
 pub(super) type NamePatterns = BTreeMap<String, Arc<Validator<MeteredJson>>>;
 
-/// What a schema says about the members of a value. Of several, the last variant counts.
+/// What a schema says about the members of a value. Where subschemas differ, the variant that is declared last here
+/// wins.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 enum Shape {
     #[default]
@@ -125,7 +126,7 @@ impl KeyNames {
     pub(super) fn aliases(&self, own: &str) -> BTreeSet<String> {
         let mut aliases = BTreeSet::new();
         if self.has_bar && self.has_slash {
-            // These two are not separate names, but the very same key.
+            // `db/url` and `db¦url` are the same key, so the constraints on both spellings always apply.
             for name in [to_shown(own), to_stored(own)] {
                 if name != own && (self.is_listed(&name) || !self.matching_patterns(&name).is_empty()) {
                     aliases.insert(name.into_owned());

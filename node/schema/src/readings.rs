@@ -17,11 +17,11 @@ use super::fault::Fault;
 use super::key_names::KeyNames;
 use super::pointer::{join, split_key};
 
-/// This is about the memory of an entry and its origin, excluding their text.
+/// The cost of one entry: roughly the bytes that it and its origin take, excluding their text.
 const STEPS_PER_ENTRY: u64 = 128;
 const STEPS_PER_COPIED_BYTE: u64 = 8;
 
-/// These say which keys may exist, so they do not judge aliases.
+/// These keywords say which keys may exist, so they apply only to a key's own name, and not to its aliases.
 const OWN_NAME_KEYWORDS: [&str; 4] = [
     "additionalProperties",
     "maxProperties",

@@ -25,7 +25,8 @@ pub(super) fn check_new_namespace<V: StateView>(
         return Ok(false);
     }
     let mut covers_keys = false;
-    // The ancestors with keys in the folder that may be waiting for their own folders.
+    // These ancestors have keys in the new folder, but may not own them yet: a higher ancestor may still have to hand
+    // its folder over to them.
     let mut recipients: BTreeSet<&NamespacePath> = BTreeSet::new();
     for provider in ancestors {
         let heirs = heirs_of(&provider.path, ancestors);

@@ -133,7 +133,8 @@ pub(crate) fn check_effect_needs_no_approval<V: StateView>(
     check_needs_no_approval(context, effect, caller, |_| true)
 }
 
-/// Rejects the undo of a direct write if its `effect` needs the approval of people. An undo never waits for a program.
+/// Rejects the undo of a direct write if its `effect` needs the approval of people. An undo never waits for a machine's
+/// approval.
 pub(crate) fn check_undo_needs_no_approval<V: StateView>(
     context: &Context<'_, V>,
     effect: Option<&Effect>,

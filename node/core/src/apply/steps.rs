@@ -44,7 +44,7 @@ pub(crate) fn submission_step<V: StateView>(
     reason: Option<&str>,
 ) -> RequestStep {
     let has_other_login = identity.preset.is_some() && caller.login != *caller.principal();
-    // A SPIFFE ID is kept for the same check, with or without a preset.
+    // A SPIFFE ID marks the requester as a machine, so it is recorded with or without an identity preset.
     let spiffe_ids = caller.actor.groups.iter().filter(|group| is_spiffe_subject(group));
     RequestStep {
         login: has_other_login.then(|| caller.login.clone()),

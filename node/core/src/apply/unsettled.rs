@@ -182,7 +182,7 @@ pub(super) fn check_not_final_beneath<V: StateView>(
     })
 }
 
-/// Rejects a write without review of a key that a kill switch has set. `last` is the key's last version.
+/// Rejects a direct write of a key that an active standby change has set. `last` is the key's last version.
 pub(super) fn check_replaces_no_activation<V: StateView>(
     context: &Context<'_, V>,
     namespace: &NamespacePath,

@@ -1,4 +1,5 @@
-//! Names what an audit event records. Actions are hashed and released verifiers know them all, so only kinds can grow.
+//! Names what an audit event records. Actions are hashed, and released verifiers know a fixed list of them, so a new
+//! sort of event gets a new kind rather than a new action.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,5 @@
-//! Keeps unsettled changes from shielding a namespace against an edit, or from hiding what the edit changes.
+//! An override shields its namespace: it keeps an ancestor's edit of the key from reaching it. This module keeps
+//! unsettled changes from counting as such a shield, or from hiding what the edit changes.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ pub(super) struct Shields<'v, V> {
     /// The edited namespace.
     source: &'v NamespacePath,
     withheld: Withheld,
-    /// The overrides that shield, but whose published value readers will not keep.
+    /// The overrides that shield their namespace, but have a temporary or failed value that readers will not keep.
     passing: BTreeSet<(NamespacePath, ConfigKey)>,
 }
 
@@ -76,7 +77,7 @@ impl<'v, V: StateView> Shields<'v, V> {
             return Ok(Vec::new());
         };
         if stack.may_lack_value() {
-            // Only the changes above the first gap matter.
+            // Only the changes since the key last had no value matter, because the override goes away if they end.
             let above = stack.unsettled.iter().take_while(|(layer, _)| layer.digest.is_some());
             return Ok(above.map(|(_, change)| Arc::clone(change)).collect());
         }

@@ -63,7 +63,7 @@ pub struct HeldChange {
     pub hidden_by: BTreeSet<u64>,
     /// Log index of the publish.
     pub index: u64,
-    /// True if the change has been accepted, except for the keys in `bases`, whose values no stage could vouch for.
+    /// True if the change has been accepted, except for the keys in `bases`, whose values no stage could test.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_remainder: bool,
     /// True for an undo from before cluster version 5 that needs no stages, only a check that the views stay valid.

@@ -70,7 +70,8 @@ impl Requirements {
 
     /// Adds `required` unless there are too many rules, or the same people can meet an equal one.
     pub(crate) fn add(&mut self, required: RequiredRule) {
-        // Who can pass a silent machine depends on the rule's namespace, so a copy must not hide an ancestor's rule.
+        // The rule's namespace decides which admins can let an urgent request go ahead without the machine's approval.
+        // So an equal rule in another namespace is not a duplicate.
         let depends_on_namespace = required.rule.machines && required.reviewers.is_empty();
         let is_same = |other: &RequiredRule| {
             other.rule == required.rule

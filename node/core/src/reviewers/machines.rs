@@ -165,7 +165,8 @@ pub(super) fn awaited_rules(
     let mut awaited = unmet_rules(request, lineage, identity);
     awaited.retain(|unmet| !is_passed(request, lineage, identity, &unmet.required));
     if request.is_standby() && request.state == RequestState::Approved {
-        // An activation never waits for a program, so only a dismissal counts here, not a later rule or a lost role.
+        // An activation never waits for a machine's approval. So only a dismissed approval makes a rule count again
+        // here; a rule that was added later, or a machine that lost its role, does not.
         let may_have_lost_pass = request.terms.urgent && request.steps.iter().any(|step| step.dismissed_at.is_some());
         awaited.retain(|unmet| may_have_lost_pass || has_dismissal(request, identity, &unmet.required));
     }

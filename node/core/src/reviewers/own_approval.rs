@@ -90,12 +90,14 @@ pub fn assess_approval(
             < admins_missing_to_pass(request, lineage, identity, &unmet.required)
     };
     let shortfall = |approvals: &Approvals| approvals.shortfalls().sum::<usize>();
-    // An admin of the namespace and one of its parent may both be missing, and the first changes no count.
+    // The request may lack both an admin of the namespace and an admin of its parent. The first of the two to approve
+    // helps, although no count changes.
     let is_admin_of = |lineage| is_authorized(iter_lineage(lineage), &actor, Action::Govern);
     let is_new_admin = !before.has_all_sides
         && !before.persons.contains(&actor.principal)
         && (is_admin_of(lineage) || parent_lineage(lineage).is_some_and(is_admin_of));
-    // As after a role was restored or a rule removed: only another approval makes the request advance.
+    // A pending request can have enough approvals already, such as after a role was restored or a rule removed. It
+    // still advances only when someone approves again.
     let completes = has_role && request.state == RequestState::PendingReview && before.are_enough();
     let missing_in_all = |request| missing_in_pull_requests(request, lineage, identity);
     let helps_one = request.evidence().is_some() && missing_in_all(&approved) < missing_in_all(request);

@@ -23,7 +23,7 @@ pub struct Batch {
 pub struct Choice<'a> {
     /// Starts failed changes rather than queued ones.
     pub is_retry: bool,
-    /// A publisher may also start a change that no stage can test, because a temporary value hides it.
+    /// A reviewer may also start a change that no stage can test, because a temporary value hides it.
     pub is_manual: bool,
     /// The only change to start.
     pub named: Option<&'a RequestId>,

@@ -179,7 +179,8 @@ impl Rollout {
             .filter(is_later)
             .filter(|other| other.shares_key_with(change))
             .collect();
-        // An urgent change joins others after their stages, and an accepted direct write never ends.
+        // Two kinds of later change do not count as hiding a value. An urgent change joins others only after their
+        // stages have tested them. An accepted direct write is never undone, so it cannot reveal the value.
         let hides = |other: &HeldChange, key| {
             other.versions.contains_key(key) && !other.is_urgent && other.request_id.is_some()
         };

@@ -58,8 +58,9 @@ impl Rollout {
         self.mark_moved(index);
     }
 
-    /// Begins an attempt for `batch`, before its first stage. Of an attempt that it overtakes, urgent changes join it,
-    /// those that every reader has are paused, and the others are queued again.
+    /// Begins an attempt for `batch`, before its first stage. If another attempt is running and has reached every
+    /// reader, its changes are paused. Otherwise its urgent changes join the new attempt, and the others are queued
+    /// again.
     pub(crate) fn begin(&mut self, batch: &BTreeSet<u64>, index: u64) {
         self.keep_activations();
         if let Some(overtaken) = self.attempt.take() {

@@ -63,7 +63,8 @@ fn cutoff(retention: HistoryRetention, now: Timestamp) -> Timestamp {
     Timestamp::from_millis(now.as_millis() - i64::from(retention.days) * MS_PER_DAY)
 }
 
-/// Returns the changes that retention with `allCopies` makes to `row`. The oldest version of a key stands for all.
+/// Returns the changes that retention with `allCopies` makes to `row`. All versions of a key are handled when `row` is
+/// the oldest one.
 pub fn expire<V: StateView>(view: &V, mut row: Row, now: Timestamp) -> Result<Vec<Change>, V::Error> {
     let has_values = !row.values_mut().is_empty();
     let namespace = row.namespace(view)?;

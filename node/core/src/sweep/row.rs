@@ -161,7 +161,7 @@ impl Row {
     }
 
     pub(super) fn named_texts_mut(&mut self) -> Vec<(Part, &mut String)> {
-        // Their comment says what the event is about.
+        // The comments of these actions say what the event is about, so they cannot be erased.
         let descriptive = [
             AuditAction::ApiKeyIssued,
             AuditAction::ApiKeyRevoked,

@@ -16,7 +16,7 @@ const MAX_ESCAPE_DEPTH: usize = 2;
 pub struct TextSearch(String);
 
 impl TextSearch {
-    /// In bytes. A shorter text would match all over the history.
+    /// The allowed length of the text, in bytes. A shorter text would match all over the history.
     pub const LENGTH: RangeInclusive<usize> = 4..=16_384;
 
     /// Returns `None` unless the text has an allowed length.

@@ -14,7 +14,7 @@ use crate::unsettled::{History, Stack, Withheld};
 /// The open request that has each value, and whether that is a standby change.
 type ProposedValues = BTreeMap<(ConfigKey, Digest), (RequestId, bool)>;
 
-/// Answers for one state, and loads each namespace's open requests only once.
+/// Tells which values are in use in one state. It loads each namespace's open requests only once.
 pub struct Usage<'v, V> {
     pub(super) view: &'v V,
     proposed: BTreeMap<NamespacePath, ProposedValues>,

@@ -69,7 +69,8 @@ impl<V: StateView> History<'_, V> {
         if layer.original == base {
             return Ok(layer);
         }
-        // The way down may lead through an undo that a rollout has staged, which must stay a layer of its own.
+        // An earlier version may be an undo that a rollout still withholds. That undo must stay a layer of its own,
+        // rather than stand for the version that it restored.
         let withheld = self.withheld_around(namespace)?;
         let entries: Vec<_> = withheld.changes().iter().map(|unsettled| &unsettled.change).collect();
         self.layer_at(namespace, key, base, &entries)

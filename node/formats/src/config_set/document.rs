@@ -104,7 +104,7 @@ impl<'a> Source<'a> {
                  set workflow.pullRequests.valuesPath",
             );
         }
-        // What follows is a character of the text.
+        // Drop the end of the parser's message, which quotes a character of the file.
         let cause = error.message.split(": `").next().unwrap_or_default();
         self.at_line(error.line).error(format!("invalid YAML: {cause}"))
     }

@@ -144,7 +144,7 @@ fn explain(text: &str, error: &SyntaxError) -> SyntaxError {
             "this looks like a Helm template; check the output of `helm template` instead",
         );
     }
-    // What follows is a character of the text.
+    // Drop the end of the parser's message, which quotes a character of the file.
     let cause = error.message.split(": `").next().unwrap_or_default();
     SyntaxError::new(error.line, format!("invalid YAML: {cause}"))
 }

@@ -17,7 +17,7 @@ use crate::tree::{Members, Node, ParseBudget, Path, Value};
 const NO_LABEL: &str = r"\0";
 const NEXT_PAGE: &str = "@nextLink";
 const FEATURE_FLAG_PREFIX: &str = ".appconfig.featureflag/";
-/// How the media types start that Azure's clients give a meaning of their own.
+/// The prefix of the media types that have a special meaning for Azure's clients.
 const RESERVED_TYPES: &str = "application/vnd.microsoft.appconfig.";
 
 fn text_of<'n>(item: &'n Node, field: &str) -> &'n str {

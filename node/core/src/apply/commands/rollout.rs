@@ -1,4 +1,4 @@
-//! Handlers for the commands that move a rollout to HTTP readers, or react to its failure.
+//! Handlers for the commands that move a rollout, or react to its failure.
 
 mod adopt;
 pub(super) mod decide_rollout;

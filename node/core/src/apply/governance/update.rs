@@ -182,7 +182,8 @@ pub(super) fn without_loosenings<V: StateView>(
     ancestors: &Lineage,
 ) -> ApplyResult<NamespaceSettings, V> {
     let mut namespace = current.clone();
-    // Set the schema aside, since it may be large and each step copies the settings. Only a first one loosens nothing.
+    // Set the schema aside, since it may be large and each step copies the settings. The desired schema applies at once
+    // only if the namespace has none, because replacing a schema counts as a loosening.
     let schema = namespace.settings.governance.schema.take();
     for field in current.settings.differing_fields(desired.settings) {
         // The operator acts on an object's labels and webhooks only once all of its spec is in force.
@@ -200,7 +201,7 @@ pub(super) fn without_loosenings<V: StateView>(
         if find_loosenings(context, &namespace, &next, ancestors)?.is_empty() {
             match check() {
                 Ok(()) => namespace.settings = next,
-                // It is valid only together with a loosening, and waits for that.
+                // The field's new value is valid only together with a loosening, so it waits for the same approval.
                 Err(ApplyError::Rejected(_)) => {}
                 Err(fault @ ApplyError::Storage(_)) => return Err(fault),
             }

@@ -105,7 +105,8 @@ impl Ending<'_> {
                 entry.failed_at = Some(index);
             }
         }
-        // An urgent change joins others only once they have passed the stages, or at their own pace.
+        // An urgent change has hidden nothing that still needs testing: it runs beside other changes only if they have
+        // passed the stages, or are urgent too.
         let is_hidden =
             |entry: &HeldChange| entry.is_running() && entry.index < ended.index && entry.shares_key_with(ended);
         state == Some(HeldState::Running) && !ended.is_urgent && rollout.changes.iter().any(is_hidden)

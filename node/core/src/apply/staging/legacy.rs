@@ -83,7 +83,7 @@ pub(super) fn stage_changes<V: StateView>(
     Ok(())
 }
 
-/// Ends the temporary values of `request` for the readers that still get them, because what replaced them is held back.
+/// Ends the temporary values of `request` for the readers that still get them, because what replaced them is withheld.
 fn end_held_values<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -146,7 +146,7 @@ fn follow_settings<V: StateView>(context: &Context<'_, V>, namespace: &mut Confi
     Ok(())
 }
 
-/// The changes that an ancestor's rollout has so far held back from the readers of `namespace`.
+/// The changes that an ancestor's rollout has so far withheld from the readers of `namespace`.
 fn inherited_changes<V: StateView>(
     context: &Context<'_, V>,
     namespace: &ConfigNamespace,
@@ -267,7 +267,7 @@ impl Publish {
         }
         let mut change = self.change.clone();
         let held_keys: BTreeSet<_> = rollout.changes.iter().flat_map(HeldChange::keys).collect();
-        // Removing an override must not reveal a value that an ancestor's rollout holds back.
+        // Removing an override must not reveal a value that an ancestor's rollout withholds.
         let source = context.lineage(&change.namespace)?;
         let mut is_visible = !change.finals.is_empty() || governing_rollout(iter_lineage(&source)).is_some();
         for key in change.versions.keys() {
@@ -288,7 +288,7 @@ impl Publish {
     }
 
     /// Starts an urgent change in its own namespace without waiting for the operator, unless the leader must first
-    /// validate it with the changes that are held back.
+    /// validate it with the changes that are withheld.
     fn start_if_urgent<V: StateView>(
         &self,
         context: &Context<'_, V>,

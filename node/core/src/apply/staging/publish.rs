@@ -193,7 +193,8 @@ impl<'a> Publish<'a> {
         {
             return Ok(reach);
         }
-        // If the change can still fail above, this ledger must have it in case an override goes away.
+        // If the change can still fail in an ancestor's rollout, this ledger must list it even where it is overridden,
+        // because the override may go away.
         reach.is_reached = self.governor.is_some() || !self.change.finals.is_empty();
         // Most descendants override none of the keys, and then their ledgers are not needed.
         let withheld = LazyCell::new(|| Withheld::by(lineage.iter().rev()));

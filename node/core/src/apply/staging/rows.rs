@@ -9,7 +9,7 @@ use crate::rollout::Rollout;
 use crate::state::Change;
 
 pub(in crate::apply) fn put_rollout(namespace: &ConfigNamespace, mut rollout: Rollout) -> Change {
-    // HTTP readers see this index, and must not be woken by a rollout that does not concern them.
+    // HTTP readers see `switched_at` as their index, and must not be woken by a rollout that does not concern them.
     if !rollout.scope.has_readers() {
         rollout.switched_at = namespace.rollout.as_ref().map_or(0, |stored| stored.switched_at);
     }

@@ -32,8 +32,8 @@ pub(super) fn is_outdated<V: StateView>(
     Ok(!composes_with_later_versions(context, request, change, last)?)
 }
 
-/// Rejects publishing `request` over a temporary change that came after its submission. It can be published once that
-/// has ended. A kill switch goes on top of anything.
+/// Rejects publishing `request` over a temporary change that came after its submission, until that change has ended.
+/// The activation of a standby change is exempt.
 pub(super) fn check_replaces_nothing_unseen<V: StateView>(
     context: &Context<'_, V>,
     request: &PublishRequest,
@@ -142,8 +142,8 @@ pub(super) fn permanent_digest<V: StateView>(
     Ok(version.map_err(ApplyError::Storage)?.and_then(|it| it.digest))
 }
 
-/// Finds a key of `standby` whose value is no longer the one that its reviewers saw. A change counts only once it has
-/// settled, since until then the kill switch may be needed against it.
+/// Finds a key of `standby` whose value is no longer the one that its reviewers saw. A later change counts only once it
+/// has settled, since until then someone may need to activate `standby` to counter it.
 pub(super) fn find_changed_base<'r, V: StateView>(
     context: &Context<'_, V>,
     standby: &'r PublishRequest,

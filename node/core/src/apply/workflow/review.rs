@@ -139,7 +139,7 @@ impl<'a> Review<'a> {
 
     pub(crate) fn check_rejecter(&self) -> Result<(), Rejection> {
         if self.request.is_admin_recovery() {
-            // Any root admin may cancel it, even a machine.
+            // Any root admin may cancel a recovery, even one that is a machine.
             return check_request_is_open(self).and_then(|()| check_reviewer_has_role(self));
         }
         REJECTION_CHECKS.iter().try_for_each(|check| check(self))
@@ -249,7 +249,8 @@ impl<'a> Review<'a> {
         has_approved(&self.request, &self.lineage, self.identity, person)
     }
 
-    /// Rejects an approval that was stamped before this person's approval was dismissed. The object's status keeps it.
+    /// Rejects an approval that was stamped before this person's approval was dismissed. The old stamp stays in the
+    /// status of the Kubernetes object, and must not count again.
     pub(crate) fn check_not_dismissed(&self, review: &ProposedReview) -> Result<(), Rejection> {
         let ProposedReview::Stamped(signed) = review else {
             return Ok(());
@@ -431,7 +432,7 @@ fn check_reviewer_has_role(review: &Review<'_>) -> Result<(), Rejection> {
 /// the namespace, unless the workflow closes HTTP explicitly.
 fn check_review_channel(review: &Review<'_>) -> Result<(), Rejection> {
     if review.request.erasure().is_some() {
-        // It has no other channel.
+        // An erasure can be reviewed only over HTTP, so that channel is always open for it.
         return Ok(());
     }
     let is_governance = match review.request.subject {

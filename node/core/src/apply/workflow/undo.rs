@@ -199,7 +199,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
         final_override_reason(&effect, caller).map_or(Ok(()), reject)?;
     }
     if request.awaits_expiry() {
-        // Nobody has approved the temporary values for longer, whatever rules have come since.
+        // The temporary values were approved only until their expiry, so no newer rule may keep them from ending.
         return Ok(Some(effect));
     }
     if let Some((index, time)) = request.published_index().zip(request.published_at()) {
@@ -222,7 +222,7 @@ pub(crate) fn check_undo_effect<V: StateView>(
     let new_rule = if cluster.has(Feature::CurrentRules) {
         let is_met =
             |rule| request.requirements.contains(rule) || meets_rule(request, lineage, &cluster.identity, rule);
-        // An undo never waits for a program.
+        // An undo never waits for a machine's approval.
         effect
             .all_rules(cluster)
             .find(|matched| !matched.rule.machines && !is_met(matched.rule))
@@ -265,7 +265,8 @@ fn is_inherited_value_approved<V: StateView>(
     let ancestors = inheriting.map(|(_, ancestors)| ancestors).unwrap_or_default();
     let published = request.published_index().unwrap_or(0);
     let (is_approved, later) = search(context, &request.namespace, |history, withheld| {
-        // An unsettled override has shielded nothing, so the ancestors' changes have met this namespace's rules.
+        // While the override is unsettled, the ancestors' changes are checked as if it did not exist. So they have
+        // already met this namespace's rules.
         if !history.is_sure_to_have_value(&request.namespace, key, withheld)? {
             return Ok((true, None));
         }
@@ -403,7 +404,7 @@ fn is_exact_restore<V: StateView>(
             .view
             .version(&request.namespace, change.key, change.base_version);
         if base.map_err(ApplyError::Storage)?.is_some_and(|it| it.expiry.is_some()) {
-            // It restores an older state than the one that the request replaced.
+            // The request replaced a temporary value, so its undo may restore an older state than the one it replaced.
             return Ok(false);
         }
     }
@@ -481,7 +482,8 @@ pub(crate) fn plan_restorations<'k, V: StateView>(
             rests_on: Some(layer.original),
         });
     }
-    // Released verifiers can check an undo that cluster version 4 would have written too.
+    // Leave `restsOn` out if cluster version 4 would have written the same undo, so that released verifiers can still
+    // check it.
     for restoration in restorations.iter_mut().filter(|_| !is_new_rule) {
         restoration.rests_on = None;
     }

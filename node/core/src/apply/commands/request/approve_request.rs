@@ -56,7 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
         request.state = RequestState::PendingReview;
     }
     let mut journal = Journal::new(context);
-    // Audit verifiers take every `request.approved` for a person's.
+    // Audit verifiers count every `request.approved` event as a person's approval, so a machine's needs another action.
     let (action, comment) = if is_by_machine {
         (AuditAction::RequestCommented, Some(machine_approval(comment)))
     } else {

@@ -40,7 +40,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishHel
         return temporary::recheck_standby(context, request, &lineage, command);
     }
     if rests_on_teams(&request, &lineage, &context.cluster()?.identity) {
-        // Its next verification publishes it.
+        // The approvers' teams must be read again first, so the next verification of its pull requests publishes the
+        // request.
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));
     }
     end_hold(context, request, &lineage, command)

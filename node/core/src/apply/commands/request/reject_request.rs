@@ -59,7 +59,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ReviewRequ
     Ok(journal.finish(Outcome::Request(Box::new(request))))
 }
 
-/// Uses up pull requests only for the values of `request`. `None` if the ledger has no room for them.
+/// Records the values of `request` as rejected, so that the pull requests merged so far can still approve other values.
+/// Returns `None` if the namespace's pull request ledger has no room for them.
 fn with_rejected_values(
     namespace: &ConfigNamespace,
     request: &PublishRequest,

@@ -1,4 +1,4 @@
-//! Promotes or aborts a rollout for a publisher. Neither needs the operator.
+//! Promotes or aborts a rollout for a reviewer. Neither needs the operator.
 
 use std::collections::BTreeSet;
 
@@ -230,7 +230,7 @@ fn promote<V: StateView>(
             moving.rollout.resume_activations(&changes, context.position.index);
             moving.enter_stage(next(position))
         }
-        // A bake would only fail again, so two people's override of a failure has none.
+        // When two people override a failure, the bake is skipped, because it would only fail again.
         Move::Start(_) if is_full && is_retry && moving.rollout.attempt.is_none() => moving.accept(&changes),
         Move::Start(_) => moving.start(&changes, if is_full { bake } else { 0 }),
     };

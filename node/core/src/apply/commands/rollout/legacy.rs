@@ -79,7 +79,7 @@ pub(super) fn promote<V: StateView>(
     let moved = match position {
         Some(at) if is_full && at < bake => moving.enter_stage(bake),
         Some(at) => moving.enter_stage(at + 1),
-        // A bake would only fail again, so two people's override of a hold has none.
+        // When two people override a failure, the bake is skipped, because it would only fail again.
         None if is_full && is_retry => moving.accept(&changes),
         None => moving.start(&changes, if is_full { bake } else { 0 }),
     };
@@ -87,7 +87,7 @@ pub(super) fn promote<V: StateView>(
 }
 
 impl<V: StateView> MovingRollout<'_, '_, V> {
-    /// Holds the running changes back from every reader, including those of descendants that are rolling them out.
+    /// Withholds the running changes from every reader, including those of descendants that are rolling them out.
     pub(super) fn legacy_fail(&mut self, cause: &str) -> ApplyResult<String, V> {
         let index = self.context.position.index;
         let descendants = inheriting_descendants(self.context.view, &self.namespace.path);
@@ -102,7 +102,7 @@ impl<V: StateView> MovingRollout<'_, '_, V> {
             if rollout.changes.iter().any(|own| own.is_running() && is_failing(own)) {
                 rollout.stop(&HeldState::Queued, index);
             }
-            // This rollout holds them back now, so that one retry here releases them everywhere.
+            // The descendant only queues the changes, so that one retry of this rollout releases them everywhere.
             for own in rollout.changes.iter_mut().filter(|own| is_failing(own)) {
                 own.state = HeldState::Queued;
             }

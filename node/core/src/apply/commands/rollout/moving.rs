@@ -1,4 +1,4 @@
-//! The moves of a rollout that both the operator and publishers can cause.
+//! The moves of a rollout that both the operator and reviewers can cause.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -80,7 +80,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         self.plan.position(self.rollout.attempt.as_ref()?.stage.as_deref())
     }
 
-    /// The running stage, if only a publisher can move its changes on.
+    /// The running stage, if only a reviewer can move its changes on.
     pub(super) fn manual_stage(&self) -> Option<&ReaderStageRules> {
         let is_urgent = self.rollout.attempt.as_ref()?.is_urgent;
         let stage = self.plan.reader_stage(self.position()?);
@@ -174,7 +174,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         names.chain(more).collect::<Vec<_>>().join(", ")
     }
 
-    /// Notes for the response that a publisher's decision moves the changes at `indexes`.
+    /// Notes for the response that a reviewer's decision moves the changes at `indexes`.
     pub(super) fn note_decided(&mut self, indexes: &BTreeSet<u64>) {
         let changes = self.rollout.entries().filter(|change| indexes.contains(&change.index));
         self.decided = changes.map(HeldChange::id).collect();
@@ -215,7 +215,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         } else {
             self.rollout.legacy_accept(batch, self.context.position.index);
         }
-        // A change beneath a temporary one gets its turn later.
+        // A change that a temporary one hides is not finished: it is rolled out once the temporary one ends.
         let returning = self
             .rollout
             .covered
@@ -327,7 +327,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
     }
 
-    /// Stores the rollout at the end of a soak, and tells the publishers if it now waits for them.
+    /// Stores the rollout at the end of a soak, and tells the reviewers if it now waits for them.
     pub(super) fn finish_soak(mut self) -> ApplyResult<StateUpdate, V> {
         let Some(stage) = self.manual_stage().filter(|_| self.context.has(Feature::RolloutWaits)) else {
             return self.finish(None);

@@ -34,7 +34,8 @@ pub(super) fn record<V: StateView>(
         decided: Vec::new(),
         revision: command.revision,
     };
-    // The nonce of a stamp has only hex digits, so it cannot equal this one.
+    // A nonce made from the outcome detects a repeated report. Its prefix keeps it apart from the nonces of stamps,
+    // which have only hex digits.
     let RolloutOutcome {
         index,
         target,

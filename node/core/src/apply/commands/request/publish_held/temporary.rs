@@ -1,4 +1,4 @@
-//! The leader's timed steps for temporary changes. What it cannot do, it reports once, and tries again.
+//! The leader's timed steps for temporary changes. A step that fails is reported once, and tried again later.
 
 use super::describe_rejection;
 use crate::apply::StateUpdate;
