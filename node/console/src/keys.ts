@@ -5,12 +5,12 @@ import { includesIgnoringCase } from "./text";
 
 const FOLDER_SEPARATOR = "¦";
 
-/** For a key, a pattern of keys, or a sentence of the nodes that quotes no value. */
+/** Shows nested keys with slashes. Use it for a key, a pattern of keys, or a node's message that quotes no value. */
 export function shownKey(key: string): string {
   return key.replaceAll(FOLDER_SEPARATOR, "/");
 }
 
-/** Accepts both spellings. */
+/** Returns the API's name for a key that was typed as either `db/url` or `db¦url`. */
 export function storedKey(typed: string): string {
   return typed.replaceAll("/", FOLDER_SEPARATOR);
 }

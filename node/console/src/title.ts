@@ -20,7 +20,7 @@ export function subjectOf({ operation, key, keys, reason }: Summary): string {
   return `${VERBS[operation] ?? "Change"} ${key ? shownKey(key) : count(keys ?? 0, "key")}`;
 }
 
-/** The nodes' wording is part of a request's digest, so it gets plain words and slashes only here. */
+/** Rewords a loosening for display. The nodes cannot change their wording, which is part of a request's digest. */
 export function plainLoosening(text: string): string {
   return shownKey(text)
     .replace("schema is another one", "the schema changes")

@@ -38,7 +38,8 @@ impl ContextPair {
     /// Opens the contexts of the namespaces `from` and `to`.
     pub(crate) async fn open(&self, options: &Options, from: &str, to: &str) -> Result<[Context; 2], Failure> {
         if !self.is_given() {
-            // The second namespace takes any request, so it decides, unless the first is named by its object.
+            // A request would be submitted to `to`, so that namespace selects the backend. The exception is a `from`
+            // that names a `ConfigNamespace` object, which only Kubernetes can resolve.
             let target = Target::Location(if from.starts_with('/') { to } else { from });
             let only = Context {
                 name: None,

@@ -7,7 +7,8 @@ use icu_properties::props::{CanonicalCombiningClass, EmojiModifier, ExtendedPict
 use icu_properties::{CodePointMapData, CodePointSetData};
 use jiff::Timestamp;
 
-/// The tags that follow a black flag in those of England, Scotland and Wales. Any other tags could carry hidden text.
+/// The Unicode tag sequences that turn a black flag emoji into the flags of England, Scotland and Wales. Any other tags
+/// could carry hidden text.
 const FLAG_TAGS: [&str; 3] = [
     "\u{e0067}\u{e0062}\u{e0065}\u{e006e}\u{e0067}\u{e007f}",
     "\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}",

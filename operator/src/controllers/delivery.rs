@@ -105,7 +105,7 @@ pub(super) async fn add_to_request_status(
         let indexes = (revision, saturating_i64(undone.position.index));
         let started = || DeliveryReport::new(DeliveryReason::Undone, format!("undone by {}", undone.by));
         let report = report.or_else(|| (!descendants.is_empty()).then(started));
-        // Once the undo is complete, returning pods are leaving another change.
+        // Once this undo is reported as complete, pods that return to earlier values do so because of another change.
         let awaited = if is_undo_reported { &[][..] } else { &descendants[..] };
         report.map(|report| below::wait_for_undo(report, awaited, indexes))
     } else {

@@ -1,8 +1,9 @@
 //! The rollout controller: delivers each publish to workloads in stages, monitors them, and takes harmful changes back.
 //!
-//! The nodes' ledger decides which changes each stage gets. This controller observes pods and metrics, proposes the
-//! ledger's moves, gives `ConfigMap`s and restarted pods the view of their stage, and mirrors the progress to
-//! `status.watchProgress` and `status.rollouts`, from which the other controllers derive their conditions.
+//! The ledger is the nodes' replicated record of a rollout, and decides which changes each stage gets. This controller
+//! observes pods and metrics, proposes moves (such as starting the next stage) to the ledger, and gives `ConfigMap`s
+//! and restarted pods the view of their stage. It mirrors the progress to `status.watchProgress` and `status.rollouts`,
+//! from which the other controllers derive their conditions.
 //!
 //! Progress is stored before it is acted on, and every other write is idempotent, so the operator may stop between any
 //! two writes. [`plan`] is a pure function of [`observed`] and [`facts`]; [`observe`] and [`execute`] do the I/O.

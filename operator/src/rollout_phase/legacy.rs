@@ -72,7 +72,7 @@ pub(crate) fn phase(rollout: &RolloutStatus) -> RolloutPhase {
     }
 }
 
-/// Like [`phase`], but a change that is still held back counts as a failure.
+/// Like [`phase`], but a failed change that is still withheld counts as a failure.
 pub(super) fn phase_with_held(rollout: &RolloutStatus) -> RolloutPhase {
     if held_failures(rollout).next().is_some() {
         RolloutPhase::Failed

@@ -18,7 +18,7 @@ function post(erasure: Erasure, dryRun: boolean, idempotencyKey?: string): Promi
   return dataOf(api.POST("/api/v1/erasures", { params, body: erasure as unknown as Schemas["ErasureBody"] }));
 }
 
-/** The copies that it would find now. The node reads its whole history for that, so most events do not repeat it. */
+/** The copies that the erasure would find now. The node scans its whole history, so most events cause no refetch. */
 export function useErasurePlan(erasure: Erasure | undefined): UseQueryResult<ErasurePlan> {
   return useQuery({
     queryKey: ["erasure", erasure],

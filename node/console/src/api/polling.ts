@@ -10,7 +10,7 @@ function isUnderWay(delivery: Delivery | null | undefined): boolean {
   return ["Queued", "RollingOut", "Baking"].includes(delivery?.state ?? "");
 }
 
-/** For a list of requests or changes. */
+/** Returns the poll interval for a list of requests or changes. */
 export function deliveriesInterval(items: { delivery?: Delivery | null }[]): number | false {
   if (items.some(({ delivery }) => isUnderWay(delivery))) return LIST_MS;
   return items.some(({ delivery }) => delivery?.state === "Failed") && LATER_MS;

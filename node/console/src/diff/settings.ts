@@ -58,7 +58,7 @@ const SETS =
   /^(roles\.\w+|workflow\.approvers|tags|pins|rootAdmins|webhooks\..+\.events|schema\.inline.*\.(enum|required))$/;
 /** The label that holds settings as JSON. */
 const JSON_LABEL = "labels.confman.io/safeguards";
-/** Present even without members, which means something. */
+/** The settings for which an empty object means something other than a missing one. */
 const SWITCHES = new Set(["freeze", "workflow"]);
 
 function nameOf(path: string[]): string {

@@ -26,7 +26,7 @@ pub(crate) struct EffectiveView {
     /// Name of the `ConfigNamespace`, if this Kubernetes namespace has one for `path`.
     object: Option<String>,
     pub(crate) values: BTreeMap<ConfigKey, EffectiveValueView>,
-    /// The keys for which `values` looks beneath a temporary change, each with the namespace's own live version or 0.
+    /// The keys whose temporary change is left out of `values`, each with the namespace's own live version or 0.
     temporary: BTreeMap<ConfigKey, u64>,
     pub(crate) nodes: NodeConnection,
 }

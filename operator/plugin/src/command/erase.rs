@@ -133,7 +133,8 @@ async fn search(nodes: &NodeConnection, namespace: &NamespacePath) -> Result<Vec
     Ok(found.targets)
 }
 
-/// Connects to the nodes that have the targets. The body's namespace is theirs, which may have been deleted.
+/// Connects to the nodes that have the targets, and builds the erasure's body. The body names the targets' namespace,
+/// even if that has been deleted.
 async fn find_targets(options: &Options, args: &Erase) -> Result<(NodeConnection, ErasureBody), Failure> {
     if let Some(name) = &args.request {
         let (nodes, id) = Box::pin(connect_to_request(options, name)).await?;

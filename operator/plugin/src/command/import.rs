@@ -26,7 +26,7 @@ use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::output::{print_notice, warnings, write};
 use crate::request::{colorize_diff, format_effective_changes};
 
-/// A rollout names at most this many keys of a change, which may then have any other too.
+/// A rollout lists at most this many keys of a change. If the list is full, the change may include any other key too.
 const MAX_ROLLOUT_KEYS: usize = 10;
 const REPUBLISHED_NOTE: &str = " published again, although a rollout withholds this value\n";
 

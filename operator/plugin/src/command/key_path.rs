@@ -247,7 +247,7 @@ impl Lookup {
         )
     }
 
-    /// Adds the ways out to the command's failure, if it ran.
+    /// Returns the failure for a key that was not found, with advice. `miss` is the command's own failure, if it ran.
     async fn explain_miss(&self, text: &str, miss: Option<Failure>) -> Failure {
         let mut failure = miss.or_else(|| self.nodes.clone().err()).unwrap_or_else(|| {
             FailureKind::NotFound.with_message(format!("{} does not exist, or you may not read it", to_shown(text)))

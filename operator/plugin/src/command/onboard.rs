@@ -70,7 +70,8 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     }
 }
 
-/// The role that a refused read asks for would not get the user much further, unless they only add a reader.
+/// Replaces the advice of an RBAC refusal with who should run the command. Onboarding needs much more than the one
+/// missing permission, unless it only adds a reader.
 fn name_required_user(args: &Onboard, failure: Failure) -> Failure {
     match failure.message.split_once('\n') {
         Some((refusal, _)) if failure.is_forbidden() && !args.reader => failure.kind.with_message(format!(

@@ -162,7 +162,8 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
     if let Some(body) = command.to_body(&view)? {
         view = Box::pin(decide(options, &nodes, &view, body, target)).await?;
     }
-    // A viewer has no actions either, so nodes before 0.5.0 are told by a route that they lack.
+    // Nodes before 0.5.0 list no actions, but newer ones list none for a viewer either. To tell them apart, call a
+    // route that the older nodes lack.
     let has_legacy_nodes = view.actions.is_empty()
         && !view.changes.is_empty()
         && nodes.client.now().await.is_err_and(|error| error.is_not_found());
@@ -200,7 +201,7 @@ async fn decide(
     let view = nodes.client.decide_rollout(namespace, &body).await;
     let view = view.map_err(|error| nodes.to_failure(&format!("{verb} the rollout of {namespace}"), &error))?;
     let outcome = if view.revision == seen.revision && view.promoted_by.is_some() {
-        // The other publisher has their own kubeconfig and identity, so only `-n` is repeated.
+        // The other reviewer has their own kubeconfig and identity, so only `-n` is repeated.
         let prefix = match nodes.object_uid {
             Some(_) => format!("kubectl confman -n {}", Connection::open(options)?.namespace),
             None => KUBECTL_CONFMAN.to_string(),

@@ -24,7 +24,7 @@ pub(super) async fn undo(options: &Options, input: DecisionInput<'_>) -> Result<
     let Some(name) = input.name else {
         return Box::pin(decide::run(options, input)).await.map_err(suggest_activity);
     };
-    // The choice is kept, so that an API server that is down is waited for only once.
+    // Decide once whether to use Kubernetes, so that an API server that is down causes only one timeout.
     let mut options = options.clone();
     options.no_kubernetes = backend::is_direct_mode(&options, Target::Request(name)).await;
     if let Ok(Some(request)) = timeout(ADVICE_TIMEOUT, Box::pin(find_with_actions(&options, name))).await {

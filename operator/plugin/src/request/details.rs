@@ -27,7 +27,7 @@ pub(crate) enum Comments {
     All,
     /// The start of the last few, so that a long thread does not push the diff away from a prompt.
     Latest,
-    /// The same before a rejection or withdrawal, where it does not matter whether an approval would count.
+    /// Like `Latest`, before a rejection or withdrawal, where it does not matter whether an approval would count.
     BeforeClosing,
 }
 
@@ -93,7 +93,8 @@ pub(crate) async fn print(
     write(&format_comments(&comments.unwrap_or_default(), id, shown))
 }
 
-/// Lists the revisions with the decisions on the others, and what request `id` changes since an earlier one.
+/// Lists all revisions of request `id`, with the decisions on each revision other than `id`. Then shows how `id`
+/// differs from an earlier revision.
 fn format_revisions(view: &RevisionsView, id: &RequestId) -> String {
     let mut lines = Vec::new();
     for (number, revision) in (1..).zip(&view.revisions) {

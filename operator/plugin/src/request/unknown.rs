@@ -35,7 +35,8 @@ pub(crate) fn warn(name: &str, unknown: &BTreeSet<String>) {
     }
 }
 
-/// Reads a `PublishRequest` without a type, which would drop the unknown fields of its spec, and returns their paths.
+/// Returns the paths of the unknown fields in the spec of a `PublishRequest`. The object is read as plain JSON, because
+/// the Rust type would drop those fields.
 pub(crate) async fn in_object(connection: &Connection, name: &str) -> Result<BTreeSet<String>, Failure> {
     let resource = ApiResource::erase::<PublishRequest>(&());
     let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);

@@ -112,7 +112,7 @@ impl Descendant {
         Some(InheritedReport {
             path: self.path.clone(),
             reason: report.reason,
-            // What the descendant does not undo, its ancestor may.
+            // Drop the descendant's note that nothing is undone, because the ancestor may still undo the change.
             message: report
                 .message
                 .split(". Nothing is undone")

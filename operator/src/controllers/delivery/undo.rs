@@ -21,7 +21,7 @@ pub(super) fn undo_report(
     status: Option<&ConfigNamespaceStatus>,
 ) -> DeliveryReport {
     let revision = live.end;
-    // A watch holds nothing back.
+    // A watch withholds nothing, so the undo has no rollout to wait for.
     let status = status.filter(|status| !is_only_watched(status));
     let report = status.and_then(|status| {
         let staged = legacy::without_returned(status, live);

@@ -55,8 +55,8 @@ fn stored_connection(object: &ConfigNamespace) -> Option<&Connection> {
     object.status.as_ref()?.connection.as_ref()
 }
 
-/// Queues the accepted objects of each cluster whose offer changes. It polls the cache that their reconciles read, which
-/// a watch of its own could run ahead of.
+/// Queues a cluster's accepted `ConfigNamespace`s whenever its [`Offer`] changes. This polls the cache that the
+/// reconciles read, because a separate Kubernetes watch could trigger them before that cache has the change.
 pub(super) async fn follow_offers(context: &Context) {
     let mut seen = BTreeMap::<ClusterNames, Offer>::new();
     loop {

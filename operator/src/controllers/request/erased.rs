@@ -67,8 +67,8 @@ pub(super) async fn delete_or_postpone(
     }
 }
 
-/// A set would create its request again unless its status has the outcome. And while the set itself still holds what was
-/// erased, its request is how `resubmit` knows to refuse.
+/// Whether `set` still needs the object of `request`. The set would create the request again until its own status has
+/// the outcome. While its spec still holds what was erased, `resubmit` also needs the request in order to refuse.
 fn is_needed_by(set: &ConfigSet, request: &RequestSummary, is_in_spec: bool) -> bool {
     match set
         .status

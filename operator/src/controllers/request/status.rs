@@ -137,7 +137,8 @@ fn to_status_warnings(warnings: &[Warning]) -> Vec<confman_crds::Warning> {
 
 fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatus) {
     let (counted, required) = approvals::counts(request);
-    // Earlier releases wrote nested keys without slashes, which does not make it another diff.
+    // Earlier releases wrote nested keys without slashes. Convert them, so that the spelling alone does not count as a
+    // change of the diff.
     let decided_diff = status.diff.clone().filter(|_| !is_open(status)).map(show_keys);
     status.state = Some(request.state.to_string());
     status.digest = Some(request.digest.to_string());
@@ -168,7 +169,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
         status.diff = Some(changes::render_for_status(diff, &request.id));
         status.effective = inheritance::truncate_for_status(&inheritance::effective_lines(request));
     } else if request.sensitive || has_erased_value(request) {
-        // The last one may be from before the key became a secret.
+        // The stored diff may date from before the key became a secret, or before its value was erased.
         (status.diff, status.effective) = Default::default();
     }
     status.needs_admin = needs_admin(request);
@@ -178,7 +179,7 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     } else if has_erased_value(request)
         || (decided_diff.is_some() && decided_diff != status.diff.clone().map(show_keys))
     {
-        // They may quote a value that the diff now hides.
+        // The stored warnings may quote a value that the diff now hides.
         status.warnings.clear();
     }
     let eligible = review.into_iter().flat_map(|review| &review.eligible_approvers);
@@ -293,7 +294,7 @@ fn needs_admin(request: &PublishRequestView) -> bool {
 fn outdated_message(request: &PublishRequestView) -> Option<String> {
     let review = request.review.as_ref()?;
     if request.standby.is_some() {
-        // A standby change rests on values rather than versions, and activations create versions.
+        // Each activation creates versions, so only a different value makes a standby change outdated.
         return review.outdated.clone();
     }
     if let Some(last) = review.last_version.filter(|last| *last != request.base_version) {

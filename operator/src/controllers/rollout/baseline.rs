@@ -81,7 +81,7 @@ pub(super) fn update(
         member.status.template = Some(REPLACED_TEMPLATE.to_owned());
     }
     if is_unexposed || (member.live == Exposure::Selected && member.values.is_none() && !has_overtaken) {
-        // These pods have no change yet, so a failing one does not count once it gets it.
+        // These pods do not have the change yet. One that is already failing must not count against the change later.
         for pod in member
             .pods()
             .iter()

@@ -21,11 +21,11 @@ pub(super) struct StagedMap<'a> {
     pub(super) position: usize,
     /// Digest of the files that it has now; `None` if it does not exist.
     pub(super) current: Option<String>,
-    /// Whether it has that view. Until then, no pod is restarted for it.
+    /// Whether the `ConfigMap` has the view of its stage. Until then, no pod is restarted for it.
     pub(super) is_written: bool,
     /// Whether it keeps its files for now, while an earlier stage tries a new setting.
     pub(super) is_deferred: bool,
-    /// A time just before it got that view.
+    /// A time just before the view of its stage was written.
     pub(super) written_at: Option<Timestamp>,
 }
 

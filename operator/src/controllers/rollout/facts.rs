@@ -160,7 +160,8 @@ pub(super) struct Actions {
     pub(super) missing: MissingFacts,
     /// Delay until the next reconcile. Workloads, pods and metrics are polled rather than watched.
     pub(super) requeue: Option<Duration>,
-    /// By check, its worst value before the change. Only the plan that reads it has it, and reports it to the nodes.
+    /// The worst value of each check before the change, by the check's name. An entry exists only in the run of the
+    /// planner that queried it, which reports it to the nodes.
     pub(super) baselines: BTreeMap<String, (Timestamp, f64)>,
 }
 

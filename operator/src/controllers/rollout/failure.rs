@@ -106,7 +106,8 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
     suspects
 }
 
-/// Whether some pods lack the tested changes, and all of those are healthy. That clears a change which every pod has.
+/// Whether some pods lack the tested changes, and all of those pods are healthy. If so, a change that every pod has is
+/// not to blame.
 fn are_only_canaries_failing(pass: &Pass<'_>, failure: &HealthFailure) -> bool {
     if !failure.is_of_pods {
         // In `spec.rollout`, a query without `$pods` is about the whole service.

@@ -139,7 +139,8 @@ pub(super) fn snapshots(progress: &RolloutProgress) -> BTreeSet<String> {
 
 /// Replaces a move that needs cluster version 5 with the nearest one that older nodes know.
 pub(super) fn downgrade(observed: &Observed<'_>, steps: &mut Vec<Step>) {
-    // They can fail only all tested changes at once. If just some are blamed and can be undone, the undo is enough.
+    // Older nodes can only fail all tested changes at once. If just some are blamed and can be undone, the undo is
+    // enough.
     let has_undo = steps.iter().any(|step| matches!(step, Step::Undo { .. }));
     steps.retain(|step| {
         let Step::Move(RolloutStep::Blame { changes, .. }) = step else {

@@ -193,8 +193,8 @@ fn live_exposure(observed: &Observed<'_>, group: &Group) -> Exposure {
     }
 }
 
-/// Raises the quotas of the workloads of `group` to its number of pods. Without `perWorkload` they take turns, beginning
-/// with those that have chosen pods already.
+/// Divides the number of pods that `group` asks for among its workloads, by raising their quotas. With `perWorkload`,
+/// each gets the full number. Otherwise they get one pod in turn, beginning with those that have chosen pods already.
 fn deal_out_pods(observed: &Observed<'_>, group: &Group, members: &mut [Member<'_>]) {
     let Some(count) = group.pod_count() else { return };
     let takes_part =

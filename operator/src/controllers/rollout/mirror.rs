@@ -1,4 +1,5 @@
-//! Describes a plan for those who only look: in `status.rollouts`, and to the nodes for `rollout status` and the console.
+//! Reports a rollout's progress for display: in `status.rollouts`, and to the nodes for `rollout status` and the
+//! console.
 
 use confman_api::rollout::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
 use confman_api::setting_name::show_keys;

@@ -118,7 +118,7 @@ impl<'a> Pass<'a> {
     }
 
     fn members_of<'s>(&'s self, group: &'s Group) -> impl Iterator<Item = &'s Member<'a>> + Clone {
-        // A stage without workloads is about those of the others.
+        // A stage that lists no workloads covers all workloads of the rollout.
         self.members
             .iter()
             .filter(|member| group.workloads.is_empty() || group.workloads.contains(&member.name))
@@ -134,8 +134,8 @@ impl<'a> Pass<'a> {
         group.selects_others() || self.members.is_empty() || self.members_of(group).any(is_tested)
     }
 
-    /// A selected descendant must pass its own stages. A failure of its pods counts against the change; one of its checks
-    /// does only if a stage accepts them.
+    /// Assesses the descendant namespaces that the stages select, each of which must pass its own stages. A
+    /// descendant's failing pods count against the change. Its failing checks count only if a stage accepts them.
     fn assess_canaries(&mut self) -> (HealthSignal, Option<HealthFailure>) {
         let (mut signal, mut failures) = (HealthSignal::Healthy, Vec::new());
         let stages = self.observed.plan.reader_stages(usize::MAX).collect::<Vec<_>>();
@@ -220,7 +220,9 @@ impl<'a> Pass<'a> {
         (outcome.signal, outcome.failure)
     }
 
-    /// Asks the nodes for other pods if the selection is incomplete or outdated, and to let first reads wait for it.
+    /// Proposes a new selection of pods if the current one is incomplete or outdated. While a replacement pod is
+    /// expected, also asks the nodes to delay the first read of new pods, so that the replacement can be selected
+    /// first.
     fn update_selection(&mut self, attempt: &AttemptView, shortfalls: &[Option<Shortfall>]) -> HealthSignal {
         let is_unreadable = |member: &Member<'_>| member.workload.is_err() && member.live != Exposure::None;
         if attempt.is_for_everyone || self.members.iter().any(is_unreadable) {
@@ -242,7 +244,8 @@ impl<'a> Pass<'a> {
             .zip(shortfalls)
             .filter(|(_, shortfall)| shortfall.is_some());
         let is_waiting = lacking.any(|(member, _)| !member.reads_config_map());
-        // The place opens before a pod is evicted, and closes only after its replacement has been selected.
+        // The nodes must start delaying first reads before a pod is evicted, and may stop only after its replacement
+        // has been selected.
         if is_waiting != attempt.awaits_pods && (is_waiting || is_current) {
             self.actions
                 .steps

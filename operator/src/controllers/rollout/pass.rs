@@ -22,7 +22,7 @@ pub(super) struct Pass<'a> {
     pub(super) observed: &'a Observed<'a>,
     pub(super) facts: &'a Facts,
     pub(super) members: Vec<Member<'a>>,
-    /// The next status. Its `workloads` are in `members` meanwhile, and its `rollout` in `own`.
+    /// The next status. During the run, its `workloads` are kept in `members`, and its `rollout` in `own`.
     pub(super) progress: WatchProgress,
     pub(super) own: ReaderProgress,
     pub(super) actions: Actions,
@@ -123,7 +123,7 @@ impl Pass<'_> {
                 progress.checks.clear();
             }
         }
-        // A watch that the ledger has taken over keeps its beginning.
+        // A watch or rollout that began before the ledger took it over keeps its earlier `first_revision`.
         let enabled_at = saturating_i64(state.enabled_at);
         let earlier = self
             .observed
@@ -169,7 +169,8 @@ impl Pass<'_> {
         }
     }
 
-    /// Returns when the attempt began, if this is the first look at it and none of its changes was running before.
+    /// Returns when the attempt began, if the planner sees it for the first time and none of its changes was running
+    /// before.
     fn follow_attempt(&mut self, before: &ReaderProgress) -> Option<Timestamp> {
         let (observed, now) = (self.observed, self.facts.now);
         let is_new_attempt = self.own.attempt != before.attempt;
@@ -222,7 +223,7 @@ impl Pass<'_> {
             .then_some(since)
     }
 
-    /// Returns when the watched changes began, if this is the first look at them.
+    /// Returns when the oldest watched change was published, if monitoring starts from that change for the first time.
     fn follow_watch(&mut self) -> Option<Timestamp> {
         let watched = self.observed.watched();
         let (first, published_at) = watched.first()?;

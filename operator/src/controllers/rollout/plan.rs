@@ -21,7 +21,7 @@ use crate::rollout_phase::watch_blockers;
 
 /// After a failure, the next attempt waits at most this long for pods and checks to recover.
 const MAX_COOL_DOWN: SignedDuration = SignedDuration::from_mins(7);
-/// A pod that has been ready for this long should have read.
+/// A pod that has been ready for this long is expected to have read its values from the nodes.
 const FIRST_READ_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 
 /// What a plan stores and reports. It is empty while pods have yet to be listed.
@@ -229,7 +229,8 @@ impl Pass<'_> {
         false
     }
 
-    /// Changes that were queued again for another cause wait until the workloads are healthy, or something may mend them.
+    /// Whether changes must keep waiting after an outage that they did not cause sent them back to the queue. They wait
+    /// until the workloads are healthy, or until something happens that may fix the workloads.
     fn awaits_end_of_outage(&mut self) -> bool {
         let Some(outage) = self.own.outage.clone() else {
             return false;

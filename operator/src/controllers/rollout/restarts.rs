@@ -18,7 +18,7 @@ use super::observed::Observed;
 const MAX_TRIES: i32 = 3;
 /// A stage evicts at most one in this many pods at a time.
 const EVICTION_DIVISOR: usize = 10;
-/// A replacement's first read waits only a few seconds to be chosen.
+/// The nodes delay a replacement pod's first read only a few seconds, and the pod must be selected within that time.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 const REPORT_DELAY: SignedDuration = SignedDuration::from_secs(4);
 /// An application may read several times while it starts, so a read without the changes is a miss only after this time.
@@ -180,7 +180,7 @@ impl Restarts<'_> {
         }
     }
 
-    /// Begins the restarts that new values call for. Starting containers can get those `since` this time.
+    /// Begins the restarts that new values call for. `since` is the time from which a starting container gets them.
     fn follow_values(&mut self, since: Timestamp) {
         let values = self.values;
         if self.status.values != values.all {
@@ -210,7 +210,8 @@ impl Restarts<'_> {
         }
     }
 
-    /// The annotation differs each time, since a pod of an earlier restart may have read other values since.
+    /// Begins a rolling restart. Its annotation is new even for the same values, because a pod from an earlier restart
+    /// may have read other values in the meantime.
     fn restart_all(&mut self, values: &str) {
         let revision = self.observed.state.view.revision;
         self.status.annotation = Some(format!("{revision}-{values}-{}", self.status.tries));
@@ -298,7 +299,7 @@ impl Restarts<'_> {
             name: pod.name.clone(),
             uid: pod.uid.clone(),
         }));
-        // Ready pods go only as fast as their replacements start.
+        // Ready pods are evicted only as fast as their replacements start.
         let is_starting =
             |pod: &Pod| matches!(pod.state, PodState::Waiting | PodState::Starting) && self.is_recent(pod.created_at);
         let present = workload.active_pods().filter(|pod| !is_starting(pod)).count();

@@ -61,7 +61,8 @@ pub(super) fn has_new_address(attempt: &AttemptView, pod: &Pod) -> bool {
     !pod.addresses.is_empty() && known.any(|known| !known.addresses.is_empty() && known.addresses != pod.addresses)
 }
 
-/// Adds to `own` who has fetched the changes, which the nodes forget when they restart. Returns who has yet to.
+/// Records in `own` which readers have fetched the changes, because the nodes forget that when they restart. Returns
+/// the readers that have not fetched them yet.
 pub(super) fn record_fetches(
     observed: &Observed<'_>,
     attempt: &AttemptView,
@@ -87,7 +88,7 @@ pub(super) fn record_fetches(
             .pods()
             .iter()
             .filter(|pod| observed.is_selected(pod) && pod.state != PodState::Terminating);
-        // A kill switch does not wait for pods that cannot run.
+        // The activation of a standby change does not wait for a workload that was already down.
         let is_down = member.status.was_down && observed.tests_only_activations();
         if member.live == Exposure::Selected && selected.count() < member.quota && !is_down {
             unfetched.push("a pod that is not running yet".to_owned());
@@ -98,7 +99,8 @@ pub(super) fn record_fetches(
         .and_then(|position| observed.plan.reader_stage(position));
     for subject in stage.iter().flat_map(|stage| &stage.readers) {
         let name = subject.to_string();
-        // The nodes do not record a reader's groups, so a member is whoever is selected in no other way.
+        // The nodes do not record a reader's groups. A reader that has the changes, but is not selected as a pod or by
+        // name, is therefore taken to be a member of the group.
         let is_member = |reader: &RolloutReaderView| {
             let is_selected_pod = attempt.pods.iter().any(|pod| reader.pod.as_ref() == Some(&pod.name));
             subject.kind == PrincipalKind::Group && !is_selected_pod && !attempt.readers.contains(&reader.principal)

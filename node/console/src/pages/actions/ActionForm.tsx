@@ -13,9 +13,9 @@ import { isWayBack, whoIsNeeded, wordsOf } from "./words";
 
 interface Props {
   action: Action;
-  /** Of the request on the screen, for an undo. */
+  /** The digest of the request on the screen, which an undo needs. */
   digest?: string;
-  /** Of the rollout on the screen, so that the decision holds for no later stage or change. */
+  /** The `revision` of the rollout on the screen, so that the decision cannot apply to a later stage or change. */
   revision?: number;
   onClose: () => void;
   /** The changes that it acts on. */

@@ -28,7 +28,7 @@ export interface WorkflowInput extends Record<Choice, string> {
   approvers: { keys: string; subjects: string; count: string; machines: boolean }[];
 }
 
-/** Their names, in the order of the form's choices. */
+/** Returns the names of the open channels, in the order of the form's choices. */
 export function openChannels(channels?: Schemas["Channels"] | null): string[] {
   const all = Object.entries({ kubernetes: false, http: false, ...channels });
   return all.filter(([, isOpen]) => isOpen).map(([name]) => name);

@@ -7,7 +7,7 @@ import { subjectOf } from "./inputs";
 
 const MAX_TYPOS = 2;
 
-/** Levenshtein's. */
+/** Returns the Levenshtein edit distance between two strings. */
 function distance(first: string, second: string): number {
   let row = Array.from({ length: second.length + 1 }, (_, index) => index);
   for (let at = 0; at < first.length; at++) {

@@ -57,7 +57,7 @@ interface Props {
   to: string;
   source: Values;
   target: Values;
-  /** Of all the namespaces that this login can read. */
+  /** The paths of all namespaces that this login can read. */
   paths: string[];
 }
 

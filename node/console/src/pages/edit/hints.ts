@@ -63,7 +63,7 @@ function rangeOf(schemas: Schema[], minimum: string, maximum: string, unit = "")
   const numbers = (keyword: string): number[] =>
     schemas.map((each) => each[keyword]).filter((value) => typeof value === "number");
   const exclusive = (keyword: string, bound: string): number[] =>
-    // In draft 4 it is a flag on the bound.
+    // In JSON Schema draft 4, `exclusiveMinimum` and `exclusiveMaximum` are booleans that modify the ordinary bound.
     unit
       ? []
       : schemas
@@ -98,7 +98,7 @@ function rulesOf(schemas: Schema[], merged: Schema, choices: Choice[] | undefine
   return [...new Set(rules.filter(Boolean))].join(" · ");
 }
 
-/** By key, for the `properties` of `roots`. Limits add up; otherwise the first root wins. */
+/** Returns a hint for each key in the schemas `roots`. All their limits apply; for the rest, the first schema wins. */
 export function hintsOf(roots: unknown[]): Map<string, Hint> {
   const byKey = new Map<string, Schema[]>();
   for (const root of roots) {

@@ -17,7 +17,7 @@ import { ActionButton } from "../actions/ActionButton";
 import { Inbox } from "./Inbox";
 import { useReadableRequest, ValuesOf } from "../request/RequestValues";
 
-/** Each row reads its request, and the inbox must stay within reach. */
+/** How many items are shown at first. Each row fetches its request, and a long list would push the inbox away. */
 const FIRST_ITEMS = 6;
 
 const LOOKS: Record<string, [label: string, tone: string] | undefined> = {

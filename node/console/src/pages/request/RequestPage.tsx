@@ -219,7 +219,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
 
 function Notices({ request }: { request: PublishRequest }): ReactNode {
   const { review, governance, state, undone, publishAt, deletesNamespace, recoversAdmins } = request;
-  // From the save that opened this request.
+  // The page that submitted this request passes its warnings on through the browser's history state.
   const saved = useHistoryState<{ warnings?: Warning[] } | null>();
   const isPublishable = isOpen(state) && !review?.outdated;
   const waiting =

@@ -21,7 +21,7 @@ import { SkipNotice } from "./SkipNotice";
 import { Steps } from "./Steps";
 import { Workloads } from "./Workloads";
 
-/** Each row reads its request. */
+/** How many changes are shown at first. The number is small because each row fetches its request. */
 const FIRST_CHANGES = 10;
 
 /** The rollout that a published request is still in. */
@@ -42,9 +42,9 @@ export function RequestRollout({ request, namespace }: { request: PublishRequest
 
 interface Props {
   rollout: Rollout;
-  /** The request whose page this is on. That has its values and its way back already. */
+  /** The request whose page shows this panel. That page already shows its values and how to take it back. */
   shownRequest?: PublishRequest;
-  /** They end the header. */
+  /** Shown at the end of the header. */
   children?: ReactNode;
 }
 
@@ -150,7 +150,7 @@ export function RolloutPanel({ rollout, shownRequest, children }: Props): ReactN
   );
 }
 
-/** All ways back are one button. */
+/** Shows a button for each action. The actions that take a change back share one button. */
 function Actions({ actions, request }: { actions: Action[]; request?: string }): ReactNode {
   const wayBack = actions.find(isWayBack);
   return (

@@ -331,7 +331,8 @@ fn fill_plan(request: PublishRequestView, spec: &RequestSpec, planned: &mut Obje
     planned.impact = request.review.and_then(|review| review.impact);
 }
 
-/// Over HTTP, a change set with nothing but permanent values ends the temporary ones. An object leaves them alone.
+/// Whether the change set only repeats permanent values, some of which a temporary change overrides. Over HTTP, that
+/// ends the temporary change, whereas applying a Kubernetes object does not.
 fn has_only_permanent_values(request: &PublishRequestView, spec: &RequestSpec) -> bool {
     let diff = request.review.as_ref().and_then(|review| review.diff.as_ref());
     let codes = [Warning::REPLACES_TEMPORARY, Warning::REPLACES_ACTIVATION];

@@ -165,7 +165,8 @@ fn plan_reader(
 ) -> Result<(), Failure> {
     plan.reader_obstacle = reader::obstacle(input, state, workload, desired);
     let mut printed = manifest(desired);
-    // The rollout goes just ahead of the workload, since a later run leaves a workload that reads already as it is.
+    // Patch the rollout before the workload. If this run stopped between the two in the other order, the next run would
+    // see a workload that already reads from the nodes, and would not add the rollout.
     if canary == Canary::Planned {
         let auto_undo = undo::choose(input, state, desired, workload, canary, &mut plan.notes);
         let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, desired, plan)?;

@@ -160,7 +160,8 @@ impl Conversion<'_> {
         let spec: ConfigSetSpec = self.parse()?;
         self.record(validate("spec", &spec));
         let set = ConfigSet::new(&self.manifest.id.name, spec);
-        // No schedule has passed at the earliest time. The simulation checks it, since that takes the base.
+        // With the earliest timestamp as the current time, no `publishAt` is refused as past. The simulation checks the
+        // schedule instead, because that needs the manifests of `--base`.
         self.record(config_set::classify_write(None, &set, "", Timestamp::default()))?;
         Some(Content::Set(Box::new(set)))
     }

@@ -22,7 +22,7 @@ use crate::names::cluster_version;
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::conditions::DeliveryReason;
 
-/// Together they bound the size of a queue in the status.
+/// This limit and the next bound the size of a queue in the status.
 const MAX_PENDING: usize = 256;
 const MAX_MESSAGE_BYTES: usize = 768;
 /// The longest that sending delays the next reconcile.

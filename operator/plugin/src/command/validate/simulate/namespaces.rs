@@ -95,7 +95,8 @@ impl<'a> Simulation<'a> {
         match self.declare(declared, claim.clone(), settings) {
             Ok(report) => {
                 let schema_warnings = self.cluster.schema_warnings(path);
-                // The request judges keywords by the base's values, whereas `check_views` takes the new ones.
+                // The report's warnings about ineffective keywords rest on the base's values, so they are skipped.
+                // `check_views` looks for such keywords with the new values.
                 for warning in report
                     .iter()
                     .flat_map(|report| &report.warnings)

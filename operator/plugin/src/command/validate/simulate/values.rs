@@ -127,7 +127,7 @@ impl<'a> Simulation<'a> {
             }
         };
         if let Err(error) = check_schedule(spec.terms, self.input.now) {
-            // A past time is refused only when it is set, which takes a base to tell.
+            // A past `publishAt` is an error only if this change sets it. Without `--base`, that is unknown.
             let earlier = self
                 .input
                 .before(manifest)
