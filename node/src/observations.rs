@@ -95,7 +95,7 @@ struct Entry {
 }
 
 impl Entry {
-    /// Samples outlast the rest, since the operator may have gone on to report to another node.
+    /// An entry with checks is kept longer. The operator may now report to another node, which lacks these samples.
     fn is_kept(&self, now: Instant) -> bool {
         let retention = if self.has_checks { checks::RETENTION } else { RETENTION };
         now < self.received + retention
@@ -118,7 +118,7 @@ impl ObservationLog {
         let mut entries = self.entries.lock();
         entries.retain(|_, entry| entry.is_kept(now));
         if let Some(known) = entries.get(&path).and_then(|entry| Observed::decode(&entry.json)) {
-            // A late report must not prolong the life of the one that it loses to.
+            // Ignore a report that is older than the stored one, so that it does not delay the stored one's expiry.
             if known.latest.at > observed.latest.at {
                 return;
             }

@@ -1,4 +1,4 @@
-//! Delays the first read of a new pod while a stage has a place for one.
+//! Delays the first read of a new pod while a rollout's stage is waiting to select a pod that has yet to start.
 //!
 //! An application that reads only at start-up may do so before the operator has seen its pod. Without this wait, it
 //! would always start with the last good values, and could never be a canary.
@@ -15,8 +15,9 @@ use super::extract::context::RequestContext;
 use super::served::{Application, Served};
 use crate::time::now;
 
-/// Waits until the caller, who is `served` this view of `namespace`, is selected, the place closes or the time is up.
-/// Returns `true` if it has waited. The handler must then start again, since roles and values may have changed.
+/// Waits until the stage selects the caller, the stage needs no more pods, or the time is up. `served` is the caller's
+/// current view of `namespace`. Returns `true` after a wait. The handler must then start again, since roles and values
+/// may have changed.
 pub(super) async fn wait(
     app: &App,
     ctx: &RequestContext,
@@ -68,7 +69,8 @@ fn has_read_before(ctx: &RequestContext) -> bool {
         || ctx.headers().contains_key(IF_NONE_MATCH)
 }
 
-/// Returns `false` if the store closes first. It follows the log, because no audit event tells that a place has closed.
+/// Waits until the stage selects `application` or needs no more pods. Returns `false` if the store closes first. This
+/// checks after every log entry, because no audit event says that a stage needs no more pods.
 async fn wait_for_decision(app: &App, application: &Application, namespace: &NamespacePath) -> bool {
     let state = app.reader.state();
     let mut applied = state.watch_applied_position();

@@ -222,7 +222,7 @@ impl Release {
         for path in self.unknown_members(Object::Settings) {
             match path.as_slice() {
                 _ if is_whole => restore(body, stored, &path),
-                // A part leaves the members beside it as they are.
+                // An update of one member leaves the other members unchanged, so they need no restoring.
                 [_] | ["governance", _] => {}
                 ["governance", rest @ ..] => restore(body, &stored["governance"], rest),
                 rest => restore(body, stored, rest),
@@ -237,7 +237,8 @@ pub(super) fn hides_comments(headers: &HeaderMap) -> bool {
     Release::of(headers) < Release::V3
 }
 
-/// Whether responses have `delivery`, `actions` and `unreached`. Removing them afterwards would respell the values.
+/// Whether responses have `delivery`, `actions` and `unreached`. Handlers ask beforehand, because removing these from a
+/// finished response would encode its JSON again, and could change how values are written.
 pub(super) fn shows_delivery(headers: &HeaderMap) -> bool {
     Release::of(headers) == Release::Current
 }
@@ -262,8 +263,9 @@ fn may_need_edit(response: &[u8], paths: &[Vec<&str>]) -> bool {
     text.contains("erasure") || names.into_iter().any(|name| name == "*" || text.contains(name))
 }
 
-/// Release 0.4 cannot decode a request whose erasure has a `place`. Without any target, its plugin would approve the
-/// request with no plan shown. So it gets one that has no plan, with which it can list and reject, but not approve.
+/// Replaces an erasure's targets with a placeholder if one is a `place`, which release 0.4 cannot decode. Given an
+/// empty list, that release's plugin would approve the request without showing a plan. Planning the placeholder fails,
+/// so the plugin can list and reject the request, but not approve it.
 fn replace_erased_places(request: &mut Value) {
     if let Some(Value::Array(targets)) = request.pointer_mut("/erasure/targets")
         && targets.iter().any(|target| target["kind"] == "place")

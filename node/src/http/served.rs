@@ -1,4 +1,4 @@
-//! Decides which view of a namespace a caller is served while a rollout holds changes back.
+//! Decides which view of a namespace a caller is served while a rollout withholds changes.
 //!
 //! People get the published values. An application gets the last good view, plus the running changes if a stage has
 //! selected it.
@@ -103,7 +103,7 @@ pub(crate) struct Served {
     /// If a rollout applies to the namespace: the name of the view, and how many changes some applications lack.
     headers: Option<(&'static str, usize)>,
     is_permanent: bool,
-    /// True if the caller is not selected, and the stage has a place for a pod that is yet to start.
+    /// True if the caller is not selected, and the stage is waiting to select a pod that has yet to start.
     has_open_place: bool,
 }
 
@@ -211,7 +211,7 @@ impl Served {
         self.owner.is_some()
     }
 
-    /// Whether the caller learns of the publish at log `index` in `source` from a switch, and not when it happens.
+    /// Whether the publish at log `index` in `source` reaches the caller only when a rollout switches their view.
     pub(crate) fn holds(&self, namespaces: &Namespaces, source: &NamespacePath, index: u64) -> bool {
         let Some(owner) = self.owner.as_ref().and_then(|owner| namespaces.get(owner)) else {
             return false;
@@ -231,7 +231,8 @@ impl Served {
         held.filter(|change| !self.activations.contains(&change.index)).count()
     }
 
-    /// Adds the caller's last switch to `index`, which therefore rises with every change of what they are served.
+    /// Raises `index` to the log index at which a rollout last switched the caller's view. The result therefore rises
+    /// with every change of what the caller is served.
     pub(crate) fn adjust(&self, index: ViewIndex) -> ViewIndex {
         ViewIndex {
             revision: index.revision.max(self.switched_at),
@@ -251,8 +252,8 @@ impl Served {
         part
     }
 
-    /// Returns what the caller sees in an earlier state. If `view` is newer than this decision, the caller gets only
-    /// changes of the attempt for which they were selected.
+    /// Returns the keys that the caller gets at an earlier version than the live one. If `view` is newer than `self`,
+    /// the caller gets running changes only from the attempt for which they were selected.
     pub(crate) fn held_values(&self, view: &SnapshotView<'_>) -> Result<Option<HeldValues>, ReadError> {
         if self.is_permanent {
             return permanent_values(view).map(Some);
@@ -287,7 +288,8 @@ impl Served {
                 Some(number) => state.get_cached_version(namespace, key, number)?,
                 None => state.get_live_version(namespace, key)?,
             };
-            // The rows can be ahead of the ledger in memory. If that may have made a difference, a snapshot decides.
+            // The stored rows can be newer than the rollout in memory, and so have a version that should be withheld.
+            // When in doubt, read both the rollout and the version from the snapshot.
             let applied = view.applied_position().map_or(0, |position| position.index);
             match found {
                 Some(version) if version.position.index <= applied && !version.is_erased() => Ok(Some(version)),
@@ -313,7 +315,7 @@ impl Served {
         }
     }
 
-    /// Picks the view that speaks for a response with several: the one that holds the most back.
+    /// Picks the view that withholds the most, to describe a response that combines several views.
     pub(crate) fn most_held<'s>(views: impl IntoIterator<Item = &'s Self>) -> Option<&'s Self> {
         let rank = |it: &&Self| (it.is_staged(), it.headers.map(|(name, held)| (name == "held", held)));
         views.into_iter().max_by_key(rank)

@@ -117,7 +117,8 @@ impl DiskSpace {
 
     fn missing(&self, bytes: u64, free: u64, total: u64) -> u64 {
         let reserve = effective_reserve(total, self.inner.reserve);
-        // Writes stop at the reserve, so they get a quarter more.
+        // Writes are refused once only the reserve is free. Leave a quarter of the reserve on top, so that they can go
+        // on during the maintenance.
         bytes.saturating_add(reserve + reserve / 4).saturating_sub(free)
     }
 

@@ -33,8 +33,8 @@ use crate::validate::Validator;
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Delay before rechecking a request that failed to publish or is not held for scheduled publishing.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
-/// How often the approvals of a request that awaits a publisher are counted although no settings have changed: a change
-/// of values may have brought it under a descendant's rule.
+/// How often the approvals of a request that waits for a reviewer to publish it are counted again, even if no settings
+/// have changed. A change of values may have brought the request under a descendant's rule.
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
 /// How often a standby change is checked against the current values, schemas and rollouts.
 const STANDBY_INTERVAL: Duration = Duration::from_secs(3);

@@ -129,7 +129,8 @@ impl Sweeper {
         Ok(())
     }
 
-    /// A rollback or a request may copy a value to a row that a pass has left behind.
+    /// Repeats the pass until it changes nothing, because a rollback or a request may copy a value to a row that the
+    /// pass has already visited. Returns the number of rows that the last pass had to skip.
     async fn pass_until_done(&self, sweep: &Sweep) -> Result<u64, SweepError> {
         let mut totals = self.pass(sweep).await?;
         while totals.changed > 0 {
@@ -158,7 +159,8 @@ impl Sweeper {
         None
     }
 
-    /// Purges follow each other, so that snapshots and backups get their turn.
+    /// Whether this member has finished its last purge, and no member lacks the space for another. Overlapping purges
+    /// would leave no time for snapshots and backups.
     async fn can_purge(&self) -> bool {
         matches!(self.stats.pending_purge(), Ok(None)) && self.find_short_member(purge_bytes).await.is_none()
     }

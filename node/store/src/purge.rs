@@ -67,7 +67,8 @@ impl VisibleState {
 }
 
 impl StoreStats {
-    /// The index at which the last sweep has ended, until this member has checked that its files are free of it.
+    /// Returns the log index at which the last sweep ended, or `None` once this member has checked that its files no
+    /// longer contain what the sweep replaced.
     ///
     /// # Errors
     /// If the log or the state cannot be read.

@@ -39,7 +39,7 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         })
     }
 
-    /// Returns the namespace's own layers of `key`, unless it is settled.
+    /// Returns the states that the namespace's own `key` can have for readers, or `None` if it has no unsettled change.
     pub(crate) fn own_stack(&mut self, key: &ConfigKey) -> Result<Option<Stack>, V::Error> {
         if self.settled.contains(key) {
             return Ok(None);
@@ -83,8 +83,8 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         Ok(self.gate.is_secret_key(self.namespace, key))
     }
 
-    /// Lists the changes in the namespace's own `stack` that `value` carries, oldest first. A secret may carry any of
-    /// them: it is not compared, since the answer would confirm a guess of one of its lines.
+    /// Lists the changes in the namespace's own `stack` whose content `value` repeats ("carries"), oldest first. A
+    /// secret is assumed to carry all of them, since comparing it would confirm a guess of one of its lines.
     pub(crate) fn carried_changes<'s>(
         &self,
         key: &ConfigKey,
@@ -176,7 +176,7 @@ pub fn superseding_version<V: Snapshot>(
     }
     Ok(match History::new(view).changed_since(namespace, key, base)? {
         Changed::Permanently(layer) if layer.original > base => Some(layer.original),
-        // An undo has taken the base away.
+        // Version `base` was undone, so the key is back at an older value. Report the key's last version.
         Changed::Permanently(_) => Some(last),
         Changed::No | Changed::Temporarily(_) => None,
     })

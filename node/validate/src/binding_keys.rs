@@ -16,7 +16,8 @@ use super::{MAX_KEYS, ValidationError, Validator, own_schema_text};
 
 const MAX_NAMED_SECRETS: usize = 20;
 
-/// Warns if `namespace` bound `schema` before it applied to other spellings, and an existing key has such a spelling.
+/// Warns if `namespace` bound `schema` at a cluster version in which schemas did not apply to other spellings of a key,
+/// and an existing key has such a spelling.
 pub(super) fn old_binding_warning<V: Snapshot>(
     view: &V,
     namespace: &ConfigNamespace,
@@ -53,8 +54,8 @@ fn keys_below<V: Snapshot>(view: &V, path: &NamespacePath) -> Result<Vec<ConfigK
 }
 
 impl Validator {
-    /// Names the keys that become secret if `proposed` replaces its namespace. Once it has, this still names those that its
-    /// schema marks under another spelling, until their values are stored as secrets.
+    /// Warns about the keys that become secret under the schema of `proposed`. If that schema is already bound, this
+    /// warns only about the keys that it marks under another spelling, until their values are stored as secrets.
     pub(super) fn new_secret_warnings<V: Snapshot>(
         &self,
         view: &V,

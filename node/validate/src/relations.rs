@@ -27,7 +27,7 @@ pub(super) enum Delivery<'a> {
     Ordinary,
     Urgent,
     Activation,
-    /// At once, because it ends this change.
+    /// The edit is the undo or expiry of this change, and reaches readers at once.
     Ending(&'a HeldChange),
 }
 
@@ -47,7 +47,8 @@ impl<'a> Intent<'a> {
         }
     }
 
-    /// The part of `edit` that goes on top of the stored values. An ending instead leaves its change out of them.
+    /// Returns the part of `edit` to apply on top of the stored values. That is nothing for an undo or expiry, which is
+    /// validated by leaving the ended change out of the view.
     pub(super) fn unpublished(self, namespace: &'a NamespacePath, edit: &Edit<'a>) -> Unpublished<'a> {
         match self.delivery {
             Delivery::Ending(_) => Unpublished::default(),
@@ -85,7 +86,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         let effect = self.effect;
         let may_end = self.changes_that_may_end()?;
         let withheld = Withheld::by(effect.lineage().iter().rev());
-        // The stages of a namespace's `ConfigMap`s follow its own ledger, even where an ancestor's serves its HTTP readers.
+        // A namespace's `ConfigMap`s follow its own rollout, even if its HTTP readers follow the rollout of an
+        // ancestor.
         let own = iter_lineage(effect.lineage())
             .next()
             .and_then(|own| Some((own, own.active_rollout()?)));
@@ -103,7 +105,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         }
         let mut found = published;
         for (owner, rollout) in ledgers {
-            // A descendant's rollout validates an inherited change when it starts, and its failures refuse nothing above it.
+            // A descendant's rollout validates an inherited change when it starts to roll it out. A change that has
+            // failed in a descendant is no reason to refuse an ancestor's edit.
             let is_own = !owner.path.is_below(self.source);
             found = match self.delivery {
                 Delivery::Urgent if is_own && found.is_empty() => self.check_urgent(&owner.path, rollout, &withheld)?,
@@ -165,8 +168,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(Vec::new())
     }
 
-    /// An activation or an ending waits for no other change, so it must be valid in the last good view. Running changes
-    /// step back if it is invalid beside them.
+    /// An activation, undo or expiry waits for no other change, so it must be valid in the last good view. If it is
+    /// invalid only together with the running changes, those are withheld again.
     fn check_at_once(
         &mut self,
         path: &NamespacePath,
@@ -222,7 +225,8 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         omitted: &[&HeldChange],
         may_end: &[Arc<Unsettled>],
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
-        // Nobody has approved a temporary change for longer, so only what would be served now can block its end.
+        // A temporary change was approved only for its duration. So only the views that would be served now can block
+        // its end, and not those after other changes have ended.
         if matches!(self.delivery, Delivery::Ending(ended) if ended.is_temporary()) {
             return Ok(Vec::new());
         }

@@ -47,7 +47,8 @@ fn with_unknown<T: Serialize + DeserializeOwned>(current: &Value, wanted: &T) ->
     Ok(Some(body))
 }
 
-/// Adds to `wanted` what `current` has and `known` lacks. A member that the caller removed goes with all that it holds.
+/// Adds to `wanted` what `current` has and its decoded form `known` lacks. If the caller removed a member, the unknown
+/// settings inside that member are not restored.
 fn restore(current: &Value, known: &Value, wanted: &mut Value) -> serde_json::Result<()> {
     if current == known {
         return Ok(());

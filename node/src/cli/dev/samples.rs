@@ -96,7 +96,7 @@ async fn add_staged_namespace(ada: &Client, bob: &Client) -> anyhow::Result<()> 
     ada.create_namespace(&serde_json::from_value(body)?).await?;
     let request = submit(ada, STAGED, &json!({"workers": 4}), "Initial values").await?;
     bob.approve(&request.id, request.digest, None).await?;
-    // The rollout comes last, or it would hold back the initial values.
+    // The rollout comes last, or it would withhold the initial values.
     let rollout = json!({"stages": [{"name": "canary", "readers": ["key:canary"], "soak": "10s"}], "bake": "10s"});
     let settings: SettingsDocument = serde_json::from_value(json!({"rollout": rollout, "governance": governance}))?;
     let path = NamespacePath::parse(STAGED)?;

@@ -60,7 +60,8 @@ pub(in crate::http) fn record(
     access_log::record(event, entry);
 }
 
-/// Call it only for a result that is not plain: all requests of one caller contend for this reference count.
+/// Notes the caller for the access log. Skip this for a response that [`is_plain`], because it clones an `Arc` whose
+/// reference count all requests of the caller contend for.
 pub(in crate::http) fn note_caller(caller: &Caller) {
     if let Caller::Known(known, _) | Caller::Anonymous(known) = caller {
         notes::update(|notes| notes.caller = Some(Arc::clone(known)));

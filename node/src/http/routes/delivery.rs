@@ -1,4 +1,5 @@
-//! Says where a change is, from the ledgers of its namespace, its ancestors and its descendants.
+//! Says how far a change has got on its way to applications. This reads the ledgers of the change's namespace, its
+//! ancestors and its descendants. A ledger is a [`Rollout`]'s record of the changes that it has not finished with.
 
 pub(super) mod steps;
 
@@ -82,7 +83,8 @@ pub(super) fn of_change(
 ) -> Result<Option<DeliveryView>, ReadError> {
     let namespaces = view.namespaces();
     let may_read = |owner: &ConfigNamespace| is_allowed(namespaces, caller, Action::ReadPublished, &owner.path);
-    // The rows can be newer than the ledgers in memory, and a change that those lack would count as delivered.
+    // The stored rows can be newer than the ledgers in memory. A change that is not in those ledgers yet must not be
+    // mistaken for a delivered one.
     let is_ahead = view.applied_position().is_none_or(|applied| applied.index < index);
     let rank = |state: DeliveryState| PRECEDENCE.iter().position(|listed| *listed == state);
     let mut worst = None::<DeliveryView>;
@@ -136,7 +138,7 @@ fn is_replaced(
     let mut history = History::new(view);
     for (position, &(key, number)) in versions.iter().enumerate() {
         let last = view.entry(source, key)?.map_or(0, |entry| entry.last_version);
-        // A later change and its ending take two versions.
+        // The value can be back only after two more versions: a later change, and the undo or expiry of that change.
         let may_be_back = position < MAX_TRACED_KEYS && last > number + 1;
         if last == number || (may_be_back && history.top(source, key)?.original == number) {
             return Ok(false);

@@ -253,8 +253,8 @@ async fn read_view(
         budget: PageBudget { items: limit, bytes },
     };
     let state = app.reader.state();
-    // Read the revision before the values. A key older than its values is only used for a moment; a newer one would hide
-    // a change.
+    // Read the revision before the values. A cache key that is older than its values soon falls out of use, but one
+    // that is newer than its values would hide a change.
     let key = ViewKey {
         cursor_inputs: (representation == ViewRepresentation::Json)
             .then(|| (cursor::query_fingerprint(ctx), state.cluster_version())),
@@ -291,8 +291,8 @@ async fn read_view(
     Ok(with_view_headers(response, &key, &etag, read_point))
 }
 
-/// Returns whether the view is another one than at log `index`: it has changed since, this node has not got that far, or
-/// a restore lost that entry.
+/// Returns whether the view may differ from the one at log `index`: it has changed since, this node has not applied
+/// that entry yet, or a restore lost that entry.
 async fn has_changed_since(
     app: &App,
     ctx: &RequestContext,

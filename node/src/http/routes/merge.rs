@@ -41,7 +41,8 @@ pub(crate) async fn merge(app: &App, ctx: &RequestContext, body: Body) -> Result
 fn merge_view(gate: &Gate<'_, '_>, edit: &MergeBody, ours: Option<&ConfigValue>) -> Result<MergeView, ReadError> {
     let (view, namespace, key) = (gate.view, &edit.namespace, &edit.key);
     let later = superseding_version(view, namespace, key, edit.base_version)?;
-    // A temporary value is never merged in, and its lines leave an edit that began with it once it has ended.
+    // Merge with the permanent value, unless the edit is based on the live one. This never adds a temporary value to an
+    // edit. If the edit is based on a temporary change that has ended, the merge removes that change's lines.
     let mut target = History::new(view).top(namespace, key)?;
     if ![target.original, target.number].contains(&edit.base_version) {
         target = permanent_layer(view, namespace, key)?;

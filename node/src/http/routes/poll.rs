@@ -143,7 +143,8 @@ async fn wait_for_own_change(
         Ok(WaitOutcome::Changed) => Ok(None),
         Ok(WaitOutcome::Closed) | Err(_) => {
             let (scope, index) = (watcher.scope(), watcher.caught_up_index());
-            // The client resumes from `index`, so it must not pass a switch that has woken nobody yet.
+            // A rollout may have switched the caller's view without ending this wait yet. Report that as a change,
+            // since a client that resumed from `index` would miss it.
             if staged.take_switch(&app.reader.state().namespaces(), scope).is_some() {
                 return Ok(None);
             }

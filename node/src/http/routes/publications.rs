@@ -60,7 +60,7 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         };
         let request = keys_of.map(|id| view.request(&id)).transpose()?.flatten();
         let mut found = find_publications(view, &layers, &range, request.as_ref(), &schemas)?;
-        // A change that an ancestor's rollout holds back is not in the projection either.
+        // A change that an ancestor's rollout withholds is not in the projection either.
         for it in &mut found {
             let lineage = iter_ancestry(view.namespaces(), &namespace);
             it.waits_for_ancestor = waits_for_ancestor(lineage, &it.namespace, (it.index, it.index)).is_some();

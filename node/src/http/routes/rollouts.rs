@@ -1,4 +1,4 @@
-//! Shows a namespace's rollout or watch, and lets publishers promote, abort or retry its changes.
+//! Shows a namespace's rollout or watch, and lets reviewers promote, abort or retry its changes.
 
 mod readers;
 mod stages;
@@ -134,7 +134,7 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
         view::load(view, &owner, records, Audience::Public)
     });
     let mut view = state.await?.ok_or_else(|| no_rollout(path))?.view;
-    // Only the operator knows of a projection without stages beside one that has some.
+    // If some projections have stages, only the operator knows which others have none, so add those from its report.
     if !view.unstaged.iter().any(|name| name == view::ALL_CONFIG_MAPS) {
         let names = latest.iter().flat_map(|latest| &latest.unstaged_config_maps);
         view.unstaged

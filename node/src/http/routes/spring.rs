@@ -164,7 +164,8 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
     Ok(response)
 }
 
-/// Returns the caller's view of each source that has no other below it, and serves every source as those below it see it.
+/// Returns the caller's view of each leaf, which is a source with no other source below it. Also assigns each source a
+/// view: among those of the leaves at or below it, the one that withholds most of the source's changes.
 fn assign_views(app: &App, ctx: &RequestContext, sources: &mut [SourceNamespace]) -> Vec<(NamespacePath, Served)> {
     let paths = sources.iter().map(|source| &source.namespace);
     let leaves = paths

@@ -89,7 +89,8 @@ impl Checker {
         let finding = tokio::time::timeout(WRITERS_TIMEOUT, Box::pin(self.find_writers(&inputs)));
         let mut writers = if is_silent { None } else { finding.await.ok().flatten() };
         if let Some(writers) = &mut writers {
-            // A forge that fails in part can still bar writers, but it does not waive a machine's extra approval.
+            // If the forge was partly unavailable, the writers that were found still may not approve. The list counts
+            // as incomplete, though, so a machine's request still needs its extra approval.
             writers.is_complete &= !is_unavailable;
         }
         let request_id = id.clone();

@@ -76,7 +76,7 @@ impl EventDetails {
         let is_activation = terms.standby.is_some() && event == WebhookEvent::Published;
         let is_by_operator = workflow.is_some() && audit_event.actor.principal == Principal::operator();
         let is_automatic = !is_comment && (is_by_operator || is_by_leader || is_activation);
-        // The text after the colon is the publisher's own comment.
+        // The text after the colon is the reviewer's own comment.
         let cause = audit_event.comment.as_deref().filter(|_| is_automatic);
         let cause = cause.and_then(|it| if is_activation { it.split(": ").next() } else { Some(it) });
         let pull = workflow.and_then(|workflow| workflow.pull_request.as_deref());

@@ -35,7 +35,8 @@ pub(super) fn request_warnings<V: Snapshot>(
     Ok(warnings)
 }
 
-/// Returns whether a rollout can withhold a change from `view`. That of an ancestor's `ConfigMap`s cannot.
+/// Returns whether a rollout can withhold a change from `view`. An ancestor's rollout can do so only if it covers HTTP
+/// readers.
 fn has_rollout(view: &ViewEffect) -> bool {
     view.layers().any(|layer| {
         let rollout = layer.active_rollout();

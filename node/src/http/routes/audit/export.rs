@@ -44,8 +44,9 @@ pub(super) struct ExportScope {
 }
 
 impl ExportScope {
-    /// Whether a key's versions may have gaps. The first line must say so, or released verifiers would object to the events
-    /// that follow a stub. It also makes them check less, so it is worth a search to rule gaps out.
+    /// Whether the export may hide some of a key's versions. Its first line must then say `filtered`, or released
+    /// verifiers would reject the events after a hidden one. That flag also makes verifiers check less, so this
+    /// searches the log to avoid setting it needlessly.
     fn may_hide_versions(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<bool, ReadError> {
         if !self.filter.is_empty() {
             return Ok(true);

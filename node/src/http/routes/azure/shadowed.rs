@@ -17,8 +17,8 @@ use crate::budget::large_work;
 use crate::http::decrypt_version;
 use crate::secrets::Secrets;
 
-/// Lowest first: final keys from the root down, then the others from the namespace up. Within a namespace, nested keys
-/// come after those in .NET's own spelling.
+/// The precedence of a key, where the lowest rank wins. Final keys come first, from the root down, and then the others,
+/// from the namespace up. Within a namespace, nested keys come after those in .NET's own spelling.
 type Rank = (bool, usize, bool);
 
 /// The effective values that may share a setting with a key of one page, by precedence.
@@ -83,7 +83,8 @@ impl Rivals {
     }
 }
 
-/// The pairs of keys of different ranks of which one is on the `page`, and one's name equals or contains the other's.
+/// Returns the keys that may share a setting with another key. Two keys may do so if their ranks differ, one of them is
+/// on the `page`, and one's name equals or contains the other's.
 fn related_keys(
     view: &SnapshotView<'_>,
     layers: &[NamespacePath],

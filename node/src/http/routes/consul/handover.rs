@@ -52,7 +52,7 @@ fn has_keys(view: &SnapshotView<'_>, served: &Served, holder: &NamespacePath, pr
     let Some(held) = served.held_values(view)? else {
         return Ok(!view.live_keys(holder, prefix, 1)?.is_empty());
     };
-    // Each held key may be one that the reader does not have yet.
+    // A key with a withheld change may not exist for this reader yet, so list one more key than are withheld.
     let live = view.live_keys(holder, prefix, held.keys(holder).count() + 1)?;
     let is_served = |key: &ConfigKey| key.as_str().starts_with(prefix) && held.version(holder, key) != Some(0);
     Ok(live.iter().chain(held.keys(holder)).any(is_served))

@@ -23,7 +23,8 @@ const WINDOW_MS: i64 = 14 * 24 * 60 * 60 * 1000;
 /// Most closed requests to load, and most open ones to keep.
 const MAX_CANDIDATES: usize = 200;
 const MAX_READ_BYTES: usize = 8 * PageBudget::DEFAULT_BYTES;
-/// A submission needs nothing, but may deal with an earlier request.
+/// The audit actions to search for. A submission needs no attention itself, but can show that the author has followed
+/// up on an earlier request.
 const ACTIONS: [AuditAction; 5] = [
     AuditAction::RequestSubmitted,
     AuditAction::RequestCommented,
@@ -108,7 +109,8 @@ impl OwnRequests {
         if let Some(target) = &detail.target {
             let has_failed = matches!(detail.kind, AuditKind::RolloutFailed | AuditKind::RolloutAborted);
             let failure = has_failed.then(|| note("rolloutFailed", None, event.time, detail.note.as_deref()));
-            // A namespace has one ledger, whatever its target is called. Only the operator's own rollouts are separate.
+            // Outcomes that the nodes record all belong to the namespace's one rollout, whichever target they name.
+            // Only the rollouts that the operator runs by itself are told apart by target.
             let target = (event.actor.principal != Principal::nodes()).then(|| target.clone());
             let rollout = (id.clone(), event.resource.namespace.clone(), target);
             self.rollouts.entry(rollout).or_insert(failure);
@@ -162,7 +164,7 @@ impl OwnRequests {
             let rejected = note("rejected", Some(&step.actor), step.at, step.comment.as_deref());
             return Ok((!request.contributors.contains(&step.actor)).then_some(rejected));
         }
-        // One that has a version was superseded because it had been published before.
+        // A superseded request with a published version has not failed: its change had already been published.
         if let Some(step) = last_step(StepKind::Superseded).filter(|_| request.published_version.is_none()) {
             return Ok(Some(note("superseded", None, step.at, step.comment.as_deref())));
         }

@@ -13,7 +13,7 @@ use crate::auth::access::inheritance_layers;
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
 
-/// Covers the keys of `request` that have changed, and `outdated_keys`.
+/// Describes the conflict for each of `outdated_keys`, and for each key of `request` that has changed since its base.
 pub(super) fn find(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,

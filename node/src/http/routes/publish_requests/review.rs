@@ -50,7 +50,8 @@ pub(super) fn review_view(
     let (mut last_version, mut outdated_keys) = (None, Vec::new());
     let outdated = outdated_reason(view, request, effect)?;
     if outdated.is_none() && !request.state.is_final() {
-        // Versions that the request composes with do not count: clients compare this with `baseVersion`.
+        // Clients take a `lastVersion` other than `baseVersion` for a conflict. This request is not outdated, so report
+        // its base even if the key has later versions.
         last_version = request
             .changes()
             .next()

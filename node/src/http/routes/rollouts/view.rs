@@ -28,9 +28,10 @@ const KEPT: &str = "stays with the readers that it has reached";
 /// Who asks for a rollout.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Audience {
-    /// Gets the soak as it last reported it, since it reports again whenever that differs from what it observes.
+    /// The operator gets back the soak that it last reported, since it reports again whenever that differs from what it
+    /// observes.
     Operator,
-    /// Also gets the soak as the nodes time it, which decides how many publishers a promotion takes.
+    /// Other callers also get the soak as the nodes time it, which decides how many reviewers a promotion takes.
     Public,
 }
 
@@ -45,7 +46,8 @@ pub(super) fn load(
     let owner = lineage
         .first()
         .filter(|own| own.path == *path && own.rollout_or_watch().is_some());
-    // Only the ledger that belongs to the rows keeps their newest change out of the stages' fingerprints.
+    // Read the rollout from the same snapshot as the values. The one in memory may not withhold the newest change yet,
+    // which would then enter the fingerprint of every stage.
     let stored = state
         .stored_rollout(path)?
         .filter(|rollout| rollout.enabled_at.is_some());
@@ -138,12 +140,13 @@ fn unstaged(owner: &ConfigNamespace, scope: RolloutScope, plan: &RolloutPlan) ->
     names
 }
 
-/// Whether the rollout has lost its object. Only an object leaves a stamp, or a ledger for more than HTTP readers.
+/// Whether the rollout's `ConfigNamespace` object was deleted. A stamp, or a scope other than HTTP readers alone, shows
+/// that the namespace once had such an object.
 fn is_orphaned(owner: &ConfigNamespace, scope: RolloutScope) -> bool {
     owner.claim.is_none() && (owner.governance_stamp.is_some() || scope != RolloutScope::Readers)
 }
 
-/// Describes the covered changes that return when a temporary change ends.
+/// Describes the unfinished changes that a temporary change hides, and that return to the rollout when it ends.
 fn covered_views(
     state: &SnapshotView<'_>,
     lineage: &[Arc<ConfigNamespace>],

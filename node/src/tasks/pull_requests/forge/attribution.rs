@@ -23,7 +23,7 @@ const MAX_MERGE_PAGES: usize = 20;
 /// How many pages of the record of pushes to read, at each attempt.
 pub(super) const ATTEMPTS: [usize; 3] = [1, 5, MAX_PAGES];
 
-/// Keys, and `None` for the terms.
+/// The parts of a change, each of which is traced separately. A part is a key, or `None` for the publishing options.
 type Parts = BTreeSet<Option<ConfigKey>>;
 
 #[derive(Default)]
@@ -40,7 +40,7 @@ pub(super) struct Attribution {
 pub(super) struct Subject<'a> {
     pub(super) parts: &'a Parts,
     pub(super) last: &'a ObjectId,
-    /// Has the values that the change replaces.
+    /// The commit that has the values which the change replaces.
     pub(super) base: Option<&'a ObjectId>,
     /// Takes the place of `base` for a change that replaces the live values.
     pub(super) live: Option<&'a Baseline>,
@@ -65,9 +65,9 @@ struct Trace {
     found: Attribution,
     /// Each part, and the commit at which it last had the value that the change replaces.
     origins: Vec<(Option<ConfigKey>, ObjectId)>,
-    /// The ends of the pushes that are attributed to other pull requests.
+    /// The commits before and after each push that is attributed to other pull requests.
     merges: Vec<[ObjectId; 2]>,
-    /// The ends of the pushes that changed no part, such as a rebase.
+    /// The commits before and after each push that changed no part, such as a rebase.
     carried: Vec<[ObjectId; 2]>,
     /// Whether a part came by a push that merged no pull request.
     has_plain_push: bool,
@@ -89,7 +89,8 @@ impl Repository<'_> {
             (Trace::default(), Pushes::new(Recording::default()))
         };
         let mut named = Box::pin(self.named_by_commits(&commits, &trace, subject)).await?;
-        // A plain push can carry another's commits unnoticed, so whoever proposes it for this branch answers for it too.
+        // A push that merges no pull request can contain someone else's commits unnoticed, so the author of this pull
+        // request counts as a possible writer too.
         if !trace.found.is_complete || trace.has_plain_push {
             named.push(Account::to_user(pull.user.as_ref()));
         }
@@ -178,7 +179,8 @@ impl Repository<'_> {
                 open.remove(&part);
                 trace.origins.push((part, from.clone()));
             }
-            // Without a base, the terms matter only if they changed later than a value.
+            // Without a base commit, stop once every key is traced. Earlier changes of the publishing options do not
+            // count.
             if open.iter().all(|part| part.is_none() && subject.base.is_none()) {
                 trace.found.is_complete = is_known;
                 break;
@@ -187,8 +189,8 @@ impl Repository<'_> {
         Ok(trace)
     }
 
-    /// Those of the `parts` that do not have the replaced value at `commit`. Terms have no live value, so without a base
-    /// only their latest change counts.
+    /// Returns the `parts` that must be traced further back, because at `commit` they do not have the value that the
+    /// change replaces. Publishing options have no live value, so without a base only their latest change counts.
     async fn unsettled_parts(&self, parts: &Parts, commit: &ObjectId, subject: Subject<'_>) -> Result<Parts> {
         if let Some(base) = subject.base {
             return self.differing_parts(parts, [base, commit], subject.renames).await;
@@ -218,11 +220,12 @@ impl Repository<'_> {
         }
     }
 
-    /// Returns who answers for the change that `push` made, and whether it is exactly that of pull requests.
+    /// Returns the writers of the change that `push` made, and whether merged pull requests explain all of it.
     fn credit<'a>(&'a self, branch: &'a str, push: &'a Push, pushed: Subject<'a>) -> Answer<'a, (Attribution, bool)> {
         Box::pin(async move {
             let pulls = self.merged_by(branch, push).await?;
-            // Whoever pressed merge must not hide the writers of a pull request that is not listed yet.
+            // The forge may not list a merged pull request yet. Its writers are then unknown: crediting the person who
+            // merged it would hide them.
             let is_unlisted = pulls.is_empty() && push.merged != Merged::Unstated;
             let is_too_deep = !pulls.is_empty() && pushed.depth >= MAX_DEPTH;
             if is_unlisted || is_too_deep {
