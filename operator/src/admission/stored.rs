@@ -111,8 +111,10 @@ fn find_in_namespace(object: &ConfigNamespace, mac: &[u8]) -> Result<Option<Stor
     if let Some(stamp) = find_governance_stamp(object, mac)? {
         let (statement, spec) = (&stamp.statement, &object.spec);
         ensure_stamp_matches(statement.path == translate::namespace_path(spec)?, "another path")?;
-        let digest = translate::governance_digest(spec)?;
-        ensure_stamp_matches(statement.governance_digest == digest, "other governance fields")?;
+        // A stamp from before cluster version 4 covers the defaults of omitted fields, and stays until the next edit.
+        let covers_spec = statement.governance_digest == translate::governance_digest(spec)?
+            || statement.governance_digest == translate::governance_digest_with_defaults(spec)?;
+        ensure_stamp_matches(covers_spec, "other governance fields")?;
         return Ok(Some(StoredStamp::Governance(stamp)));
     }
     let reviews = object.status.iter().flat_map(|status| &status.reviews);
@@ -170,4 +172,60 @@ fn ensure_stamp_matches(matches: bool, mismatch: &str) -> Result<(), Denial> {
         return Ok(());
     }
     Err(Denial::invalid(format!("the stamp was made for {mismatch}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_api::digest::Digest;
+    use confman_api::ids::Timestamp;
+    use confman_api::stamp::StampedUser;
+    use serde_json::json;
+
+    use super::*;
+
+    const MAC: &[u8] = b"mac";
+
+    fn with_stamp(mut object: ConfigNamespace, governance_digest: Digest) -> ConfigNamespace {
+        let statement = GovernanceStatement {
+            cluster_id: ClusterId::parse("c1").expect("an id"),
+            kubernetes_namespace: "team".to_owned(),
+            name: "payments".to_owned(),
+            path: NamespacePath::parse("/payments").expect("a path"),
+            governance_digest,
+            previous: None,
+            user: StampedUser {
+                username: "ann".to_owned(),
+                uid: None,
+                groups: Vec::new(),
+            },
+            time: Timestamp::from_millis(0),
+        };
+        let annotation = stamp_to_annotation(&Signed {
+            statement,
+            key_id: "k1".to_owned(),
+            signature: MAC.to_vec(),
+        });
+        object
+            .annotations_mut()
+            .insert(GOVERNANCE_STAMP_ANNOTATION.to_owned(), annotation);
+        object
+    }
+
+    #[test]
+    fn stamp_may_cover_the_defaults_of_omitted_fields() {
+        let object = json!({"metadata": {"name": "payments", "namespace": "team"},
+            "spec": {"clusterRef": {"name": "demo"}, "path": "/payments", "workflow": {"requireApproval": true}}});
+        let object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+        let inheriting = translate::governance_digest(&object.spec).expect("a valid spec");
+        let with_defaults = translate::governance_digest_with_defaults(&object.spec).expect("a valid spec");
+        assert_ne!(inheriting, with_defaults);
+        for digest in [inheriting, with_defaults] {
+            let found = find_in_namespace(&with_stamp(object.clone(), digest), MAC).expect("the stamp matches");
+            assert!(matches!(found, Some(StoredStamp::Governance(_))));
+        }
+        assert_eq!(
+            find_in_namespace(&with_stamp(object, Digest::ZERO), MAC).err(),
+            Some(Denial::invalid("the stamp was made for other governance fields"))
+        );
+    }
 }
