@@ -19,7 +19,8 @@ const CARGO_WITHOUT_DEBUG: &str = r#"cargo() (
 ); export -f cargo;"#;
 
 #[test]
-fn profile_follows_the_node_and_a_mismatch_fails() {
+#[ignore = "may download rustup's llvm-tools: `make slow-tests`"]
+fn long_profile_follows_the_node_and_a_mismatch_fails() {
     let files = ["e2e/scripts/release", "e2e/scripts/step", "rust-toolchain.toml"];
     let checkout = Checkout::new("pgo", &files);
     checkout.write("Cargo.toml", MANIFEST);
