@@ -415,7 +415,7 @@ spec:
                         acceptChecks:
                           description: |-
                             Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
-                            is only held back. Default: false.
+                            is only withheld. Default: false.
                           type: boolean
                         checks:
                           description: |-
@@ -803,7 +803,7 @@ spec:
                             role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
                           type: boolean
                         subjects:
-                          description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
+                          description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
                           items:
                             maxLength: 320
                             minLength: 1
@@ -873,7 +873,7 @@ spec:
                     type: boolean
                   publish:
                     description: |-
-                      How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                      How an approved change is published. `automatic`: by the last approval. `manual`: by a reviewer. Default:
                       inherited, else `automatic`.
                     enum:
                     - automatic
@@ -953,12 +953,12 @@ spec:
                     type: object
                   requireApproval:
                     description: |-
-                      Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                      Whether changes need approval. If false, the role `publisher` can write directly over HTTP, which is audited as
                       unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
                     type: boolean
                   rollback:
                     description: |-
-                      Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                      Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
                       approval. Default: inherited, else `reviewed`.
                     enum:
                     - instant
@@ -1448,7 +1448,7 @@ spec:
                         acceptChecks:
                           description: |-
                             Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
-                            is only held back. Default: false.
+                            is only withheld. Default: false.
                           type: boolean
                         checks:
                           description: |-
@@ -1608,7 +1608,7 @@ spec:
                     deferred:
                       description: |-
                         Log indexes of the changes that the content leaves out until their turn: an undo or an urgent change goes first,
-                        or an ancestor's rollout holds them back.
+                        or an ancestor's rollout withholds them.
                       items:
                         format: int64
                         type: integer
@@ -2826,7 +2826,7 @@ spec:
                 type: object
               standby:
                 description: |-
-                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
                   can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
                 maxLength: 63
                 nullable: true
@@ -3277,7 +3277,7 @@ spec:
                                 role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
                               type: boolean
                             subjects:
-                              description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
+                              description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
                               items:
                                 maxLength: 320
                                 minLength: 1
@@ -3347,7 +3347,7 @@ spec:
                         type: boolean
                       publish:
                         description: |-
-                          How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                          How an approved change is published. `automatic`: by the last approval. `manual`: by a reviewer. Default:
                           inherited, else `automatic`.
                         enum:
                         - automatic
@@ -3427,12 +3427,12 @@ spec:
                         type: object
                       requireApproval:
                         description: |-
-                          Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                          Whether changes need approval. If false, the role `publisher` can write directly over HTTP, which is audited as
                           unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
                         type: boolean
                       rollback:
                         description: |-
-                          Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                          Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
                           approval. Default: inherited, else `reviewed`.
                         enum:
                         - instant
@@ -5923,7 +5923,7 @@ spec:
                 type: string
               standby:
                 description: |-
-                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
                   can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
                 maxLength: 63
                 nullable: true
@@ -5942,7 +5942,7 @@ spec:
                 type: integer
               undoWindow:
                 description: |-
-                  How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no
+                  How long after publishing the requester or any reviewer can undo the change alone, such as `1h`; `0s` for no
                   undo. Default: `workflow.defaultUndoWindow`.
                 maxLength: 32
                 nullable: true
@@ -6096,7 +6096,7 @@ spec:
                 type: string
               digest:
                 description: |-
-                  Digest of the cluster, path, key, operation, value, base version, and terms such as the undo window. A review
+                  Digest of the cluster, path, key, operation, value, base version, and publishing options. A review
                   must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true

@@ -402,7 +402,7 @@ spec:
                         acceptChecks:
                           description: |-
                             Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
-                            is only held back. Default: false.
+                            is only withheld. Default: false.
                           type: boolean
                         checks:
                           description: |-
@@ -790,7 +790,7 @@ spec:
                             role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
                           type: boolean
                         subjects:
-                          description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
+                          description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
                           items:
                             maxLength: 320
                             minLength: 1
@@ -860,7 +860,7 @@ spec:
                     type: boolean
                   publish:
                     description: |-
-                      How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                      How an approved change is published. `automatic`: by the last approval. `manual`: by a reviewer. Default:
                       inherited, else `automatic`.
                     enum:
                     - automatic
@@ -940,12 +940,12 @@ spec:
                     type: object
                   requireApproval:
                     description: |-
-                      Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                      Whether changes need approval. If false, the role `publisher` can write directly over HTTP, which is audited as
                       unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
                     type: boolean
                   rollback:
                     description: |-
-                      Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                      Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
                       approval. Default: inherited, else `reviewed`.
                     enum:
                     - instant
@@ -1435,7 +1435,7 @@ spec:
                         acceptChecks:
                           description: |-
                             Whether a failed check of one of `namespaces` undoes the change, as a failure of its pods does. Otherwise the change
-                            is only held back. Default: false.
+                            is only withheld. Default: false.
                           type: boolean
                         checks:
                           description: |-
@@ -1595,7 +1595,7 @@ spec:
                     deferred:
                       description: |-
                         Log indexes of the changes that the content leaves out until their turn: an undo or an urgent change goes first,
-                        or an ancestor's rollout holds them back.
+                        or an ancestor's rollout withholds them.
                       items:
                         format: int64
                         type: integer

@@ -225,7 +225,7 @@ spec:
                 type: object
               standby:
                 description: |-
-                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
                   can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
                 maxLength: 63
                 nullable: true

@@ -210,7 +210,7 @@ spec:
                                 role `viewer`, and never count towards `minApprovers`. Needs cluster version 5. Default: false.
                               type: boolean
                             subjects:
-                              description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people must also be publishers.
+                              description: 1 to 32 subjects, such as `group:dba`. A rule grants no role, so people also need the role `publisher`.
                               items:
                                 maxLength: 320
                                 minLength: 1
@@ -280,7 +280,7 @@ spec:
                         type: boolean
                       publish:
                         description: |-
-                          How an approved change is published. `automatic`: by the last approval. `manual`: by a publisher. Default:
+                          How an approved change is published. `automatic`: by the last approval. `manual`: by a reviewer. Default:
                           inherited, else `automatic`.
                         enum:
                         - automatic
@@ -360,12 +360,12 @@ spec:
                         type: object
                       requireApproval:
                         description: |-
-                          Whether changes need approval. If false, publishers can write directly over HTTP, which is audited as
+                          Whether changes need approval. If false, the role `publisher` can write directly over HTTP, which is audited as
                           unreviewed. Default: true on `/` or with `minApprovers`, else inherited.
                         type: boolean
                       rollback:
                         description: |-
-                          Whether a rollback needs approval. `instant`: a publisher can roll back without review. `reviewed`: it needs
+                          Whether a rollback needs approval. `instant`: a reviewer can roll back without review. `reviewed`: it needs
                           approval. Default: inherited, else `reviewed`.
                         enum:
                         - instant

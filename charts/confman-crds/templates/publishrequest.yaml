@@ -320,7 +320,7 @@ spec:
                 type: string
               standby:
                 description: |-
-                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human publisher
+                  Keep the approved change under this name, such as `payments-off`, instead of publishing it. Any human reviewer
                   can then activate it alone with `kubectl confman activate`. Needs cluster version 4.
                 maxLength: 63
                 nullable: true
@@ -339,7 +339,7 @@ spec:
                 type: integer
               undoWindow:
                 description: |-
-                  How long after publishing the requester or any publisher can undo the change alone, such as `1h`; `0s` for no
+                  How long after publishing the requester or any reviewer can undo the change alone, such as `1h`; `0s` for no
                   undo. Default: `workflow.defaultUndoWindow`.
                 maxLength: 32
                 nullable: true
@@ -493,7 +493,7 @@ spec:
                 type: string
               digest:
                 description: |-
-                  Digest of the cluster, path, key, operation, value, base version, and terms such as the undo window. A review
+                  Digest of the cluster, path, key, operation, value, base version, and publishing options. A review
                   must give it as `reviewedDigest`.
                 maxLength: 71
                 nullable: true
