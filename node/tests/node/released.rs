@@ -148,8 +148,9 @@ fn assert_contains(found: &Value, recorded: &Value, at: &str) {
     match (found, recorded) {
         (Value::Object(found), Value::Object(recorded)) => {
             for (name, value) in recorded {
-                // From cluster version 5 on, a machine that is a publisher may reject.
-                if name == "reject" && value["code"] == "notHuman" && !found.contains_key(name) {
+                // From cluster version 5 on, a machine that is a publisher may reject any request but its own.
+                let was_refused_as_machine = name == "reject" && value["code"] == "notHuman";
+                if was_refused_as_machine && found.get(name).is_none_or(|now| now["code"] == "selfApproval") {
                     continue;
                 }
                 assert!(found.contains_key(name), "{at}: {name} is missing from {found:?}");
