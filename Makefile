@@ -28,7 +28,7 @@ NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 .PHONY: help
 help: ## List the targets
 	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } \
-	/^[a-z0-9-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' Makefile
+	/^[a-z0-9-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' Makefile
 
 .PHONY: run
 run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
@@ -118,6 +118,10 @@ generate: prepare ## Regenerate the generated files (each is checked by a test n
 plugin-output: prepare build ## Record the sample output in docs/reference/kubectl-confman.md again
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "plugin output" env CONFMAN_WRITE_GENERATED=1 cargo test --workspace --locked --test plugin -- screens
+
+.PHONY: screenshot-canary
+screenshot-canary: prepare build ## Take the README's screenshot of a canary again (real pods; as root)
+	@$(STEP) "screenshot of a canary" e2e/scripts/screenshot-canary
 
 ##@ Tests
 

@@ -47,6 +47,7 @@ export default defineConfig({
     { name: "kubectl", testDir: "tests", testMatch: "kubectl*.spec.ts", use: lowCpu },
     { name: "bench", testDir: "tests", testMatch: "bench.spec.ts" },
     { name: "screenshots", testDir: "tests", testMatch: "screenshots.spec.ts" },
+    { name: "screenshot-canary", testDir: "tests", testMatch: "screenshot-canary.spec.ts" },
     // A run empties its output directory, and two may run at once.
   ].map((project) => ({ ...project, outputDir: `test-results/${project.name}` })),
 });
