@@ -118,6 +118,8 @@ async fn operator_records_outcome_of_watch() {
     };
     wait_for_status("the watch begins", |screen| screen.contains("suspectsAfter")).await;
     publish(&terminal, "red");
+    // Changes that start together also end together, and this watch's check never passes.
+    wait_for_status("the first change is watched", |screen| screen.contains("running: true")).await;
     publish(&terminal, "green");
     let mut follower = Follower::start(&terminal, "payments");
     let events = follower.read_until("rollout replaced: ").await;
