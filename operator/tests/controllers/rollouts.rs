@@ -8,7 +8,9 @@ use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::assert_denied;
 use k8s_openapi::api::apps::v1::Deployment;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, ResourceQuota};
-use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams};
+use kube::api::{
+    ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams, PostParams,
+};
 use kube::{Api, Client};
 use serde_json::{Value, json};
 
@@ -253,6 +255,21 @@ async fn rollout_unknown_to_nodes_has_no_effect() {
     assert_eq!(status.expect("a status").projections[0].rollout, None);
 }
 
+/// The API server reads quotas from a cache, so it enforces a new one only after a moment.
+async fn wait_until_quota_applies(maps: &Api<ConfigMap>) {
+    let probe: ConfigMap = serde_json::from_value(json!({"metadata": {"name": "probe"}})).expect("a ConfigMap");
+    let dry_run = PostParams {
+        dry_run: true,
+        ..PostParams::default()
+    };
+    eventually("the quota refuses a new ConfigMap", async || {
+        let result = maps.create(&dry_run, &probe).await;
+        let answer = format!("{result:?}");
+        ensure(answer.contains("exceeded quota"), answer)
+    })
+    .await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn denied_config_map_blocks_rollout_until_allowed() {
     let world = World::bootstrapped(1, json!({})).await;
@@ -269,6 +286,7 @@ async fn denied_config_map_blocks_rollout_until_allowed() {
     quotas.must_create(quota).await;
     let used = json!({"status": {"hard": full, "used": full}});
     quotas.merge_status("full", &used).await.expect("it is written");
+    wait_until_quota_applies(&maps).await;
     maps.must_delete("shop").await;
     world.publish("first", "v1").await;
     let message = world.wait_reason("first", "RolloutBlocked").await;
