@@ -243,10 +243,15 @@ async fn follower_without_room_reports_it_refuses_backups_and_resumes_after_rest
     let report = site.report(tight).await;
     assert_eq!(report["isPurgePending"], true);
     assert!(report["purgeMissingBytes"].as_u64() > Some(0), "{report}");
+    let shortage = format!("{} lacks", site.cluster.peer_address(tight));
     for node in [tight, site.leader] {
-        let refused = site.post(node, "/admin/backup").await;
-        refused.assert_problem(ProblemType::Conflict);
-        refused.assert_contains(&format!("{} lacks", site.cluster.peer_address(tight)));
+        // A refusal leaves out a member whose report is late.
+        eventually("the refusal names the follower", async || {
+            let refused = site.post(node, "/admin/backup").await;
+            refused.assert_problem(ProblemType::Conflict);
+            ensure(refused.text.contains(&shortage), refused.text)
+        })
+        .await;
     }
 
     site.cluster.kill(tight);
