@@ -168,5 +168,4 @@ test("a request follows the check of its pull requests, and links only https URL
   await visit(page, "/audit?namespace=/pulls");
   await expect(region(page, "Events")).toContainText(/dev\/cleo.*approved in pull request acme\/config#7/);
   await expect(page.getByRole("link", { name: "acme/config#7" })).toHaveAttribute("href", url);
-  await page.unrouteAll({ behavior: "wait" });
 });

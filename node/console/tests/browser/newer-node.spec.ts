@@ -18,7 +18,6 @@ test("a request with an unknown term is shown, and can be rejected but not appro
   await expect(button(page, "Approve")).toBeDisabled();
   await page.getByLabel("Comment", { exact: true }).fill("I cannot see all of it");
   await expect(button(page, "Reject")).toBeEnabled();
-  await page.unrouteAll({ behavior: "wait" });
 });
 
 test("saving the general settings keeps rollout rules, for which the form has no field", async ({ node, open }) => {

@@ -140,5 +140,4 @@ test("no response to the browser holds a secret", async ({ node, open }) => {
     await expect(page.getByText(text).first()).toBeVisible();
     expect.soft(leaks.splice(0), path).toEqual([]);
   }
-  await page.unrouteAll({ behavior: "wait" });
 });

@@ -1,4 +1,4 @@
-import { type BrowserContext, test as base, expect, type Locator, type Page } from "@playwright/test";
+import { type Browser, type BrowserContext, test as base, expect, type Locator, type Page } from "@playwright/test";
 
 import { DevNode, SAMPLE_USERS, type User } from "./node";
 
@@ -27,11 +27,23 @@ function countFetches(): void {
   };
 }
 
+/**
+ * Pages keep polling after a test's last line, and a route handler that then loses its context or its node would fail
+ * the test. This waits for no handler, since some never finish. Playwright forgets a handler with `times` when its last
+ * call begins, so a test must wait for the result of that call itself.
+ */
+async function abandonRoutes(browser: Browser): Promise<void> {
+  const pages = browser.contexts().flatMap((context) => context.pages());
+  // A page that has crashed or is closing must not stop the teardown.
+  await Promise.allSettled(pages.map((page) => page.unrouteAll({ behavior: "ignoreErrors" })));
+}
+
 export const test = base.extend<Fixtures>({
-  // eslint-disable-next-line no-empty-pattern -- Playwright reads a fixture's dependencies from this pattern.
-  node: async ({}, use) => {
+  node: async ({ browser }, use) => {
     const node = await DevNode.start();
     await use(node);
+    // The order of a test's parameters decides whether the node or the pages go first.
+    await abandonRoutes(browser);
     await node.stop();
   },
   newPage: async ({ browser }, use) => {
@@ -48,6 +60,7 @@ export const test = base.extend<Fixtures>({
       });
       return context.newPage();
     });
+    await abandonRoutes(browser);
     await Promise.all(contexts.map((context) => context.close()));
     expect(faults).toEqual([]);
   },
