@@ -1,4 +1,4 @@
-import { expect, type Page } from "@playwright/test";
+import { expect, type Page, type Request } from "@playwright/test";
 
 import type { Namespace } from "../../src/api/types";
 import { button, expectState, region, test, visit } from "../support/fixtures";
@@ -287,9 +287,10 @@ test("a viewer browses without receiving secrets, and finds open requests, searc
   const page = await open("depot-viewer", "/settings/depot");
   await expect(page.getByText("Only admins can change this")).toBeVisible();
   const bodies: Promise<string>[] = [];
-  page.on("requestfinished", (request) => {
+  const readBody = (request: Request): void => {
     if (request.url().includes("/api/")) bodies.push(request.response().then((response) => response?.text() ?? ""));
-  });
+  };
+  page.on("requestfinished", readBody);
 
   await visit(page, "/browse/depot/eu?key=smtp.timeout");
   await expect(page.getByRole("dialog").locator(`a[href$="/${id}"]`)).toBeVisible();
@@ -301,6 +302,8 @@ test("a viewer browses without receiving secrets, and finds open requests, searc
   await page.getByLabel("Search keys and values").fill("timeout");
   await follow(page, "Search all namespaces");
   await expect(page.getByRole("link", { name: "smtp.timeout" })).toBeVisible();
+  // Nothing would await a later read, and closing the page would reject it.
+  page.off("requestfinished", readBody);
   const received = (await Promise.all(bodies)).join();
   expect(received).toContain('"pin"');
   expect(received).not.toContain("hidden-");
