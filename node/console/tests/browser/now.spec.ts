@@ -36,7 +36,7 @@ for (const [name, size] of Object.entries(SIZES)) {
     await expect(button(page, "Undo now")).toBeInViewport();
     await button(page, "Undo now").click();
 
-    await expect(harmful).toContainText("Undone");
+    await loadAllPages(page, harmful.filter({ hasText: /Undone/ }), 1);
     expect(await node.values("/shop")).toEqual({ ...before, "db.pool": 50 });
   });
 }
@@ -74,6 +74,7 @@ test("Now lists what is going on, and no screen calls an aborted change delivere
 
   await visit(page, "/activity/shop");
   const change = page.getByRole("article", { name: "Published in /shop" });
+  await loadAllPages(page, change, 1);
   await expect(change).toContainText("Failed");
   await expect(change).not.toContainText(/Delivered|up to date/);
   await expect(page.getByRole("article", { name: "Settings in /shop" })).toHaveCount(0);

@@ -55,6 +55,7 @@ test("on call: find the change, undo it, search for the key and export the evide
   await page.getByLabel("Reason").fill("Checkout times out");
   await inspect(page, "activity-undo");
   await button(page, "Undo now").click();
+  await loadAllPages(page, rows.filter({ hasText: /Undone/ }), 1);
   await expect(rows).toContainText([/0 of 1 reader.*Checkout times out.*By dev\/olga/, "Undone"]);
   expect(await node.values("/ops/prod/checkout")).toMatchObject({ "db.timeout": 30 });
 
