@@ -33,6 +33,8 @@ pub struct CpuOptions {
 enum Scenario {
     /// Stale reads over HTTP/1.
     Read,
+    /// Linearizable reads over HTTP/2.
+    LinearizableRead,
     /// Direct writes over HTTP/2.
     Write,
     /// Submit, approve and publish.
@@ -67,6 +69,11 @@ pub async fn measure(options: &CpuOptions, dir: &Path) -> anyhow::Result<String>
                 let sample = match scenario {
                     Scenario::Read => {
                         let clients = open_clients(&target, clients, load.work(Operation::GetStale)).await?;
+                        take_sample(plan, clients, first, target.processes).await
+                    }
+                    Scenario::LinearizableRead => {
+                        let work = load.work(Operation::GetLinearizable);
+                        let clients = open_http2_clients(&target, clients, work).await?;
                         take_sample(plan, clients, first, target.processes).await
                     }
                     Scenario::Write => {
