@@ -10,12 +10,14 @@ use confman_store::types::{
     AppendRequest, AppendResult, NodeId, Snapshot, TransferRequest, Vote, VoteRequest, VoteResponse,
 };
 use confman_store::{Member, SnapshotDir, TypeConfig};
+use futures::channel::mpsc::{UnboundedSender, unbounded};
 use futures::{Stream, StreamExt as _};
 use openraft::OptionalSend;
 use openraft::base::{BoxFuture, BoxStream};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError};
 use openraft::network::{RPCOption, RaftNetworkFactory, RaftNetworkV2};
 use openraft::raft::{SnapshotResponse, TransferLeaderResponse};
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tonic::{Status, Streaming};
 
@@ -44,6 +46,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
         PeerNetwork {
             clients: self.clients_for(target, node),
             is_for_heartbeats: false,
+            heartbeats: Mutex::default(),
             unreadable_snapshot: self.unreadable_snapshot_signal(),
         }
     }
@@ -56,6 +59,7 @@ impl RaftNetworkFactory<TypeConfig> for Peers {
         PeerNetwork {
             clients,
             is_for_heartbeats: true,
+            heartbeats: Mutex::default(),
             unreadable_snapshot: self.unreadable_snapshot_signal(),
         }
     }
@@ -66,7 +70,15 @@ pub struct PeerNetwork {
     /// `None` if the member's address is invalid.
     clients: Option<MemberClients>,
     is_for_heartbeats: bool,
+    /// The stream of the last heartbeat, if the peer accepted it. The mutex only makes this type `Sync`.
+    heartbeats: Mutex<Option<HeartbeatStream>>,
     unreadable_snapshot: Arc<Notify>,
+}
+
+/// An append stream that stays open between heartbeats, because each batch of linearizable reads needs a heartbeat.
+struct HeartbeatStream {
+    requests: UnboundedSender<AppendRequest>,
+    responses: BoxStream<'static, AppendOutcome>,
 }
 
 impl PeerNetwork {
@@ -89,6 +101,26 @@ impl PeerNetwork {
         let incoming = with_timeout(SETUP_TIMEOUT, append.append(outgoing)).await;
         let incoming = incoming.inspect_err(|error| health.record_failure(error))?.into_inner();
         Ok(response_stream(incoming, progress))
+    }
+
+    /// Sends one heartbeat and waits for its response. The stream is kept only after that response has arrived, so a
+    /// late response can never confirm a later heartbeat, even if this future is dropped.
+    async fn send_heartbeat(&mut self, heartbeat: AppendRequest) -> AppendOutcome {
+        let kept = self.heartbeats.get_mut().take();
+        let mut stream = if let Some(stream) = kept.filter(|stream| !stream.requests.is_closed()) {
+            stream.requests.unbounded_send(heartbeat).map_err(|_| ended_error())?;
+            stream
+        } else {
+            let (requests, later) = unbounded();
+            let input = futures::stream::iter([heartbeat]).chain(later);
+            let responses = self.open_append_stream(input).await?;
+            HeartbeatStream { requests, responses }
+        };
+        let response = stream.responses.next().await.ok_or_else(ended_error)??;
+        if response.is_ok() {
+            *self.heartbeats.get_mut() = Some(stream);
+        }
+        Ok(response)
     }
 
     /// Requests a vote or pre-vote. An unreachable peer is an error: counting it as granted would let a partitioned
@@ -120,12 +152,12 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
         // Send a single append as a stream of one.
         let single = futures::stream::once(std::future::ready(request));
         let response = self.stream_append(single, option).await?.next().await;
-        response.ok_or_else(|| PeerCallError::Broken("the stream ended without an answer".to_owned()))?
+        response.ok_or_else(ended_error)?
     }
 
     fn stream_append<S>(
         &mut self,
-        input: S,
+        mut input: S,
         option: RPCOption,
     ) -> BoxFuture<'_, Result<BoxStream<'_, AppendOutcome>, RpcError>>
     where
@@ -135,10 +167,13 @@ impl RaftNetworkV2<TypeConfig> for PeerNetwork {
             if !self.is_for_heartbeats {
                 return self.open_append_stream(input).await;
             }
-            let exchange = async { Ok::<Vec<_>, RpcError>(self.open_append_stream(input).await?.collect().await) };
             let limit = option.hard_ttl() * HEARTBEAT_TIMEOUT_INTERVALS;
-            let responses = tokio::time::timeout(limit, exchange).await;
-            Ok(futures::stream::iter(responses.map_err(|_| timeout_error(limit))??).boxed())
+            let mut responses = Vec::new();
+            while let Some(heartbeat) = input.next().await {
+                let response = tokio::time::timeout(limit, self.send_heartbeat(heartbeat)).await;
+                responses.push(response.map_err(|_| timeout_error(limit))??);
+            }
+            Ok(futures::stream::iter(responses).map(Ok).boxed())
         })
     }
 
@@ -317,6 +352,10 @@ fn snapshot_frames(
 async fn with_timeout<T>(limit: Duration, call: impl Future<Output = Result<T, Status>>) -> Result<T, PeerCallError> {
     let result = tokio::time::timeout(limit, call).await;
     result.map_err(|_| timeout_error(limit))?.map_err(PeerCallError::from)
+}
+
+fn ended_error() -> PeerCallError {
+    PeerCallError::Broken("the stream ended without an answer".to_owned())
 }
 
 fn timeout_error(limit: Duration) -> PeerCallError {

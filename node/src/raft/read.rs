@@ -72,13 +72,16 @@ impl ReadPoint {
     }
 }
 
+/// Gives a waiting read its read index, or `None` if no leader confirmed one.
+type IndexResponder = oneshot::Sender<Option<u64>>;
+
 /// Gives access to the local state at a chosen consistency. Cheap to clone.
 #[derive(Clone)]
 pub struct Reader {
     raft: Raft,
     state: StateReader,
     freshness: Freshness,
-    read_index_requests: mpsc::Sender<oneshot::Sender<Option<u64>>>,
+    read_index_requests: mpsc::Sender<IndexResponder>,
 }
 
 impl Reader {
@@ -229,7 +232,7 @@ async fn local_read_index(raft: &Raft) -> Option<u64> {
 async fn serve_read_indexes(
     raft: Raft,
     peers: Peers,
-    mut requests: mpsc::Receiver<oneshot::Sender<Option<u64>>>,
+    mut requests: mpsc::Receiver<IndexResponder>,
     stop: CancellationToken,
 ) {
     let mut waiting = Vec::new();
@@ -241,11 +244,26 @@ async fn serve_read_indexes(
         if count == 0 {
             return;
         }
+        gather_ready_reads(&mut requests, &mut waiting).await;
         let index = fetch_read_index(&raft, &peers).await;
         for responder in waiting.drain(..) {
             // The reader may have been cancelled.
             let _ = responder.send(index);
         }
+    }
+}
+
+/// Lets the requests that have already reached this node join `waiting`, so that they share one round of heartbeats.
+/// On an idle node this returns at once.
+async fn gather_ready_reads(requests: &mut mpsc::Receiver<IndexResponder>, waiting: &mut Vec<IndexResponder>) {
+    /// Without a limit, a steady flow of new reads would delay the first one forever.
+    const MAX_YIELDS: usize = 4;
+    for _ in 0..MAX_YIELDS {
+        tokio::task::yield_now().await;
+        if requests.is_empty() {
+            return;
+        }
+        requests.recv_many(waiting, limits::CONCURRENT_REQUESTS.value).await;
     }
 }
 
