@@ -100,6 +100,7 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
 
     let lifting = run("unfreeze payments --context platform");
     assert_shows(&lifting, 0, &["user:bob", "must approve", "approve namespace/payments"]);
+    assert_shows(&lifting, 0, &["an admin of the config namespace above"]);
     assert_shows(&run("approve --context bob"), 4, &["give its name: namespace/payments"]);
     let lifted = confirm("approve namespace/payments --context bob");
     assert_shows(&lifted, 0, &["its spec is applied"]);

@@ -172,7 +172,12 @@ async fn find_approvers(nodes: &NodeConnection, id: &str) -> String {
 }
 
 fn approval_message(path: &str, approvers: &str, command: &str) -> String {
-    format!("Nothing has changed in {path} yet: this loosens its rules, so {approvers} must approve:\n  {command}")
+    let mut message =
+        format!("Nothing has changed in {path} yet: this loosens its rules, so {approvers} must approve:\n  {command}");
+    if path != "/" {
+        message.push_str("\nOne approval must come from an admin of the config namespace above.");
+    }
+    message
 }
 
 /// `remaining` describes a freeze that applies although the namespace has none of its own.
