@@ -256,7 +256,7 @@ async fn approved_inherit_change_waits_for_freeze() {
         .await;
     tree.namespaces.wait_condition("eu", "Ready", "True").await;
     let message = tree.change("eu", json!({"inherit": false}), "WaitingForReviews").await;
-    assert_contains(&message, "0 of 2 approvals; publishers count");
+    assert_contains(&message, "0 of 2 approvals; reviewers count");
     assert_contains(&message, "is frozen");
     // Cleo is a reviewer, but reviewing a ConfigNamespace also needs its own Kubernetes permission.
     let bindings = tree.cluster.world.api::<RoleBinding>("admin").await;

@@ -35,7 +35,7 @@ pub fn effective_lines(request: &PublishRequestView) -> Vec<String> {
 pub fn governance_approvals(review: &ReviewView) -> Option<String> {
     let (counted, needed) = (review.approvals_counted.len(), review.approvals_needed);
     let by_whom = if review.needs_admin {
-        "; publishers count, if an admin of the namespace and of its parent is among the approvers"
+        "; reviewers count, if an admin of the namespace and of its parent is among the approvers"
     } else {
         ""
     };

@@ -133,7 +133,7 @@ fn rollout_step(item: &ActivityView) -> Option<String> {
     let is_move = item.keys.is_empty() && item.settings.is_none() && item.request.is_none();
     is_move.then(|| match step.strip_prefix("holding back ") {
         Some(changes) => format!("withheld {changes}"),
-        None => step.replacen("waiting for a publisher:", "waiting for a reviewer:", 1),
+        None => step.to_owned(),
     })
 }
 

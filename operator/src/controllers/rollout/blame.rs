@@ -91,7 +91,7 @@ pub(super) fn explain_no_undo<'a>(sources: impl Iterator<Item = Source<'a>>, own
     if sources.is_empty()
         && let Some(id) = activations.first().and_then(|source| source.request)
     {
-        return format!("an activation stays until it expires or a publisher ends it: kubectl confman undo {id}");
+        return format!("an activation stays until it expires or a reviewer ends it: kubectl confman undo {id}");
     }
     sources.truncate(MAX_NAMED_SOURCES);
     let Some(newest) = sources.first() else {

@@ -111,7 +111,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
 /** The audit log's wording is hashed, so it is put into plain words only here. */
 function plainMove(text: string): string {
   const move = text.replace(/^rollout: /, "").replace(/^holding back/, "withheld");
-  return capitalized(move.replace(/^waiting for a publisher/, "waiting for a reviewer"));
+  return capitalized(move);
 }
 
 /** How many readers have fetched since the change, or had no need to. */

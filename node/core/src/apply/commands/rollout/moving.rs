@@ -333,7 +333,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             return self.finish(None);
         };
         let description = format!(
-            "waiting for a publisher: stage {} has soaked with {}",
+            "waiting for a reviewer: stage {} has soaked with {}",
             name_in_event(self.context, &stage.name),
             self.describe(&self.rollout.running())
         );
