@@ -7,7 +7,7 @@ use anyhow::Context as _;
 use clap::{Args, Parser, Subcommand};
 use confman_e2e::harness::nodes;
 use confman_e2e::load::compare::{
-    Findings, GOAL_TASKS, LoadOptions, STALE_READS, System, TASKS, Target, Task, WRITE_TASKS, WRITES,
+    Findings, LoadOptions, QUICK_TASKS, STALE_READS, System, TASKS, Target, Task, WRITE_TASKS, WRITES,
 };
 use confman_e2e::load::consul::{self, ConsulOptions};
 use confman_e2e::load::cpu::{self, CpuOptions};
@@ -146,14 +146,14 @@ struct CompareOptions {
     writes_only: bool,
     /// Measures only writes with 1, 256 and 1,024 clients and linearizable reads with 256, over equal connections.
     #[arg(long, conflicts_with = "writes_only")]
-    goals_only: bool,
+    quick: bool,
 }
 
 impl CompareOptions {
     /// Returns the name of the report, and what to measure for it.
     fn into_comparison(self) -> (&'static str, LoadOptions, &'static [Task], &'static [System]) {
-        if self.goals_only {
-            return ("goals", self.load, &GOAL_TASKS, &[System::Confman, System::Etcd]);
+        if self.quick {
+            return ("quick", self.load, &QUICK_TASKS, &[System::Confman, System::Etcd]);
         }
         if self.writes_only {
             return ("writes", self.load, &WRITE_TASKS, &[System::Confman, System::Etcd]);

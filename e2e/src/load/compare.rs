@@ -35,8 +35,8 @@ const HTTP2_WRITES: Task = Task::OverHttp2(Operation::Put, report::PUT, &[1, 64,
 const REVIEWED_WRITES: Task = Task::Publish(&[256]);
 /// The members of [`TASKS`] that write.
 pub const WRITE_TASKS: [Task; 3] = [WRITES, HTTP2_WRITES, REVIEWED_WRITES];
-/// The rows in which Confman aims to match or beat etcd, with as many connections to each.
-pub const GOAL_TASKS: [Task; 2] = [
+/// The main rows of the comparison with etcd, with as many connections to each system.
+pub const QUICK_TASKS: [Task; 2] = [
     Task::OverHttp2(Operation::Put, report::PUT, &[1, 256, 1024]),
     Task::OverHttp2(Operation::GetLinearizable, "get linearizable", &[256]),
 ];
