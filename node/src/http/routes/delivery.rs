@@ -70,16 +70,18 @@ pub(super) fn of_request(
         .effective_changes()
         .filter_map(|change| Some((change.key, change.published_version?)))
         .collect();
-    of_change(view, caller, &request.namespace, index, &versions)
+    of_change(view, caller, &request.namespace, index, &versions, &[])
 }
 
 /// Describes the change that wrote `versions` in `source` at log `index`. Returns `None` if only the operator can tell.
+/// An undo or expiry is no further than the changes whose values it brought back; `restored` has their log indexes.
 pub(super) fn of_change(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
     source: &NamespacePath,
     index: u64,
     versions: &[(&ConfigKey, u64)],
+    restored: &[u64],
 ) -> Result<Option<DeliveryView>, ReadError> {
     let namespaces = view.namespaces();
     let may_read = |owner: &ConfigNamespace| is_allowed(namespaces, caller, Action::ReadPublished, &owner.path);
@@ -100,7 +102,19 @@ pub(super) fn of_change(
             None
         };
         let rollout = stored.as_deref().unwrap_or(in_memory);
-        let Some(change) = rollout.entries().find(|change| change.overlaps(source, index, index)) else {
+        let own = rollout.entries().find(|change| change.overlaps(source, index, index));
+        let uncovered = rollout
+            .entries()
+            .filter(|change| {
+                restored
+                    .iter()
+                    .any(|&earlier| change.overlaps(source, earlier, earlier))
+            })
+            .filter(|change| state_of(rollout, change) != DeliveryState::Replaced);
+        let Some(change) = uncovered
+            .chain(own)
+            .min_by_key(|change| rank(state_of(rollout, change)))
+        else {
             continue;
         };
         let state = state_of(rollout, change);

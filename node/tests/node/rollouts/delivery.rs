@@ -123,6 +123,27 @@ async fn change_is_not_delivered_while_descendant_withholds_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn undo_is_delivered_only_with_the_value_that_it_restores() {
+    let staged = Staged::new(json!({})).await;
+    let tree = &staged.tree;
+    tree.publish(&tree.parent, json!({"colour": "red"})).await;
+    let values = json!({"banner": true, "colour": "green", "size": 2});
+    let later = tree.publish_undoable(&tree.parent, values).await;
+    tree.undo(&later).await.assert_status(200);
+    let path = format!("/activity{}", tree.parent);
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+    assert_eq!(get(tree, "pat", &path).await["items"][0]["delivery"]["state"], "Queued");
+
+    staged.step(RolloutStep::Start).await;
+    staged.finish().await;
+    assert_eq!(staged.served("colour").await, ["red", "red"]);
+    assert_eq!(
+        get(tree, "pat", &path).await["items"][0]["delivery"]["state"],
+        "Delivered"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn viewer_of_child_learns_only_state_of_parents_rollout() {
     let tree = Tree::new(roles(), json!({"roles": {"viewer": users(&["delivery-viewer"])}})).await;
     // The child's change joins the parent's rollout only if it may depend on a change that is withheld there.

@@ -10,6 +10,7 @@ use confman_core::namespace::{effective_workflow, iter_lineage};
 use confman_core::principal::Principal;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{inheritance_layers, lineage};
@@ -67,17 +68,41 @@ pub(super) fn describe_delivery(
     if let Some(request) = request.filter(|request| request.published_index() == Some(index)) {
         return delivery::of_request(scan.view, &scan.caller, request);
     }
-    // The undo of a request may have several keys, and then this event cannot tell whether it is replaced.
-    let has_one_key = request.is_none_or(|request| request.effective_changes().count() == 1);
+    let namespace = &event.resource.namespace;
+    let versions = written_versions(scan.view, event, request)?;
+    let mut history = History::new(scan.view);
+    let mut restored = Vec::new();
+    for &(key, number) in &versions {
+        let layer = history.at(namespace, key, number)?;
+        if (1..index).contains(&layer.index) && !restored.contains(&layer.index) {
+            restored.push(layer.index);
+        }
+    }
+    delivery::of_change(scan.view, &scan.caller, namespace, index, &versions, &restored)
+}
+
+/// Lists the versions that the log entry of `event` wrote. The undo of a request may have more keys than the event's.
+fn written_versions<'e>(
+    view: &SnapshotView<'_>,
+    event: &'e AuditEvent,
+    request: Option<&'e PublishRequest>,
+) -> Result<Vec<(&'e ConfigKey, u64)>, ReadError> {
+    let own_key = event.resource.key.as_ref();
     let number = event.change.as_ref().and_then(|change| change.new_version);
-    let version = event.resource.key.as_ref().zip(number).filter(|_| has_one_key);
-    delivery::of_change(
-        scan.view,
-        &scan.caller,
-        &event.resource.namespace,
-        index,
-        version.as_slice(),
-    )
+    let mut versions: Vec<_> = own_key.zip(number).into_iter().collect();
+    let Some(request) = request else {
+        return Ok(versions);
+    };
+    for change in request.effective_changes() {
+        if Some(change.key) != own_key
+            && let Some(entry) = view.entry(&request.namespace, change.key)?
+            && let Some(version) = version_before(view, &entry, event.position.index + 1)?
+            && version.position.index == event.position.index
+        {
+            versions.push((change.key, version.number));
+        }
+    }
+    Ok(versions)
 }
 
 /// Returns the approvals that counted, which a version records. Without a version, returns all that were given.
