@@ -12,6 +12,9 @@ pub(crate) const TEAM_ROLES: [(Role, &str); 3] = [
     (Role::Admin, GOVERNOR_ROLE),
 ];
 
+/// The operator lets role holders port-forward only at its next sweep.
+pub(crate) const NEW_ROLE_DELAY: &str = "a new Confman role takes about 10 seconds to allow this";
+
 /// Returns what to do about the refusal `message`, if it is about a missing permission.
 pub(crate) fn refusal_advice(message: &str) -> Option<String> {
     if message.contains("is attempting to grant RBAC permissions") {
@@ -28,7 +31,9 @@ pub(crate) fn refusal_advice(message: &str) -> Option<String> {
     if resource.starts_with("pods") {
         let advice = "Ask for the role confman-reach-nodes in the Kubernetes namespace of the cluster, or give the URL of a \
                       node with --url";
-        return Some(advice.to_owned());
+        return Some(format!(
+            "{advice}.\nIf you were just onboarded, try again: {NEW_ROLE_DELAY}"
+        ));
     }
     let Some(role) = role_for(verb, resource) else {
         return Some(format!(

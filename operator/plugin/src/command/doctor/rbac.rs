@@ -12,6 +12,7 @@ use super::finding::{Finding, Status};
 use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, kube_failure};
+use crate::rbac::NEW_ROLE_DELAY;
 
 /// An RBAC permission: a verb, and a resource written as `RESOURCE[.GROUP][/SUBRESOURCE]`.
 pub(super) type Permission = (&'static str, &'static str);
@@ -139,6 +140,8 @@ impl Requirement {
                 let mut fix = bind_role_command(namespace, role, caller);
                 if self.status_if_missing == Status::Warning {
                     fix.insert_str(0, "only if that is your task: ");
+                } else if role == PORT_FORWARD_REQUIREMENT.role {
+                    fix = format!("{NEW_ROLE_DELAY}; otherwise: {fix}");
                 }
                 let message = format!("you may not {task} in {namespace}");
                 return Ok(Finding::new(check, self.status_if_missing, message).with_fix(fix));
