@@ -74,7 +74,7 @@ fn requests_matching(matches: fn(&PublishRequest) -> bool) -> Vec<CompletionCand
         let help = format!(
             "{} requests {}",
             requester(request),
-            format_target(&spec.namespace_ref.name, spec)
+            format_target(&spec.namespace_ref.name, request)
         );
         CompletionCandidate::new(request.name_any()).help(Some(sanitize(&help).into()))
     };

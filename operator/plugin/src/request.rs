@@ -117,11 +117,16 @@ pub(crate) fn request_age(object: &PublishRequest, now: Timestamp) -> String {
     created.map(|created| format_age(now, created.0)).unwrap_or_default()
 }
 
-/// Formats the request's target as `NAMESPACE/KEY` or `NAMESPACE (3 keys)`.
-pub(crate) fn format_target(namespace: &str, spec: &PublishRequestSpec) -> String {
-    match spec.keys().collect::<Vec<_>>().as_slice() {
+/// Formats the request's target as `NAMESPACE/KEY` or `NAMESPACE (3 keys)`, or as `NAMESPACE (1 of 3 keys)` if the
+/// others stay as they are.
+pub(crate) fn format_target(namespace: &str, object: &PublishRequest) -> String {
+    let changed = object.status.as_ref().and_then(|status| status.base_versions.as_ref());
+    match object.spec.keys().collect::<Vec<_>>().as_slice() {
         [key] => format!("{}/{}", namespace.trim_end_matches('/'), to_shown(key)),
-        keys => format!("{namespace} ({} keys)", keys.len()),
+        keys => match changed.filter(|changed| changed.len() < keys.len()) {
+            Some(changed) => format!("{namespace} ({} of {} keys)", changed.len(), keys.len()),
+            None => format!("{namespace} ({} keys)", keys.len()),
+        },
     }
 }
 

@@ -146,7 +146,7 @@ async fn collect_changes(
     }
     for request in requests {
         if let Some(end) = crate::request::outcome::expires_at(request).filter(|end| *end > terms::now()) {
-            let target = format_target(&request.spec.namespace_ref.name, &request.spec);
+            let target = format_target(&request.spec.namespace_ref.name, request);
             report
                 .expiring
                 .push(format!("{} changes {target} until {end}", request.name_any()));

@@ -98,7 +98,7 @@ fn exactly_one(
 
 /// One line that tells `request` from others: its name, what it changes, since when, and why.
 fn describe(request: &PublishRequest) -> String {
-    let target = format_target(&request.spec.namespace_ref.name, &request.spec);
+    let target = format_target(&request.spec.namespace_ref.name, request);
     let published = live_publication(request).map(|step| format!(", published {}", step.time));
     let reason = request.spec.reason.as_ref().map(|it| format!(": {}", excerpt(it, 50)));
     let details = [published, reason].into_iter().flatten().collect::<String>();

@@ -58,7 +58,7 @@ impl RequestView {
         let value = request_spec(spec).ok().filter(|spec| !spec.is_change_set());
         Self {
             name: object.name_any(),
-            target: format_target(path, spec),
+            target: format_target(path, object),
             operations: match spec.to_version {
                 Some(version) => format!("{} to version {version}", spec.operation),
                 None => request::format_operations(spec),
@@ -246,7 +246,7 @@ pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) ->
     };
     format_table(objects.iter().map(|object| Row {
         name: object.name_any(),
-        target: format_target(&object.spec.namespace_ref.name, &object.spec),
+        target: format_target(&object.spec.namespace_ref.name, object),
         operations: request::format_operations(&object.spec),
         state: request::state_cell(object),
         approvals: object.status.as_ref().map(approvals).unwrap_or_default(),
