@@ -130,17 +130,19 @@ async fn undo_is_delivered_only_with_the_value_that_it_restores() {
     let values = json!({"banner": true, "colour": "green", "size": 2});
     let later = tree.publish_undoable(&tree.parent, values).await;
     tree.undo(&later).await.assert_status(200);
-    let path = format!("/activity{}", tree.parent);
+    let state_of_undo = async || {
+        let page = get(tree, "pat", &format!("/activity{}", tree.parent)).await;
+        let mut newest_first = page["items"].as_array().expect("items").iter();
+        let undo = newest_first.find(|item| item["request"]["id"] == later["id"]);
+        undo.expect("it is listed")["delivery"]["state"].clone()
+    };
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
-    assert_eq!(get(tree, "pat", &path).await["items"][0]["delivery"]["state"], "Queued");
+    assert_eq!(state_of_undo().await, "Queued");
 
     staged.step(RolloutStep::Start).await;
     staged.finish().await;
     assert_eq!(staged.served("colour").await, ["red", "red"]);
-    assert_eq!(
-        get(tree, "pat", &path).await["items"][0]["delivery"]["state"],
-        "Delivered"
-    );
+    assert_eq!(state_of_undo().await, "Delivered");
 }
 
 #[tokio::test(flavor = "multi_thread")]
