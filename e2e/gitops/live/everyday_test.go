@@ -412,9 +412,12 @@ func (c *company) playTeamAndLogin(t *testing.T, p *project) {
 	p.write(manifestFile, p.manifest())
 	pull := p.land("ada", "unmapped")
 	p.sync()
-	request := p.expectWaiting("Verified", pull.url())
-	Check(t, contains(request.At("status", "pullRequests"), c.login("unmapped")))
-	request, _ = p.approve("bob")
+	// The first checks may reuse a reading of the team from before the account joined it.
+	p.await("the new member's approval counts", func(request Object) error {
+		return contains(request.At("status", "pullRequests"), "approvers:["+c.login("unmapped")+"]")
+	})
+	p.expectWaiting("Verified", pull.url())
+	request, _ := p.approve("bob")
 	Check(t, InState("PendingReview")(request))
 	p.expectLive(values{"timeout": ""})
 }
