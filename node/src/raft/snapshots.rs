@@ -1,4 +1,4 @@
-//! Triggers snapshots by log size. After each, openraft purges the log except for the tail that [`super::config`]
+//! Triggers snapshots by log size. After each, openraft purges the log except for the tail that [`super::raft_config`]
 //! retains. With large entries that tail could fill the volume, so this also bounds it in bytes.
 
 use std::collections::VecDeque;
