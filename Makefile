@@ -96,6 +96,7 @@ lint-all: prepare lint
 	@$(STEP) "examples: ESLint" bash -c 'cd docs/examples && ../../node/console/node_modules/.bin/eslint --max-warnings 0 -c ../../node/console/eslint.config.js .'
 	@$(STEP) "clients: Ruff, go vet, ESLint" e2e/scripts/clients lint
 	@$(STEP) "cargo-deny: bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
+	@$(STEP) "lock file of the fuzzers" cargo update --workspace --locked --quiet --manifest-path node/fuzz/Cargo.toml
 	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
 
 .PHONY: rustdoc
