@@ -3,6 +3,7 @@
 
 pub(super) mod steps;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_api::delivery::{DeliveryState, DeliveryView};
@@ -70,18 +71,19 @@ pub(super) fn of_request(
         .effective_changes()
         .filter_map(|change| Some((change.key, change.published_version?)))
         .collect();
-    of_change(view, caller, &request.namespace, index, &versions, &[])
+    of_change(view, caller, &request.namespace, index, &versions, &BTreeSet::new())
 }
 
 /// Describes the change that wrote `versions` in `source` at log `index`. Returns `None` if only the operator can tell.
-/// An undo or expiry is no further than the changes whose values it brought back; `restored` has their log indexes.
+/// An undo or expiry is no further than the changes whose values it brought back; `restored` has their namespaces and
+/// log indexes.
 pub(super) fn of_change(
     view: &SnapshotView<'_>,
     caller: &AuthenticatedCaller,
     source: &NamespacePath,
     index: u64,
     versions: &[(&ConfigKey, u64)],
-    restored: &[u64],
+    restored: &BTreeSet<(NamespacePath, u64)>,
 ) -> Result<Option<DeliveryView>, ReadError> {
     let namespaces = view.namespaces();
     let may_read = |owner: &ConfigNamespace| is_allowed(namespaces, caller, Action::ReadPublished, &owner.path);
@@ -108,7 +110,7 @@ pub(super) fn of_change(
             .filter(|change| {
                 restored
                     .iter()
-                    .any(|&earlier| change.overlaps(source, earlier, earlier))
+                    .any(|(namespace, earlier)| change.overlaps(namespace, *earlier, *earlier))
             })
             .filter(|change| state_of(rollout, change) != DeliveryState::Replaced);
         let Some(change) = uncovered

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Staged, canary_stage, fail, roles, set_stages};
 use crate::attention::attention;
 use crate::inheritance::tree::{Tree, changes, field_values, frozen, request_path, reviewed, users};
-use crate::temporary::{activate, with_terms};
+use crate::temporary::{activate, wait_for, with_terms};
 
 async fn get(tree: &Tree, name: &str, path: &str) -> Value {
     let response = tree.user(name).get(path).await;
@@ -39,6 +39,14 @@ async fn assert_state(tree: &Tree, request: &Value, state: &str) {
         let item = page["items"].as_array().expect("items").iter().rfind(is_wanted);
         assert_eq!(item.expect("it is listed")["delivery"]["state"], state, "{path}");
     }
+}
+
+/// Returns the delivery state of the newest row that `request` has in the activity feed, such as its undo.
+async fn newest_state(tree: &Tree, request: &Value) -> Value {
+    let page = get(tree, "pat", &format!("/activity{}", tree.parent)).await;
+    let mut newest_first = page["items"].as_array().expect("items").iter();
+    let row = newest_first.find(|item| item["request"]["id"] == request["id"]);
+    row.expect("it is listed")["delivery"]["state"].clone()
 }
 
 /// Does what the nodes offer `name` for `request`, and returns who else they said it needs.
@@ -130,19 +138,39 @@ async fn undo_is_delivered_only_with_the_value_that_it_restores() {
     let values = json!({"banner": true, "colour": "green", "size": 2});
     let later = tree.publish_undoable(&tree.parent, values).await;
     tree.undo(&later).await.assert_status(200);
-    let state_of_undo = async || {
-        let page = get(tree, "pat", &format!("/activity{}", tree.parent)).await;
-        let mut newest_first = page["items"].as_array().expect("items").iter();
-        let undo = newest_first.find(|item| item["request"]["id"] == later["id"]);
-        undo.expect("it is listed")["delivery"]["state"].clone()
-    };
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
-    assert_eq!(state_of_undo().await, "Queued");
+    assert_eq!(newest_state(tree, &later).await, "Queued");
 
     staged.step(RolloutStep::Start).await;
     staged.finish().await;
     assert_eq!(staged.served("colour").await, ["red", "red"]);
-    assert_eq!(state_of_undo().await, "Delivered");
+    assert_eq!(newest_state(tree, &later).await, "Delivered");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn end_of_override_is_delivered_only_with_the_inherited_value() {
+    for ending in ["undo", "expiry"] {
+        let staged = Staged::new(json!({})).await;
+        let tree = &staged.tree;
+        let green = json!({"colour": "green"});
+        tree.publish(&tree.parent, json!({"colour": "red"})).await;
+        let request = if ending == "undo" {
+            let request = tree.publish_undoable(&tree.child, green).await;
+            tree.undo(&request).await.assert_status(200);
+            request
+        } else {
+            let body = with_terms(green, json!({"expiresAfter": "1s"}));
+            tree.publish_body(&tree.child, body).await
+        };
+        wait_for(tree, &request, "/undone").await;
+        assert_eq!(staged.served("colour").await, ["blue", "blue"], "{ending}");
+        assert_eq!(newest_state(tree, &request).await, "Queued", "{ending}");
+
+        staged.step(RolloutStep::Start).await;
+        staged.finish().await;
+        assert_eq!(staged.served("colour").await, ["red", "red"], "{ending}");
+        assert_eq!(newest_state(tree, &request).await, "Delivered", "{ending}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -1,5 +1,7 @@
 //! Describes an audit event as a change: who asked for it, who approved it, and which values it replaced.
 
+use std::collections::BTreeSet;
+
 use confman_api::activity::{ActivityKey, ActivityRequest, ActivityValue, ActivityView};
 use confman_api::audit::{AuditValue, OmissionReason};
 use confman_api::delivery::DeliveryView;
@@ -70,15 +72,40 @@ pub(super) fn describe_delivery(
     }
     let namespace = &event.resource.namespace;
     let versions = written_versions(scan.view, event, request)?;
-    let mut history = History::new(scan.view);
-    let mut restored = Vec::new();
-    for &(key, number) in &versions {
-        let layer = history.at(namespace, key, number)?;
-        if (1..index).contains(&layer.index) && !restored.contains(&layer.index) {
-            restored.push(layer.index);
+    let restored = restored_changes(scan.view, namespace, index, &versions)?;
+    delivery::of_change(scan.view, &scan.caller, namespace, index, &versions, &restored)
+}
+
+/// Lists the earlier changes whose values the `versions` brought back at log `index`, each as its namespace and log
+/// index. Where a version ends an override, the value is an ancestor's.
+fn restored_changes(
+    view: &SnapshotView<'_>,
+    namespace: &NamespacePath,
+    index: u64,
+    versions: &[(&ConfigKey, u64)],
+) -> Result<BTreeSet<(NamespacePath, u64)>, ReadError> {
+    let mut history = History::new(view);
+    let mut restored = BTreeSet::new();
+    for &(key, number) in versions {
+        let mut layer = history.at(namespace, key, number)?;
+        if layer.index == index {
+            continue;
+        }
+        restored.insert((namespace.clone(), layer.index));
+        for ancestor in inheritance_layers(view.namespaces(), namespace) {
+            if layer.digest.is_some() {
+                break;
+            }
+            if ancestor != *namespace
+                && let Some(entry) = view.entry(&ancestor, key)?
+                && let Some(version) = version_before(view, &entry, index)?
+            {
+                layer = history.at(&ancestor, key, version.number)?;
+                restored.insert((ancestor, layer.index));
+            }
         }
     }
-    delivery::of_change(scan.view, &scan.caller, namespace, index, &versions, &restored)
+    Ok(restored)
 }
 
 /// Lists the versions that the log entry of `event` wrote. The undo of a request may have more keys than the event's.
