@@ -70,7 +70,8 @@ impl ConfigNamespace {
             return false;
         };
         let safeguards = self.settings.safeguards_cache.peek(label);
-        !safeguards.rollouts.is_empty() && safeguards.scope() != self.rollout_or_watch().map(|rollout| rollout.scope)
+        let ledger = self.rollout_or_watch().map(|rollout| rollout.scope);
+        !safeguards.rollouts.is_empty() && safeguards.awaits_handover(ledger)
     }
 
     /// Whether inherited values can reach the applications of a ledger with this `scope`.
