@@ -114,7 +114,7 @@ pub struct ConfigNamespaceSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub watch: Option<Watch>,
-    /// Delivers each change in stages to applications that read over HTTP, in place of `watch`; see
+    /// Delivers each change in stages to applications that read over HTTP or at start-up, in place of `watch`; see
     /// `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]

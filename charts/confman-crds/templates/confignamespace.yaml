@@ -382,7 +382,7 @@ spec:
                 type: object
               rollout:
                 description: |-
-                  Delivers each change in stages to applications that read over HTTP, in place of `watch`; see
+                  Delivers each change in stages to applications that read over HTTP or at start-up, in place of `watch`; see
                   `docs/guides/rollouts.md`. Needs cluster version 4. Default: all of them get a change at once.
                 nullable: true
                 properties:
