@@ -6,6 +6,7 @@ mod composition;
 pub(super) mod decide;
 mod machine_review;
 pub(super) mod opening;
+pub(super) mod overtaken;
 pub(super) mod publication;
 pub(super) mod publish;
 pub(super) mod reopening;

@@ -303,7 +303,9 @@ fn outdated_message(request: &PublishRequestView) -> Option<String> {
             request.base_version
         ));
     }
-    let key = review.outdated_keys.first()?;
+    let Some(key) = review.outdated_keys.first() else {
+        return review.outdated.clone();
+    };
     let change = request.changes.iter().find(|change| change.key == *key);
     Some(match change.map(|change| change.operation) {
         None if request.key.as_ref() != Some(key) => {

@@ -20,6 +20,7 @@ use crate::unsettled::History;
 use crate::webhook::WebhookEvent;
 
 use super::composition::{find_changed_base, is_outdated};
+use super::overtaken::overtaken_reason;
 use super::review::Review;
 
 pub(crate) struct ApprovalTally {
@@ -152,6 +153,9 @@ fn stale_base_reason<V: StateView>(
                         "the request was made against version {base}{of_key}, the last one now is version {last}"
                     )));
                 }
+            }
+            if let Some(reason) = overtaken_reason(context, request)? {
+                return Ok(Some(reason));
             }
             let has_changed = find_revision_mismatch(context, &request.namespace, spec)?;
             Ok(has_changed

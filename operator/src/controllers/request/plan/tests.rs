@@ -434,6 +434,14 @@ fn status_of(observed: &Observed) -> PublishRequestStatus {
 }
 
 #[test]
+fn request_is_outdated_also_if_no_key_has_changed() {
+    let mut outdated = submitted_view(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
+    review_of(&mut outdated).outdated = Some("pull request 1 was used up".to_owned());
+    let status = describe_status(&observed(&[], outdated));
+    assert!(status.contains("Outdated: pull request 1 was used up"), "{status}");
+}
+
+#[test]
 fn outdated_request_status_warns_approvers() {
     let mut outdated = submitted_view(RequestState::PendingReview, &[(StepKind::Submitted, "ada")]);
     review_of(&mut outdated).last_version = Some(4);

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::workflow::overtaken::overtaken_reason;
 use crate::audit::AuditAction;
 use crate::identity::Identity;
 use crate::outcome::{Outcome, Rejection};
@@ -47,6 +48,7 @@ pub(crate) fn apply<V: StateView>(
         }
         None => command.check.clone(),
     };
+    let check = keep_extra_approval_after_undo(context, &stored, check)?;
     if current_evidence(&stored, &lineage, identity).is_some() || stored.pull_request_check.as_deref() == Some(&check) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
     }
@@ -70,6 +72,23 @@ pub(crate) fn apply<V: StateView>(
     }
     journal.put(Change::PutRequest(Box::new(request.clone())));
     Ok(journal.finish(Outcome::Request(Box::new(request))))
+}
+
+/// If an undo has overruled the writers that `check` names, they no longer replace a machine's extra approval. They stay
+/// barred, and `request` can still be reviewed in Confman.
+fn keep_extra_approval_after_undo<V: StateView>(
+    context: &Context<'_, V>,
+    request: &PublishRequest,
+    mut check: PullRequestCheck,
+) -> ApplyResult<PullRequestCheck, V> {
+    let mut reported = request.clone();
+    reported.pull_request_check = Some(Box::new(check.clone()));
+    if let PullRequestCheck::Attributed(fallback) = &mut check
+        && overtaken_reason(context, &reported)?.is_some()
+    {
+        fallback.writers.clear();
+    }
+    Ok(check)
 }
 
 /// Adds what the leader has `found` to what earlier checks knew. The caller sets the message.

@@ -10,6 +10,7 @@ use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::workflow::approval::{Approved, advance_request, tally_and_set_state};
 use crate::apply::workflow::decide::{stale_reason, supersede_approved};
+use crate::apply::workflow::overtaken::overtaken_reason;
 use crate::apply::workflow::reopening::reopen_if_unapproved;
 use crate::apply::workflow::teams::{RENEWAL_MS, age_of_reading};
 use crate::audit::AuditAction;
@@ -57,6 +58,9 @@ pub(crate) fn apply<V: StateView>(
     );
     let mut request = stored.clone();
     request.pull_request_check = Some(Box::new(PullRequestCheck::Verified(evidence.clone())));
+    if let Some(reason) = overtaken_reason(context, &request)? {
+        Err(not_covered(reason))?;
+    }
     let tally = tally_and_set_state(context, &mut request, &lineage, effect)?;
     if request == stored {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(stored))));
