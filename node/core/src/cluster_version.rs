@@ -63,6 +63,9 @@ pub enum Feature {
     MachineReviews,
     /// An ancestor keeps a Consul folder until it has deleted its keys there, and cannot write there afterwards.
     FolderOwners,
+    /// A projection can render one folder, a value in a Kubernetes object can be as large as a `ConfigMap`, and the
+    /// nodes remember which changes a rollout gave to no workload.
+    AdoptedConfigMaps,
 }
 
 impl Feature {
@@ -93,6 +96,7 @@ impl Feature {
             | Self::SchemaContent
             | Self::SchemaSpellings
             | Self::PublisherAddress => 5,
+            Self::AdoptedConfigMaps => 6,
         }
     }
 

@@ -216,7 +216,7 @@ impl Command {
             Self::MoveRollout(command) => command.step.feature().version(),
             Self::DecideRollout(_) | Self::UndoWrite(_) => Feature::StagedReads.version(),
             #[cfg(feature = "next-version")]
-            Self::NextPutEntry(_) => 6,
+            Self::NextPutEntry(_) => crate::cluster::NEWEST_VERSION + 1,
         }
     }
 

@@ -2,6 +2,7 @@
 //! return the same responses.
 
 mod record;
+mod version_five;
 mod version_four;
 mod version_three;
 mod version_two;
@@ -189,6 +190,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 4 {
         Box::pin(version_four::finish(recording, cluster)).await;
+    }
+    if recording.release.cluster_version >= 5 {
+        Box::pin(version_five::assert_content_is_validated(cluster)).await;
     }
     assert_audit_chain_valid(cluster).await;
 

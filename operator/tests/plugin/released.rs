@@ -148,7 +148,8 @@ async fn update_by_released_client_keeps_rollout_rules() {
     let version = printed.split_whitespace().last().expect("a version");
     let client = shop.ada.with_client_of(version);
     let mut settings = client.get("/namespaces/shop").await["settings"].take();
-    assert_eq!(settings.get("rollout"), None);
+    let knows_rollout = !["0.1.0", "0.2.0", "0.3.0", "0.4.0"].contains(&version);
+    assert_eq!(settings.get("rollout").is_some(), knows_rollout);
     settings["description"] = json!("the shop");
     client.send(Method::PUT, "/namespaces/shop", settings).await;
     expected["description"] = json!("the shop");

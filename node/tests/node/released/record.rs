@@ -13,7 +13,9 @@ use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::{CLUSTER_ID, idempotent_write, post_as, released_node, run, version_four, version_three, version_two};
+use super::{
+    CLUSTER_ID, idempotent_write, post_as, released_node, run, version_five, version_four, version_three, version_two,
+};
 use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::metrics::scrape;
@@ -252,6 +254,9 @@ async fn record_released_data() {
             format!("{}/comments", request_path(&request)),
             "/drafts/ruled/port".to_owned(),
         ]);
+    }
+    if release.cluster_version >= 5 {
+        Box::pin(version_five::record(&cluster, &people)).await;
     }
     if release.cluster_version >= 4 {
         let delivery = Box::pin(version_four::record(&cluster, &people)).await;
