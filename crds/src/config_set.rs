@@ -45,8 +45,8 @@ with_terms! {
         /// The `ConfigNamespace` in the same Kubernetes namespace. Immutable.
         #[garde(dive)]
         pub namespace_ref: NamespaceRef,
-        /// Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
-        /// together.
+        /// Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together, and before
+        /// cluster version 6 at most 128 KiB per value.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         #[schemars(schema_with = "schema::any_object")]
         pub values: BTreeMap<String, serde_json::Value>,

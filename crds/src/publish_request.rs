@@ -65,17 +65,17 @@ with_terms! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(schema_with = "schema::any_json")]
         pub value: Option<serde_json::Value>,
-        /// The value as JSON text, kept exactly as written: at most 131072 bytes.
+        /// The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[garde(length(chars, min = 1, max = 131_072))]
+        #[garde(length(chars, min = 1, max = 1_048_576))]
         pub json: Option<String>,
-        /// The value as a string: at most 131072 bytes.
+        /// The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[garde(length(chars, max = 131_072))]
+        #[garde(length(chars, max = 1_048_576))]
         pub text: Option<String>,
-        /// The value as bytes in base64: at most 131072 bytes decoded.
+        /// The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[garde(length(chars, max = 174_768))]
+        #[garde(length(chars, max = 1_398_104))]
         pub binary: Option<String>,
         /// The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -177,17 +177,17 @@ pub struct KeyChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "schema::any_json")]
     pub value: Option<serde_json::Value>,
-    /// The value as JSON text, kept exactly as written: at most 131072 bytes.
+    /// The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(length(chars, min = 1, max = 131_072))]
+    #[garde(length(chars, min = 1, max = 1_048_576))]
     pub json: Option<String>,
-    /// The value as a string: at most 131072 bytes.
+    /// The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(length(chars, max = 131_072))]
+    #[garde(length(chars, max = 1_048_576))]
     pub text: Option<String>,
-    /// The value as bytes in base64: at most 131072 bytes decoded.
+    /// The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[garde(length(chars, max = 174_768))]
+    #[garde(length(chars, max = 1_398_104))]
     pub binary: Option<String>,
     /// The value as a reference to an external secret, such as `vault://payments/stripe#key`: at most 2048 bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]

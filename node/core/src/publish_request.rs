@@ -79,7 +79,7 @@ pub struct RequestSpec {
 }
 
 impl RequestSpec {
-    /// Maximum canonical size of a value: the object and its copy in an annotation must fit within etcd's limit.
+    /// The largest value in a Kubernetes object before cluster version 6, which allows [`Self::MAX_OBJECT_BYTES`].
     pub const MAX_VALUE_BYTES: usize = 128 * 1024;
     pub const MAX_REASON_BYTES: usize = 2048;
     pub const MAX_ON_BEHALF_OF: usize = 16;

@@ -142,7 +142,7 @@ async fn list_of_large_requests_spans_several_pages() {
     let cluster = Cluster::running(Settings::nodes(1)).await;
     declare_apps(&cluster).await;
     let node_client = cluster.operator_client(0);
-    // Over 4 MiB in total, using the largest value that a request may carry.
+    // Over 4 MiB in total.
     let json = format!("\"{}\"", "v".repeat(128 << 10));
     let ids: Vec<_> = (0..40).map(|number| format!("request-{number:02}")).collect();
     for id in &ids {

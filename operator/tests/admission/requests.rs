@@ -112,7 +112,7 @@ async fn oversized_value_is_denied_with_limit() {
         spec[form] = value;
         spec
     };
-    let large = "x".repeat(131_073);
+    let large = "x".repeat(1_048_577);
     for (form, value) in [
         ("text", json!(large)),
         ("value", json!(large)),
@@ -121,11 +121,11 @@ async fn oversized_value_is_denied_with_limit() {
         let spec = spec_with(form, value);
         let message = expect_denial(world.create("ada", "publishrequests", "large", spec).await);
         assert!(
-            message.contains(&format!("spec.{form}: ")) && message.contains("the limit is 131072"),
+            message.contains(&format!("spec.{form}: ")) && message.contains("1048576"),
             "{message}"
         );
     }
-    let largest = spec_with("text", json!("x".repeat(131_070)));
+    let largest = spec_with("text", json!("x".repeat(1_048_576)));
     let result = world.create("ada", "publishrequests", "most", largest).await;
     result.expect("the most that is allowed");
 }

@@ -172,27 +172,18 @@ fn parse_value_or_draft(
 /// Parses whichever value field is set, and checks its size.
 fn parse_value(field_path: &str, spec: &ChangeSpec) -> Result<ConfigValue, FieldError> {
     let field = |name: &str| format!("{field_path}.{name}");
-    let (name, value) = if let Some(json) = &spec.json {
-        ("json", parse_json_value(&field("json"), json)?)
+    if let Some(json) = &spec.json {
+        parse_json_value(&field("json"), json)
     } else if let Some(text) = &spec.text {
-        ("text", in_field(&field("text"), ConfigValue::from_text(text))?)
+        in_field(&field("text"), ConfigValue::from_text(text))
     } else if let Some(binary) = &spec.binary {
-        ("binary", in_field(&field("binary"), ConfigValue::from_base64(binary))?)
+        in_field(&field("binary"), ConfigValue::from_base64(binary))
     } else if let Some(address) = &spec.secret_ref {
-        let reference = ConfigValue::from_reference(address);
-        ("secretRef", in_field(&field("secretRef"), reference)?)
+        in_field(&field("secretRef"), ConfigValue::from_reference(address))
     } else {
         let value = spec.value.as_ref().map(ToString::to_string).unwrap_or_default();
-        ("value", parse_json_value(&field("value"), &value)?)
-    };
-    let (actual, limit) = (value.canonical_bytes().len(), RequestSpec::MAX_VALUE_BYTES);
-    if actual > limit {
-        let detail = format!(
-            "the value has {actual} bytes, the limit is {limit}; write it as a draft over HTTP and give draft.digest instead"
-        );
-        return Err(FieldError::new(&field(name), detail));
+        parse_json_value(&field("value"), &value)
     }
-    Ok(value)
 }
 
 fn parse_json_value(field: &str, text: &str) -> Result<ConfigValue, FieldError> {

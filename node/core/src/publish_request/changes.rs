@@ -154,12 +154,22 @@ impl RequestSpec {
 
     /// The minimum cluster version that supports this spec.
     pub(crate) fn min_cluster_version(&self) -> u16 {
-        self.newest_feature().map_or(1, |(version, _)| version)
+        self.newest_encoded_feature().map_or(1, |(version, _)| version)
     }
 
     /// Among the features that this spec uses, returns the highest cluster version that one needs, and its name. `None`
     /// if version 1 supports the spec.
+    ///
+    /// The spec is taken to be that of a Kubernetes object, whose values have a size limit of their own.
     pub fn newest_feature(&self) -> Option<(u16, &'static str)> {
+        let mut values = self.change_refs().filter_map(|change| change.value);
+        let has_large_value = values.any(|value| value.canonical_bytes().len() > Self::MAX_VALUE_BYTES);
+        let large_value = has_large_value.then_some((Feature::AdoptedConfigMaps.version(), "a value over 128 KiB"));
+        self.newest_encoded_feature().max(large_value)
+    }
+
+    /// Leaves out the size of values: every version can decode a large one, and accepts it over HTTP.
+    fn newest_encoded_feature(&self) -> Option<(u16, &'static str)> {
         // No `..`, so that a new field does not compile until its version is decided.
         let Self {
             namespace_ref: _,

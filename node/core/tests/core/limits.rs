@@ -54,6 +54,18 @@ fn assert_limit(limit: usize, outcome: impl Fn(usize) -> String) {
 }
 
 #[test]
+fn requested_value_may_have_1_mib_from_cluster_version_six() {
+    let mut wanted = spec("payments", "rate", "1");
+    wanted.value = Some(ConfigValue::from_text(&text(1 << 20)).expect("a value"));
+    assert_eq!(wanted.newest_feature(), Some((6, "a value over 128 KiB")));
+    for (version, expected) in [(5, "InvalidField"), (6, "ok")] {
+        let mut world = World::with_payments(workflow(1));
+        world.raise_version(version);
+        assert_eq!(result_label(&world.submit_spec("ada", "r1", wanted.clone())), expected);
+    }
+}
+
+#[test]
 fn requested_value_is_limited_to_128_kib() {
     assert_limit(128 * 1024, |bytes| {
         submit(|spec| spec.value = Some(value(&"x".repeat(bytes))))

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use axum::body::{Body, HttpBody as _};
 use bytes::Bytes;
+use confman_api::limits::Limit;
 use confman_api::problem::{Problem, ProblemType};
+use confman_api::routes::RouteId;
 use confman_api::{limits, validation};
 use confman_core::value::{ConfigValue, ValueError};
 use confman_formats::DecodeError;
@@ -24,6 +26,11 @@ pub use crate::compat::http_extract_body::*;
 
 /// How long a body may take to arrive before its request counts against the limit on waiting requests.
 const FAST_BODY_TIMEOUT: Duration = Duration::from_secs(1);
+/// Replaces [`limits::BODY`] when the operator relays a request: JSON can take six bytes for each byte of its values.
+const RELAYED_REQUEST_BODY: Limit = Limit {
+    value: 8 * 1024 * 1024,
+    ..limits::BODY
+};
 
 /// Reads the whole body, up to [`limits::BODY`] and within [`limits::BODY_TIMEOUT`]. An oversized `Content-Length` is
 /// rejected before reading, and so is a compressed body, because its decoded size cannot be known in advance.
@@ -72,30 +79,35 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
             .field("Content-Encoding")
             .limit("identity"));
     }
+    let limit = if ctx.route.id == RouteId::SubmitRequest {
+        &RELAYED_REQUEST_BODY
+    } else {
+        &limits::BODY
+    };
     let content_length = headers.get(CONTENT_LENGTH).and_then(|value| value.to_str().ok());
     let content_length = content_length.and_then(|text| text.parse::<u64>().ok());
-    if content_length.is_some_and(|length| length > limits::BODY.value as u64) {
-        return Err(body_too_large());
+    if content_length.is_some_and(|length| length > limit.value as u64) {
+        return Err(body_too_large(limit));
     }
     if body.is_end_stream() {
         return Ok(Bytes::new());
     }
     let length = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
-    let (mut body, mut bytes) = (Limited::new(body, limits::BODY.value), Vec::new());
+    let (mut body, mut bytes) = (Limited::new(body, limit.value), Vec::new());
     let deadline = Instant::now() + limits::BODY_TIMEOUT.duration();
     // If the body is small or of unknown length, read its start first: a small body needs no memory reservation.
     if length.is_none_or(|length| length <= MAX_UNRESERVED_BYTES) {
         read_with_deadline(
             ctx,
             deadline,
-            read_until_over(MAX_UNRESERVED_BYTES, &mut body, &mut bytes),
+            read_until_over(MAX_UNRESERVED_BYTES, &mut body, &mut bytes, limit),
         )
         .await?;
         if bytes.len() <= MAX_UNRESERVED_BYTES {
             return Ok(bytes.into());
         }
     }
-    let max_bytes = length.unwrap_or(usize::MAX).min(limits::BODY.value);
+    let max_bytes = length.unwrap_or(usize::MAX).min(limit.value);
     let waiting_since = Instant::now();
     if let Some(reservation) = &ctx.reservation
         && !reservation.try_reserve(max_bytes)
@@ -104,7 +116,7 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
     }
     bytes.reserve_exact(length.map_or(0, |_| max_bytes));
     let deadline = deadline + waiting_since.elapsed();
-    read_with_deadline(ctx, deadline, read_until_over(usize::MAX, &mut body, &mut bytes)).await?;
+    read_with_deadline(ctx, deadline, read_until_over(usize::MAX, &mut body, &mut bytes, limit)).await?;
     if let Some(reservation) = &ctx.reservation {
         reservation.shrink_to(bytes.len());
     }
@@ -112,12 +124,17 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
 }
 
 /// Appends to `bytes` until it holds more than `count` bytes or the body ends.
-async fn read_until_over(count: usize, body: &mut Limited<Body>, bytes: &mut Vec<u8>) -> Result<(), Problem> {
+async fn read_until_over(
+    count: usize,
+    body: &mut Limited<Body>,
+    bytes: &mut Vec<u8>,
+    limit: &Limit,
+) -> Result<(), Problem> {
     while bytes.len() <= count {
         match body.frame().await {
             None => break,
             Some(Ok(frame)) => bytes.extend_from_slice(frame.data_ref().map_or(&[], |data| data)),
-            Some(Err(error)) if error.is::<LengthLimitError>() => return Err(body_too_large()),
+            Some(Err(error)) if error.is::<LengthLimitError>() => return Err(body_too_large(limit)),
             Some(Err(error)) => return Err(invalid_body(format!("the body was truncated: {error}"))),
         }
     }
@@ -282,11 +299,11 @@ pub fn invalid_value_problem(error: &ValueError) -> Problem {
     }
 }
 
-fn body_too_large() -> Problem {
-    let detail = format!("the body has more than {} bytes", limits::BODY.value);
+fn body_too_large(limit: &Limit) -> Problem {
+    let detail = format!("the body has more than {} bytes", limit.value);
     Problem::new(ProblemType::TooLarge, detail)
         .field("body")
-        .limit(limits::BODY.format_value())
+        .limit(limit.format_value())
 }
 
 fn unsupported_media_type(supported: &str) -> Problem {

@@ -10,6 +10,7 @@ use crate::apply::context::{
 use crate::apply::workflow::opening::{Submission, open_request};
 use crate::apply::workflow::revision::ConfigSetName;
 use crate::apply::workflow::spec::check_spec;
+use crate::cluster_version::Feature;
 use crate::ids::NamespacePath;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::SubmitRequest;
@@ -32,7 +33,12 @@ pub(crate) fn apply_as<V: StateView>(
     command: &SubmitRequest,
     caller: &Caller,
 ) -> ApplyResult<StateUpdate, V> {
-    check_spec(&command.spec, RequestSpec::MAX_VALUE_BYTES)?;
+    let max_value_bytes = if context.has(Feature::AdoptedConfigMaps) {
+        RequestSpec::MAX_OBJECT_BYTES
+    } else {
+        RequestSpec::MAX_VALUE_BYTES
+    };
+    check_spec(&command.spec, max_value_bytes)?;
     let path = claimed_path(context, command)?;
     let lineage = context.lineage(&path)?;
     let statement = &command.requester.statement;
