@@ -89,6 +89,9 @@ pub struct ProjectionQuery {
     pub format: ProjectionFormat,
     /// Whether to include inherited values.
     pub effective: bool,
+    /// Renders only the nested keys below this folder, without its name. It consists of `[-._a-zA-Z0-9]`. Nodes before
+    /// 0.6.0 answer 400.
+    pub folder: Option<String>,
 }
 
 /// The files of a projection. Their total size is at most [`crate::limits::PROJECTION`].
@@ -106,6 +109,9 @@ pub struct Projection {
     /// The keys that are left out because the format cannot render them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub omitted: Vec<OmittedKey>,
+    /// For the format `keys`: by full key, each file name that differs from its key without the projected folder.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub renamed: BTreeMap<ConfigKey, String>,
 }
 
 /// A key that a format cannot render.
@@ -161,6 +167,9 @@ pub struct Publication {
     /// Number of changed keys that are secrets, which are never projected.
     #[serde(default)]
     pub withheld_keys: usize,
+    /// The changed keys that are neither secrets nor deleted by this entry. Nodes before 0.6.0 omit it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<ConfigKey>,
 }
 
 /// Request to find out which live values of a namespace differ from the expected ones.

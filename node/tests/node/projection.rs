@@ -14,6 +14,7 @@ fn query(path: &str, effective: bool) -> ProjectionQuery {
         namespace: NamespacePath::parse(path).expect("a path"),
         format: ProjectionFormat::Keys,
         effective,
+        folder: None,
     }
 }
 
@@ -70,4 +71,34 @@ async fn operator_sees_every_change_and_namespace_status() {
     let path = NamespacePath::parse("/apps").expect("a path");
     let status = node_client.get_namespace_status(&path).await.expect("it is known");
     assert_eq!((status.keys, status.pending_requests, status.violations), (1, 1, None));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn each_inherited_folder_can_fill_a_config_map() {
+    let cluster = Cluster::running(Settings::nodes(1)).await;
+    declare_apps(&cluster).await;
+    let node_client = cluster.operator_client(0);
+    // JSON escapes each of these bytes.
+    let text = "\n".repeat(1 << 20);
+    let json = serde_json::json!(text).to_string();
+    let folders = ["a", "b", "c", "web", "web-2"];
+    for folder in folders {
+        publish(&cluster, &node_client, folder, &format!("{folder}¦file"), &json).await;
+    }
+    let readers = [(Role::Viewer, "user:system:confman-courier")];
+    let below = cluster.stamper.declare("shop", "/apps/shop", &readers, None);
+    node_client
+        .declare_namespace(&below)
+        .await
+        .expect("root may declare it");
+    let mut wanted = query("/apps/shop", true);
+    for folder in folders {
+        wanted.folder = Some(folder.to_owned());
+        let files = node_client.get_projection(&wanted).await.expect("it fits");
+        assert_eq!((files.data.len(), files.data["file"].len()), (1, text.len()));
+    }
+    let listed = node_client
+        .list_publications(&wanted.namespace, true, 0, u64::MAX)
+        .await;
+    assert_eq!(listed.expect("it is projected")[0].keys[0].as_str(), "a¦file");
 }

@@ -18,8 +18,12 @@ fn projection_path(query: &ProjectionQuery) -> String {
         namespace,
         format,
         effective,
+        folder,
     } = query;
-    format!("/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}")
+    let folder = folder
+        .as_ref()
+        .map_or_else(String::new, |name| format!("&folder={name}"));
+    format!("/internal/v1/projection?namespace={namespace}&format={format}&effective={effective}{folder}")
 }
 
 impl OperatorClient {

@@ -284,6 +284,10 @@ pub(super) const PROJECTION_PARAMS: &[Parameter] = &[
         "keys, json, yaml, dotenv, dotenv-docker, dotenv-node or properties",
     ),
     parameter("effective", "true to include inherited values"),
+    parameter(
+        "folder",
+        "renders only the nested keys below this folder, without its name",
+    ),
     parameter("without", "log indexes of failed changes to leave out, comma-separated"),
     parameter(
         "revision",

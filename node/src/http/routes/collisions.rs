@@ -17,9 +17,19 @@ pub(super) fn sort_oldest_first(
     layout: Layout,
     versions: &mut [Version],
 ) -> Result<(), ReadError> {
+    sort_oldest_first_by(view, layers, versions, |key| layout.name_for_key(key).ok())
+}
+
+/// Like [`sort_oldest_first`], for keys that get their names from `name_of`.
+pub(super) fn sort_oldest_first_by(
+    view: &SnapshotView<'_>,
+    layers: &[NamespacePath],
+    versions: &mut [Version],
+    name_of: impl Fn(&ConfigKey) -> Option<String>,
+) -> Result<(), ReadError> {
     let mut by_name = BTreeMap::<String, Vec<ConfigKey>>::new();
     for version in &*versions {
-        if let Ok(name) = layout.name_for_key(&version.key) {
+        if let Some(name) = name_of(&version.key) {
             by_name.entry(name).or_default().push(version.key.clone());
         }
     }

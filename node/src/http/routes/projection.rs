@@ -1,5 +1,6 @@
 //! Serves the operator a namespace's status, and its published values rendered as the files of a `ConfigMap`.
 
+mod folder;
 mod legacy;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,7 +17,7 @@ use confman_api::projection::{
 use confman_api::target;
 use confman_core::access::Role;
 use confman_core::entry::Version;
-use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
 use confman_core::value::ValueType;
 use confman_core::webhook::TargetState;
@@ -25,7 +26,8 @@ use confman_schema::SchemaSet;
 use confman_store::{PageBudget, ReadError, StateReader};
 use http::Response;
 
-use super::collisions::sort_oldest_first;
+use self::folder::Folder;
+use super::collisions::sort_oldest_first_by;
 use super::effective::view_layers;
 use super::namespaces::warnings::binding_warnings;
 use crate::auth::access::lineage;
@@ -48,6 +50,11 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         bad_parameter("format", "must name a format").limit(format!("one of: {allowed}"))
     })?;
     let is_effective = ctx.bool_parameter("effective")?;
+    let folder = ctx
+        .parameter("folder")
+        .map(Folder::parse)
+        .transpose()?
+        .unwrap_or_default();
     let without = indexes_parameter(ctx, "without")?;
     let changes = indexes_parameter(ctx, "changes")?;
     let revision = ctx.parameter("revision").map(str::parse::<u64>).transpose();
@@ -88,22 +95,21 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             }
         };
         view.with_held_values(held, || {
-            let (mut versions, mut budget) = (Vec::new(), budget);
-            let has_more =
-                view.visit_effective_versions(&layers, None, &mut budget, |version| versions.push(version))?;
+            let Some(mut versions) = view.effective_versions_below(&layers, folder.prefix.as_ref(), budget)? else {
+                return Ok(Err(projection_too_large()));
+            };
             if let Some(layout) = projection_layout(format) {
-                sort_oldest_first(view, &layers, layout, &mut versions)?;
+                let name_of = |key: &ConfigKey| layout.name_for_key(&folder.inner_key(key)?).ok();
+                sort_oldest_first_by(view, &layers, &mut versions, name_of)?;
             }
-            Ok(Ok(Some((versions, has_more.is_some()))))
+            Ok(Ok(Some((versions, folder.clone()))))
         })
     });
-    let Some((versions, has_more)) = read.await?? else {
+    let Some((versions, folder)) = read.await?? else {
         return reply::json(&None::<Projection>);
     };
-    if has_more {
-        return Err(projection_too_large());
-    }
-    let projection = crate::http::run_blocking(move || render_projection(versions, &schemas, format)).await??;
+    let projection =
+        crate::http::run_blocking(move || render_projection(versions, &schemas, format, &folder)).await??;
     reply::json(&Projection {
         index: read_point.index,
         ..projection
@@ -240,15 +246,15 @@ fn render_projection(
     versions: Vec<Version>,
     schemas: &SchemaSet,
     format: ProjectionFormat,
+    folder: &Folder,
 ) -> Result<Projection, Problem> {
     let total = versions.len();
     let is_public = |version: &Version| version.value.is_some() && !is_withheld_from_projection(version, schemas);
     let public: Vec<_> = versions.into_iter().filter(is_public).collect();
-    let values = || {
-        public
-            .iter()
-            .filter_map(|version| Some((&version.key, version.value.as_ref()?)))
-    };
+    let withheld = total - public.len();
+    let (entries, nameless) = folder.entries(public);
+    let values = || entries.iter().map(|entry| (&entry.0, &entry.1));
+    let mut renamed = BTreeMap::new();
     let (mut data, mut binary_data, mut omitted) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
     match projection_layout(format) {
         Some(Layout::Files) => {
@@ -262,6 +268,7 @@ fn render_projection(
                 files.insert(name, to_flat_text(value));
             }
             omitted = rendered.omitted;
+            renamed = renamed_files(values(), &omitted, folder);
         }
         Some(Layout::Dotenv(dialect)) => {
             let rendered = dotenv::render(values(), dialect);
@@ -286,14 +293,38 @@ fn render_projection(
         index: 0,
         data,
         binary_data,
-        withheld: total - public.len(),
-        omitted: omitted.iter().map(omitted_key).collect(),
+        withheld,
+        omitted: omitted
+            .iter()
+            .map(|error| omitted_key(error, folder))
+            .chain(nameless)
+            .collect(),
+        renamed,
     })
 }
 
-fn omitted_key(error: &RenderError) -> OmittedKey {
+/// Returns the names of the rendered files that are not named like their keys, by full key.
+fn renamed_files<'v>(
+    values: impl Iterator<Item = Entry<'v>>,
+    omitted: &[RenderError],
+    folder: &Folder,
+) -> BTreeMap<ConfigKey, String> {
+    let omitted: BTreeSet<_> = omitted.iter().map(RenderError::key).collect();
+    let mut renamed = BTreeMap::new();
+    for (key, _) in values {
+        if let Ok(name) = Layout::Files.name_for_key(key)
+            && name != key.as_str()
+            && !omitted.contains(key)
+        {
+            renamed.insert(folder.full_key(key), name);
+        }
+    }
+    renamed
+}
+
+fn omitted_key(error: &RenderError, folder: &Folder) -> OmittedKey {
     OmittedKey {
-        key: error.key().clone(),
+        key: folder.full_key(error.key()),
         message: error.to_string(),
     }
 }
@@ -326,7 +357,41 @@ mod tests {
     }
 
     fn projected(versions: Vec<Version>, format: ProjectionFormat) -> Result<Projection, Problem> {
-        render_projection(versions, &SchemaSet::default(), format)
+        render_projection(versions, &SchemaSet::default(), format, &Folder::default())
+    }
+
+    fn projected_folder(names: &[&str], format: ProjectionFormat) -> Projection {
+        let versions = names.iter().map(|name| version(&format!("web¦{name}"), json("1")));
+        let folder = Folder::parse("web").expect("a folder");
+        render_projection(versions.collect(), &SchemaSet::default(), format, &folder).expect("files")
+    }
+
+    #[test]
+    fn config_map_keys_in_folder_keep_their_names() {
+        let names = ["-", ".env", "1", "A_b", "a..b.", "a__b", "application.yml"];
+        let files = projected_folder(&names, ProjectionFormat::Keys);
+        assert_eq!(files.data.keys().collect::<Vec<_>>(), names);
+        assert_eq!(files.renamed, BTreeMap::new());
+        for format in ProjectionFormat::ALL {
+            let plain = projected(vec![version("port", json("1"))], format).expect("files");
+            assert_eq!(projected_folder(&["port"], format), plain);
+        }
+    }
+
+    #[test]
+    fn renamed_and_omitted_keys_are_reported_with_their_folder() {
+        let files = projected_folder(&["db¦url", "db:url", ".."], ProjectionFormat::Keys);
+        let key = ConfigKey::parse_typed("web/db/url").expect("a key");
+        assert_eq!(files.renamed, BTreeMap::from([(key, "db__url".to_owned())]));
+        let omitted: Vec<_> = files.omitted.iter().map(|omitted| omitted.key.as_str()).collect();
+        assert_eq!(omitted, ["web¦db:url", "web¦.."]);
+    }
+
+    #[test]
+    fn invalid_folder_name_is_rejected() {
+        for name in ["", "a/b", "a¦b", "a b", &"a".repeat(252)] {
+            assert!(Folder::parse(name).is_err(), "{name}");
+        }
     }
 
     #[test]

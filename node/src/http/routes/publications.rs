@@ -110,6 +110,7 @@ fn find_publications(
                     // A later change that has ended replaces nothing.
                     let is_replaced = age > 0 && !(has_layers && history.top(namespace, &key)?.index == index);
                     let is_withheld = is_withheld_from_projection(&version, schemas);
+                    let is_deletion = version.value.is_none();
                     let publication = match by_index.entry(index) {
                         Entry::Occupied(occupied) => occupied.into_mut(),
                         Entry::Vacant(vacant) => vacant.insert(build_publication(view, version, direct)?),
@@ -118,6 +119,9 @@ fn find_publications(
                     publication.replaced_keys += usize::from(is_replaced);
                     publication.withheld_keys += usize::from(is_withheld);
                     publication.projected_keys += usize::from(!is_withheld);
+                    if !is_withheld && !is_deletion {
+                        publication.keys.push(key.clone());
+                    }
                 }
             }
         }
@@ -169,6 +173,7 @@ fn build_publication(
         time: Some(version.published_at),
         projected_keys: 0,
         withheld_keys: 0,
+        keys: Vec::new(),
         auto_undo: !is_undo && !is_activation && request.as_ref().is_some_and(|request| request.terms.auto_undo),
         object: request.and_then(|request| request.object).map(|object| ObjectView {
             kubernetes_namespace: object.kubernetes_namespace,

@@ -86,6 +86,30 @@ impl<'r> View<SnapshotRows<'r>> {
         Ok(last.or_else(|| after.cloned()).filter(|_| more))
     }
 
+    /// Lists the effective values whose keys extend `prefix`, or all of them, in key order. Returns `None` if they
+    /// exceed `budget`, against which no other key counts.
+    pub fn effective_versions_below(
+        &self,
+        layers: &[NamespacePath],
+        prefix: Option<&ConfigKey>,
+        mut budget: PageBudget,
+    ) -> Result<Option<Vec<Version>>, ReadError> {
+        let mut keys = EffectiveKeys::new(layers.iter().map(|layer| self.iter_own_keys(layer, prefix)));
+        let mut versions = Vec::new();
+        while let Some(found) = keys.next().transpose()? {
+            if !found.own.key.as_str().starts_with(prefix.map_or("", ConfigKey::as_str)) {
+                break;
+            }
+            if budget.is_used_up() {
+                return Ok(None);
+            }
+            let version = self.load_version(layers, &found)?;
+            budget.consume(version.value.as_ref().map_or(0, |value| value.canonical_bytes().len()) + 256);
+            versions.push(version);
+        }
+        Ok(Some(versions))
+    }
+
     /// [`Self::visit_live_versions`] for a namespace with keys that are shown in an earlier state.
     pub(super) fn visit_held_versions(
         &self,

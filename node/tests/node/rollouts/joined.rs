@@ -65,6 +65,7 @@ async fn render(staged: &Staged, revision: u64, changes: &BTreeSet<u64>) -> Opti
         namespace: parse(&staged.path),
         format: ProjectionFormat::Keys,
         effective: true,
+        folder: None,
     };
     let projection = staged.operator.get_stage_projection(&query, revision, changes).await;
     Some(projection.expect("it is rendered")?.data["colour"].clone())

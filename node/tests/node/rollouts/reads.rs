@@ -150,6 +150,7 @@ async fn descendant_gets_inherited_change_only_once_ancestor_selects_it() {
             namespace: parse(&child),
             format: ProjectionFormat::Keys,
             effective: true,
+            folder: None,
         };
         let projection = staged.tree.cluster().operator_client(0).get_projection(&query).await;
         projection.expect("it is projected").data["colour"].clone()
@@ -189,6 +190,7 @@ async fn projection_leaves_out_failed_change_unless_result_is_invalid() {
         namespace: parse(&tree.child),
         format: ProjectionFormat::Keys,
         effective: false,
+        folder: None,
     };
     let operator = tree.cluster().operator_client(0);
     let projection = operator.get_projection_without(&query, &indexes[..1]).await;

@@ -58,6 +58,7 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
                 namespace: sample_key().0,
                 format: ProjectionFormat::Json,
                 effective: true,
+                folder: None,
             };
             drop(client.get_projection(&query).await);
         }
