@@ -55,6 +55,10 @@ pub enum DeliveryState {
     Replaced,
     /// It was undone, or has expired.
     Ended,
+    /// No workload of its rollouts: its keys are secrets, or none uses them. HTTP readers can get it.
+    Skipped,
+    /// Perhaps not all of them: nothing withholds it, but a rollout is blocked, as by a disconnected workload.
+    Blocked,
     /// A value from a newer node. Only clients produce it.
     Unknown,
 }
@@ -206,7 +210,7 @@ pub struct NowItem {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum NowKind {
-    /// A change has failed or was aborted, or cannot expire.
+    /// A change has failed or was aborted, or cannot expire; or an idle rollout is blocked.
     Failure,
     /// A rollout waits for a reviewer, and the caller can promote it.
     Promotion,

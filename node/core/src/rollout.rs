@@ -10,11 +10,14 @@ mod held_values;
 mod ledger;
 mod legacy;
 mod progress;
+mod skipped;
 
 use std::net::IpAddr;
 
 pub use self::batch::{Batch, Choice, waits_for_ancestor};
 pub use self::held_values::HeldValues;
+pub(crate) use self::skipped::skipped_row;
+pub use self::skipped::was_skipped;
 use crate::ids::{NamespacePath, RequestId, Timestamp};
 pub use crate::namespace::rollout_record::{
     Attempt, BaseVersions, HeldChange, HeldState, Promotion, Rollout, SelectedPod, TemporaryKind,
@@ -75,7 +78,7 @@ impl ConfigNamespace {
     }
 
     /// Whether inherited values can reach the applications of a ledger with this `scope`.
-    pub(crate) fn rolls_out_inherited(&self, scope: RolloutScope) -> bool {
+    pub fn rolls_out_inherited(&self, scope: RolloutScope) -> bool {
         scope != RolloutScope::ConfigMaps
             || self.settings.labels.contains_key(EFFECTIVE_PROJECTIONS_LABEL)
             || self.settings.safeguards().watch.is_some()

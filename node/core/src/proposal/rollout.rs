@@ -106,7 +106,7 @@ pub enum RolloutResult {
     Aborted,
     /// A later publish replaced it first.
     Replaced,
-    /// It has only secrets, which are never projected.
+    /// No workload gets its keys: they are secrets, which are never projected, or no workload uses them.
     Skipped,
 }
 

@@ -11,7 +11,7 @@ use confman_core::access::Action;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
-use confman_core::rollout::{HeldChange, HeldState, Rollout};
+use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped};
 use confman_core::safeguards::RolloutScope;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
@@ -71,7 +71,15 @@ pub(super) fn of_request(
         .effective_changes()
         .filter_map(|change| Some((change.key, change.published_version?)))
         .collect();
-    of_change(view, caller, &request.namespace, index, &versions, &BTreeSet::new())
+    let delivery = of_change(view, caller, &request.namespace, index, &versions, &BTreeSet::new())?;
+    let is_delivered = delivery
+        .as_ref()
+        .is_some_and(|found| found.state == DeliveryState::Delivered);
+    if is_delivered && request.activates().is_some() {
+        // People rely on an active switch, so it is in doubt even if the rollout is blocked on a later change.
+        return Ok(find_blocked(view.namespaces(), caller, &request.namespace, |_| true).or(delivery));
+    }
+    Ok(delivery)
 }
 
 /// Describes the change that wrote `versions` in `source` at log `index`. Returns `None` if only the operator can tell.
@@ -143,7 +151,78 @@ pub(super) fn of_change(
     let is_known = !owners
         .iter()
         .any(|owner| owner.has_legacy_rollout() && inheritance_layers(namespaces, &owner.path).contains(source));
-    Ok(is_known.then(|| plain(DeliveryState::Delivered)))
+    is_known
+        .then(|| of_finished_change(view, caller, source, index))
+        .transpose()
+}
+
+/// Describes a live change that no ledger lists.
+fn of_finished_change(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    source: &NamespacePath,
+    index: u64,
+) -> Result<DeliveryView, ReadError> {
+    if is_skipped_everywhere(view, source, index)? {
+        return Ok(plain(DeliveryState::Skipped));
+    }
+    let blocked = find_blocked(view.namespaces(), caller, source, is_idle);
+    Ok(blocked.unwrap_or_else(|| plain(DeliveryState::Delivered)))
+}
+
+/// Lists the rollouts whose workloads get the values of `source`, each with the path of its namespace.
+fn receiving_rollouts<'n>(
+    namespaces: &'n Namespaces,
+    source: &'n NamespacePath,
+) -> Vec<(&'n NamespacePath, &'n Rollout)> {
+    let mut found = Vec::new();
+    for owner in relatives(namespaces, source) {
+        if let Some(rollout) = owner.rollout_or_watch()
+            && (owner.path == *source || owner.rolls_out_inherited(rollout.scope))
+            && inheritance_layers(namespaces, &owner.path).contains(source)
+        {
+            found.push((&owner.path, rollout));
+        }
+    }
+    found
+}
+
+fn is_skipped_everywhere(view: &SnapshotView<'_>, source: &NamespacePath, index: u64) -> Result<bool, ReadError> {
+    let rollouts = receiving_rollouts(view.namespaces(), source);
+    for &(owner, _) in &rollouts {
+        if !was_skipped(view, owner, index)? {
+            return Ok(false);
+        }
+    }
+    Ok(!rollouts.is_empty())
+}
+
+/// Returns `true` if no change is queued or running.
+pub(super) fn is_idle(rollout: &Rollout) -> bool {
+    rollout.changes.iter().all(HeldChange::has_failed)
+}
+
+/// Describes the first blocked rollout that gets the values of `source` and `counts`.
+pub(super) fn find_blocked(
+    namespaces: &Namespaces,
+    caller: &AuthenticatedCaller,
+    source: &NamespacePath,
+    counts: impl Fn(&Rollout) -> bool,
+) -> Option<DeliveryView> {
+    let may_read = |path: &NamespacePath| is_allowed(namespaces, caller, Action::ReadPublished, path);
+    receiving_rollouts(namespaces, source)
+        .into_iter()
+        .find_map(|(owner, rollout)| {
+            let cause = rollout.blocked.as_ref().filter(|_| counts(rollout))?;
+            if !may_read(owner) {
+                return may_read(source).then(|| plain(DeliveryState::Blocked));
+            }
+            Some(DeliveryView {
+                message: format!("blocked: {cause}"),
+                rollout: Some(owner.clone()),
+                ..plain(DeliveryState::Blocked)
+            })
+        })
 }
 
 fn is_replaced(
@@ -211,6 +290,8 @@ pub(super) fn plain(state: DeliveryState) -> DeliveryView {
         DeliveryState::Delivered => "delivered",
         DeliveryState::Replaced => "replaced by a later change",
         DeliveryState::Ended => "undone or expired",
+        DeliveryState::Skipped => "no workload of its rollout gets its keys",
+        DeliveryState::Blocked => "its rollout is blocked",
     };
     DeliveryView {
         state,

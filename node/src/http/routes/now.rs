@@ -26,7 +26,7 @@ use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
 use crate::time::now;
 
-/// The most items from each source: ledgers, temporary changes, the inbox and freezes.
+/// The most items from each source: ledgers, blocked rollouts, temporary changes, the inbox and freezes.
 const MAX_ITEMS: usize = 100;
 const MAX_KEYS: usize = 10;
 
@@ -50,6 +50,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, Re
         found: NowView::default(),
     };
     collector.add_rollouts()?;
+    collector.add_idle_blocked_rollouts();
     collector.add_temporary_changes()?;
     collector.add_reviews()?;
     collector.add_freezes();
@@ -96,6 +97,25 @@ impl Collector<'_, '_> {
             self.found.items.push(item);
         }
         Ok(())
+    }
+
+    /// If a change is pending, its own item says that the rollout is blocked.
+    fn add_idle_blocked_rollouts(&mut self) {
+        let mut items = Vec::new();
+        for owner in self.view.namespaces().values() {
+            if let Some(rollout) = owner.rollout_or_watch()
+                && let Some(cause) = &rollout.blocked
+                && delivery::is_idle(rollout)
+                && self.may_read(&owner.path)
+            {
+                items.push(NowItem {
+                    message: format!("blocked: {cause}"),
+                    ..new_item(NowKind::Failure, &owner.path)
+                });
+            }
+        }
+        let items = self.limit(items);
+        self.found.items.extend(items);
     }
 
     fn describe_entry(
@@ -159,6 +179,12 @@ impl Collector<'_, '_> {
                 && request.can_be_served(&mut history, &withheld)?
             {
                 item.action = self.finder.undo(view, &request)?;
+                if item.kind == NowKind::Switch
+                    && let Some(blocked) =
+                        delivery::find_blocked(view.namespaces(), &self.finder.caller, &item.namespace, |_| true)
+                {
+                    item.message = format!("{}; {}", item.message, blocked.message);
+                }
                 self.found.items.push(item);
             }
         }

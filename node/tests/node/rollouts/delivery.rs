@@ -1,6 +1,6 @@
 //! The delivery state of a change, the actions that the nodes offer, and `/now`.
 
-use confman_api::rollout::RolloutStep;
+use confman_api::rollout::{RolloutResult, RolloutStep};
 use serde_json::{Value, json};
 
 use super::{Staged, canary_stage, fail, roles, set_stages};
@@ -238,4 +238,69 @@ async fn revert_during_freeze_is_urgent_and_needs_two_admins() {
         format!("kubectl confman revert {id} --urgent")
     );
     assert_eq!(shown["actions"][0]["approvals"], 2);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn skipped_change_is_not_delivered() {
+    let staged = Staged::new(json!({})).await;
+    let tree = &staged.tree;
+    let request = staged.start(json!({"colour": "red"})).await;
+    let id = request["id"].as_str().expect("an ID");
+    let audit = format!("/audit{}?request={id}", staged.path);
+    let published = get(tree, "ada", &audit).await;
+    let index = published["items"][0]["position"]["index"].as_u64().expect("an index");
+    staged.step(RolloutStep::Advance).await;
+    let results = vec![(index, RolloutResult::Skipped)];
+    staged.step(RolloutStep::Finish { results }).await;
+    assert_state(tree, &request, "Skipped").await;
+    tree.user("ada")
+        .get(&audit)
+        .await
+        .assert_contains("no workload uses them");
+}
+
+fn report(blocked: Option<&str>) -> RolloutStep {
+    RolloutStep::Report {
+        ends_at: None,
+        has_soaked: false,
+        blocked: blocked.map(str::to_owned),
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_blocked_rollout_shows_in_now_and_in_its_changes() {
+    let staged = Staged::new(json!({})).await;
+    let tree = &staged.tree;
+    let request = staged.start(json!({"colour": "red"})).await;
+    staged.finish().await;
+    staged.step(report(Some("web is disconnected"))).await;
+    assert_eq!(
+        field_values(&now(tree, "pat").await, "message"),
+        ["blocked: web is disconnected"]
+    );
+    assert_state(tree, &request, "Blocked").await;
+
+    staged.step(report(None)).await;
+    assert_eq!(now(tree, "pat").await, json!([]));
+    assert_state(tree, &request, "Delivered").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activation_in_blocked_rollout_is_not_delivered() {
+    let staged = Staged::new(reviewed(1)).await;
+    let tree = &staged.tree;
+    let body = with_terms(
+        json!({"colour": "red"}),
+        json!({"standby": "alarm", "expiresAfter": "2h"}),
+    );
+    let standby = tree.open(&tree.parent, body).await;
+    take(tree, "pam", &standby, "approve").await;
+    take(tree, "pat", &standby, "activate").await;
+    staged.step(report(Some("web is disconnected"))).await;
+    let items = now(tree, "pat").await;
+    assert_eq!(items[0]["message"], "alarm is active; blocked: web is disconnected");
+    assert_ne!(
+        newest_state(tree, &json!({"id": items[0]["request"]})).await,
+        "Delivered"
+    );
 }

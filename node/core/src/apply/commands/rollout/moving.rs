@@ -318,6 +318,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let detail = match result {
             RolloutResult::Untested => "a stage ran no pod",
             RolloutResult::Replaced => "a later change has replaced its keys",
+            RolloutResult::Skipped if self.context.has(Feature::AdoptedConfigMaps) => {
+                "no workload gets its keys: they are secrets, or no workload uses them"
+            }
             RolloutResult::Skipped => "its keys are secrets, which no ConfigMap holds",
             RolloutResult::Succeeded | RolloutResult::Failed | RolloutResult::Aborted => return,
         };
@@ -364,6 +367,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         }
         let path = &self.namespace.path;
         for ended in &self.ended {
+            journal.put_all(outcome::mark_if_skipped(self.context, path, ended));
             // The event of the move already names a direct write.
             if let Some(request) = outcome::find_request(self.context, path, ended)? {
                 journal.record_event(outcome::to_event(&Principal::nodes(), path, Some(&request), ended));

@@ -5,13 +5,14 @@ use crate::apply::commands::request::undo_rollout::check_is_monitored;
 use crate::apply::context::{ApplyError, ApplyResult, Context, check_length, invalid_field};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::ids::NamespacePath;
 use crate::outcome::Outcome;
 use crate::principal::Principal;
-use crate::proposal::{MoveRollout, RolloutOutcome};
+use crate::proposal::{MoveRollout, RolloutOutcome, RolloutResult};
 use crate::publish_request::{PublishRequest, StepKind};
-use crate::rollout::direct_write_id;
+use crate::rollout::{direct_write_id, skipped_row};
 use crate::stamp::ReviewStatement;
 use crate::state::{Change, StateView};
 use crate::text::truncate;
@@ -55,7 +56,20 @@ pub(super) fn record<V: StateView>(
     journal.record_event(to_event(&Principal::operator(), namespace, request.as_ref(), outcome));
     let request_id = request.map_or(change_id, |it| it.id);
     journal.put(Change::PutNonce { nonce, request_id });
+    journal.put_all(mark_if_skipped(context, namespace, outcome));
     Ok(journal.finish(moved))
+}
+
+/// Returns the row that keeps a skipped change from being shown as delivered.
+pub(super) fn mark_if_skipped<V: StateView>(
+    context: &Context<'_, V>,
+    namespace: &NamespacePath,
+    outcome: &RolloutOutcome,
+) -> Option<Change> {
+    if outcome.result != RolloutResult::Skipped || !context.has(Feature::AdoptedConfigMaps) {
+        return None;
+    }
+    skipped_row(namespace, outcome.index)
 }
 
 /// Returns the request that `outcome` names, if it published the change in `namespace` or an ancestor. The undo of a
