@@ -5,4 +5,3 @@ pub(crate) mod conditions;
 pub(crate) mod delegation;
 pub(crate) mod installation;
 pub(crate) mod json_patch;
-pub(crate) mod pod_template;

@@ -2,8 +2,10 @@
 
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::kubernetes;
+use confman_operator_testing::wait::eventually;
 use confman_operator_testing::world::World;
 use k8s_openapi::api::apps::v1::{Deployment, StatefulSet};
+use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::json;
 
@@ -33,14 +35,14 @@ async fn create_application(team: &World) {
     team.api::<StatefulSet>("admin").await.must_create(stateful_set).await;
 }
 
-/// Runs the command that `screen` suggests as bob, and confirms up to two prompts.
+/// Runs the command that `screen` suggests as bob, and confirms up to three prompts.
 fn run_suggestion_as_bob(terminal: &Terminal, screen: &str) -> (String, Option<i32>) {
     let command = screen
         .lines()
         .find(|line| line.ends_with("--approve"))
         .expect("a command");
     let line = format!("{command} --context bob");
-    tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&line, "y\ny")))
+    tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&line, "y\ny\ny")))
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -212,4 +214,72 @@ async fn stateful_set_moves_and_a_team_admin_adds_a_reader() {
         0,
         &["nothing was changed"],
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn adopted_config_maps_keep_their_bytes_and_get_later_keys() {
+    let cluster = Cluster::serving().await;
+    let namespace = kubernetes::create_namespace(&kubernetes::client("admin").await).await;
+    let team = World { namespace };
+    team.bind_role("cluster-admin", &["bob"]).await;
+    let _operator = team.run_operator_for(&cluster.world, &cluster.nodes, true).await;
+    let maps = team.api::<ConfigMap>("admin").await;
+    let originals = [
+        json!({"metadata": {"name": "env"}, "data": {"LEVEL": "info", "MOTD": "hello ".repeat(5000)}}),
+        json!({"metadata": {"name": "files"}, "data": {"LEVEL": "debug", "hosts": "allow 192.0.2.1\n".repeat(65_000)},
+            "binaryData": {"logo": "AP8="}}),
+    ];
+    for original in &originals {
+        maps.must_create(original.clone()).await;
+    }
+    let labels = json!({"app": "web"});
+    let containers = json!([{"name": "app", "image": "web", "envFrom": [{"configMapRef": {"name": "env"}}]}]);
+    let pod = json!({"containers": containers, "volumes": [{"name": "etc", "configMap": {"name": "files"}}]});
+    // No kubelet runs here, so only a workload without replicas lets a rollout pass.
+    let web = json!({"metadata": {"name": "web"}, "spec": {"replicas": 0, "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod}}});
+    let report = json!({"metadata": {"name": "report"}, "spec": {"schedule": "@daily", "suspend": true,
+        "jobTemplate": {"spec": {"template": {"spec": {"containers": containers, "restartPolicy": "Never"}}}}}});
+    team.api::<Deployment>("admin").await.must_create(web).await;
+    team.api::<CronJob>("admin").await.must_create(report).await;
+    let terminal = Terminal::new(&team.namespace, cluster.nodes.http_url(0));
+    let run = |line: &str| terminal.capture(line);
+    let get_template = "kubectl --context admin get deployment web -o jsonpath='{.spec.template}'";
+    let template = run(get_template);
+
+    let onboard = format!("{ONBOARD} --confman {}/demo {SHOP} --adopt", cluster.world.namespace);
+    assert_shows(&run(&format!("{onboard} -o json | grep -c confman.io/adopt")), 0, &[]);
+    let applied = run(&format!("{onboard} --soak 1s --bake 1s --apply"));
+    assert_shows(
+        &applied,
+        0,
+        &["used by Deployment web, CronJob report", "configset/shop-2 created"],
+    );
+    let approved = run_suggestion_as_bob(&terminal, &applied.0);
+    assert_shows(&approved, 0, &["ConfigMap env is adopted", "files/KEY"]);
+    assert_eq!(run(get_template), template);
+    for (name, original) in ["env", "files"].into_iter().zip(&originals) {
+        let stored = json!(maps.must_get(name).await);
+        let is_same = stored["data"] == original["data"] && stored["binaryData"] == original["binaryData"];
+        assert!(is_same, "the content of {name} has changed");
+    }
+
+    let edited = run(
+        r#"kubectl --context platform patch configset shop --type merge -p '{"spec": {"values": {"env/NEW": "on"}}}' &&
+           kubectl --context admin wait --for jsonpath='{.status.requestState}'=PendingReview configset/shop"#,
+    );
+    assert_shows(&edited, 0, &[]);
+    let request = run("kubectl --context admin get configset shop -o jsonpath='{.status.request}'").0;
+    assert_shows(
+        &terminal.capture_confirmed(&format!("kubectl confman --context bob approve {request}")),
+        0,
+        &[],
+    );
+    eventually("the new key is in its ConfigMap", async || {
+        let value = json!(maps.must_get("env").await)["data"]["NEW"].clone();
+        if value == "on" { Ok(()) } else { Err(value) }
+    })
+    .await;
+    assert!(json!(maps.must_get("files").await)["data"]["NEW"].is_null());
+    assert_shows(&run(&format!("{onboard} --apply")), 0, &["nothing was changed"]);
 }

@@ -1,7 +1,7 @@
 //! `onboard`: sets up a Kubernetes namespace for a team, and moves a workload from its `ConfigMap`s to Confman or,
 //! with `--reader`, lets it read over HTTP.
 //!
-//! Each run reads the objects involved (`observe`), computes what is missing (`plan`), and prints it (`print`) or writes
+//! Each run reads the objects involved (`observe`), computes what is missing (`planner`), and prints it (`print`) or writes
 //! it (`apply`). No progress is stored, so any run continues where the last one stopped. The order keeps the
 //! application working throughout:
 //!
@@ -15,18 +15,24 @@
 //!
 //! The rollout comes last because it holds values back from a workload that does not use its `ConfigMap` yet.
 //!
+//! With `--adopt`, the `ConfigMap`s keep their names. The setup adds their consent, the operator adopts each once its
+//! content is published, and the switch changes no pod template.
+//!
 //! A reader has no `ConfigSet`. Its setup grants a role, and its switch and rollout wait until that is in force.
 
+mod adopt;
 mod apply;
 mod bindings;
 mod canary;
 mod checks;
 mod config_namespace;
 mod config_set;
+mod consumers;
 mod extra_keys;
 mod input;
 mod observe;
 mod plan;
+mod planner;
 mod print;
 mod progress;
 mod reader;
@@ -39,8 +45,10 @@ mod undo;
 mod workload;
 mod write;
 
+pub(super) use self::apply::{approve, write_all};
 pub(crate) use self::input::{Onboard, projection_name};
-pub(super) use self::write::is_applied_by_gitops;
+pub(super) use self::progress::Approval;
+pub(super) use self::write::{Write, is_applied_by_gitops, manifest};
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
@@ -58,7 +66,7 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
         .await
         .map_err(|failure| name_required_user(args, failure))?;
     let mut notes = checks::check_input(&input, &state)?;
-    let plan = plan::plan(&input, &state)?;
+    let plan = planner::plan(&input, &state)?;
     notes.extend(plan.notes.iter().cloned());
     for note in notes {
         print_notice(&sanitize(&format!("note: {note}")));

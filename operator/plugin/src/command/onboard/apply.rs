@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::input::Input;
-use super::plan::{self, Plan};
+use super::plan::Plan;
 use super::progress::{Approval, Step, next_step};
 use super::write::Write;
-use super::{checks, observe};
+use super::{checks, observe, planner};
 use crate::client::connection::Connection;
 use crate::command::decide::{self, DecisionInput};
 use crate::failure::{Failure, FailureKind, kube_failure};
@@ -24,7 +24,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
     let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
     loop {
         let state = Box::pin(observe::state(connection, input)).await?;
-        let plan = plan::plan(input, &state)?;
+        let plan = planner::plan(input, &state)?;
         let mut writes = plan.setup.clone();
         if input.args.approve && !writes.is_empty() {
             return Err(checks::not_submitted(input));
@@ -49,11 +49,13 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 }
                 Step::Approve(approval) if input.args.approve && approved_digests.insert(approval.digest.clone()) => {
                     progress = Progress::default();
-                    Box::pin(approve(connection, input, &approval)).await?;
+                    let command = input.command("--approve");
+                    Box::pin(approve(connection, &approval, input.args.wait.timeout, &command)).await?;
                     (has_written, waiting_since) = (true, Instant::now());
                     continue;
                 }
                 Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
+                Step::Repair => writes.extend(plan.repairs.iter().cloned().map(Write::Patch)),
                 Step::Switch => {
                     writes.extend(plan.switch.iter().cloned().map(Write::Patch));
                     if plan.changes_pod_template() {
@@ -89,7 +91,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
 
 /// Tries all writes as dry runs first, so that a refusal leaves nothing half done. Returns false if an object changed
 /// after it was read, in which case the rest must be planned again.
-async fn write_all(connection: &Connection, writes: &[Write]) -> Result<bool, Failure> {
+pub(crate) async fn write_all(connection: &Connection, writes: &[Write]) -> Result<bool, Failure> {
     for dry_run in [true, false] {
         for write in writes {
             let (verb, done) = match write {
@@ -113,7 +115,12 @@ async fn write_all(connection: &Connection, writes: &[Write]) -> Result<bool, Fa
 }
 
 /// Shows the change and prompts, exactly as `approve` does.
-async fn approve(connection: &Connection, input: &Input, approval: &Approval) -> Result<(), Failure> {
+pub(crate) async fn approve(
+    connection: &Connection,
+    approval: &Approval,
+    timeout: Duration,
+    continue_command: &str,
+) -> Result<(), Failure> {
     let mut connection = connection.clone();
     connection.namespace.clone_from(&approval.namespace);
     let decision = DecisionInput {
@@ -122,14 +129,13 @@ async fn approve(connection: &Connection, input: &Input, approval: &Approval) ->
         digest: None,
         prompt: true,
         comment: None,
-        timeout: input.args.wait.timeout,
+        timeout,
     };
     let deciding = Box::pin(decide::run_in_kubernetes(&connection, &decision));
     let result = with_namespace(approval.namespace.clone(), deciding).await;
     result.map_err(|Failure { kind, message }| {
-        let command = input.command("--approve");
         kind.with_message(format!(
-            "{message}\nThe onboarding is not finished. Continue it with:\n  {command}"
+            "{message}\nThe onboarding is not finished. Continue it with:\n  {continue_command}"
         ))
     })
 }
@@ -172,6 +178,9 @@ fn done_message(input: &Input, plan: &Plan, has_written: bool, replaced: Option<
     let (namespace, path) = (&input.namespace, &input.args.path);
     let unchanged = if has_written { "" } else { "; nothing was changed" };
     let summary = format!("{path} is onboarded in Kubernetes namespace {namespace}{unchanged}\n");
+    if has_written && !plan.adoptions.is_empty() {
+        return format!("{summary}{}", adoption_message(input, plan));
+    }
     let (workload, change) = match (&plan.workload, replaced) {
         (Some(workload), Some(_)) if input.args.reader => (
             workload,
@@ -192,4 +201,22 @@ fn done_message(input: &Input, plan: &Plan, has_written: bool, replaced: Option<
         None => format!("{summary}{workload} restarts with {change}\n"),
         Some(why) => format!("{summary}{workload} does not restart by itself: {why}.\nIts new pods get {change}\n"),
     }
+}
+
+fn adoption_message(input: &Input, plan: &Plan) -> String {
+    let (path, mut lines) = (&input.args.path, Vec::new());
+    for projection in &plan.adoptions {
+        let name = &projection.config_map_name;
+        lines.push(match &projection.folder {
+            Some(folder) => {
+                format!("ConfigMap {name} is adopted. Its keys, also new ones, are named {folder}/KEY in {path}")
+            }
+            None => format!("ConfigMap {name} is adopted. Its keys have the same names in {path}"),
+        });
+    }
+    format!(
+        "{}\nDeploys no longer change these values. In Git, the ConfigSet can replace the ConfigMaps. This prints it:\n  {}\n",
+        lines.join("\n"),
+        input.command("").trim_end()
+    )
 }

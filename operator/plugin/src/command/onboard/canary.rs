@@ -4,6 +4,7 @@
 
 use confman_api::cluster_version::Feature;
 use confman_crds::{ConfigNamespace, ConfigNamespaceSpec, ReaderRollout, ReaderStage, WorkloadRef};
+use confman_translate::pod_template;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use serde_json::Value;
 
@@ -14,7 +15,6 @@ use super::observe::State;
 use super::workload::Workload;
 use crate::failure::Failure;
 use crate::objects::json_patch::{JsonPatch, add, test};
-use crate::objects::pod_template;
 
 // These are the limits of the CRD.
 const MAX_STAGES: usize = 8;
@@ -64,6 +64,17 @@ pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &
     };
     notes.push(format!("onboard adds no canary for {workload}: {why}"));
     Canary::Unavailable
+}
+
+/// Whether a rollout of either form restarts `workload` already.
+pub(super) fn is_restarted(state: &State, workload: &Workload) -> bool {
+    let reference = workload.reference();
+    let rollout = state.config_namespace.as_ref().and_then(|it| it.spec.rollout.as_ref());
+    let mut stages = rollout.into_iter().flat_map(|rollout| &rollout.stages);
+    let legacy = state.projections().iter().filter_map(|it| it.rollout.as_ref());
+    let mut legacy_stages = legacy.flat_map(|rollout| &rollout.stages);
+    stages.any(|stage| stage.restart && stage.workloads.contains(&reference))
+        || legacy_stages.any(|stage| stage.workloads.contains(&reference))
 }
 
 fn is_switched(input: &Input, workload: &Workload) -> bool {
@@ -179,7 +190,7 @@ fn new_stage(input: &Input, earlier: &[ReaderStage], workload: WorkloadRef) -> R
     }
 }
 
-/// Says what the new canary of `workload` depends on. `sources` are the `ConfigMap`s that it gives up.
+/// Says what the new canary of `workload` depends on. `sources` are the `ConfigMap`s that move to Confman.
 pub(super) fn caveat(input: &Input, workload: &Workload, sources: &[String]) -> Option<String> {
     if !input.args.restarts() {
         return Some(format!(
@@ -189,12 +200,10 @@ pub(super) fn caveat(input: &Input, workload: &Workload, sources: &[String]) -> 
     let target = input.projection_name();
     let references = pod_template::config_maps(&workload.to_json());
     let mut mounted = references.iter().filter(|reference| reference.is_mounted());
-    mounted
-        .any(|reference| reference.name == target || sources.contains(&reference.name))
-        .then(|| {
-            format!(
-                "{workload} mounts ConfigMap {target}, so all its pods get each change at once. Only a second workload \
-                 gives a canary, with a projection of its own and in an earlier stage"
-            )
-        })
+    let mounted = mounted.find(|reference| reference.name == target || sources.contains(&reference.name))?;
+    let target = if input.args.adopt { &mounted.name } else { &target };
+    Some(format!(
+        "{workload} mounts ConfigMap {target}, so all its pods get each change at once. Only a second workload \
+         gives a canary, with a projection of its own and in an earlier stage"
+    ))
 }

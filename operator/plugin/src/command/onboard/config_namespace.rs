@@ -139,7 +139,7 @@ fn unusable_projection(input: &Input, why: &str) -> Failure {
     ))
 }
 
-fn parse<T: DeserializeOwned>(value: Value) -> Result<T, Failure> {
+pub(super) fn parse<T: DeserializeOwned>(value: Value) -> Result<T, Failure> {
     serde_json::from_value(value)
         .map_err(|error| FailureKind::Runtime.with_message(format!("the ConfigNamespace is not valid: {error}")))
 }

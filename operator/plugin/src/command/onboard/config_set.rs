@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use confman_api::setting_name::to_shown;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, ConfigSetSpec, NamespaceRef};
 use confman_formats::options::{CredentialPolicy, Options};
 use confman_formats::{Message, Severity};
+use confman_translate::adoption;
 use confman_translate::config_set::desired_values;
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -19,7 +21,7 @@ use super::sources::Sources;
 use super::workload::Workload;
 use super::write::{LAST_APPLIED_ANNOTATION, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
-use crate::files::{LoadedFile, config_map_entries, format_message, import_files};
+use crate::files::{LoadedFile, format_message, import_files};
 use crate::objects::json_patch::{JsonPatch, add};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::text::comma_separated;
@@ -31,21 +33,8 @@ pub(super) fn desired(
     sources: &Sources<'_>,
     notes: &mut Vec<String>,
 ) -> Result<ConfigSet, Failure> {
-    let name = &input.name;
-    let mut set = state.config_set.clone().unwrap_or_else(|| {
-        let spec = ConfigSetSpec {
-            namespace_ref: NamespaceRef { name: name.clone() },
-            ..ConfigSetSpec::default()
-        };
-        ConfigSet::new(name, spec)
-    });
-    set.metadata.namespace = Some(input.namespace.clone());
-    if set.spec.namespace_ref.name != *name {
-        return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigSet {name} belongs to ConfigNamespace {}.\nChoose another name with --name",
-            set.spec.namespace_ref.name
-        )));
-    }
+    let mut set = state.config_set.clone().unwrap_or_else(|| empty(input, &input.name));
+    require_own(input, &set)?;
     let listed = listed_values(&set.spec)?;
     require_same_values(input, state, sources, &listed)?;
     let missing = sources.entries.iter().filter(|(key, _)| !listed.contains_key(**key));
@@ -85,17 +74,39 @@ pub(super) fn desired(
     Ok(set)
 }
 
+pub(super) fn empty(input: &Input, name: &str) -> ConfigSet {
+    let spec = ConfigSetSpec {
+        namespace_ref: NamespaceRef {
+            name: input.name.clone(),
+        },
+        ..ConfigSetSpec::default()
+    };
+    let mut set = ConfigSet::new(name, spec);
+    set.metadata.namespace = Some(input.namespace.clone());
+    set
+}
+
+pub(super) fn require_own(input: &Input, set: &ConfigSet) -> Result<(), Failure> {
+    if set.spec.namespace_ref.name == input.name {
+        return Ok(());
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "ConfigSet {} belongs to ConfigNamespace {}.\nChoose another name with --name",
+        set.name_any(),
+        set.spec.namespace_ref.name
+    )))
+}
+
 /// Prepares `set` for the team's own edits, and returns the same change as a patch: it loses the reason for the move,
 /// and gets automatic undo if `undo` says so.
 pub(super) fn finish(
-    input: &Input,
     workload: &Workload,
     set: &mut ConfigSet,
     undo: Undo,
     notes: &mut Vec<String>,
 ) -> Option<JsonPatch> {
     let has_manifest = is_applied_by_gitops(set) || set.annotations().contains_key(LAST_APPLIED_ANNOTATION);
-    let (name, spec, mut operations) = (&input.name, &mut set.spec, Vec::new());
+    let (name, spec, mut operations) = (set.name_any(), &mut set.spec, Vec::new());
     if spec.reason.take_if(|reason| *reason == move_reason(workload)).is_some() {
         operations.push(json!({"op": "remove", "path": "/spec/reason"}));
     }
@@ -123,11 +134,11 @@ pub(super) fn unpublished_author(set: &ConfigSet) -> Option<&str> {
     (published != Some(&edit.nonce)).then_some(&edit.username)
 }
 
-fn move_reason(workload: &Workload) -> String {
+pub(super) fn move_reason(workload: &Workload) -> String {
     format!("Move {workload} from its ConfigMaps")
 }
 
-fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, ConfigValue>, Failure> {
+pub(super) fn listed_values(spec: &ConfigSetSpec) -> Result<BTreeMap<String, ConfigValue>, Failure> {
     let values = desired_values(spec).map_err(|error| {
         FailureKind::Usage.with_message(format!(
             "the values do not fit into a ConfigSet: {error}.\nChoose the ConfigMaps to move with --configmap"
@@ -145,7 +156,7 @@ fn require_same_values(
     listed: &BTreeMap<String, ConfigValue>,
 ) -> Result<(), Failure> {
     let projected = state.config_maps.get(&input.projection_name());
-    let projected = projected.map(config_map_entries).unwrap_or_default();
+    let projected = projected.map(adoption::entries).unwrap_or_default();
     let differing = sources.entries.iter().filter_map(|(key, (bytes, map))| {
         let (other, place) = match listed.get(*key) {
             Some(value) => (value.canonical_bytes(), format!("ConfigSet {}", input.name)),
@@ -157,7 +168,7 @@ fn require_same_values(
 }
 
 /// Fails if a key that `spec` gains is already live with another value or type, which no projection may show yet.
-fn require_same_live_values(
+pub(super) fn require_same_live_values(
     input: &Input,
     spec: &ConfigSetSpec,
     listed: &BTreeMap<String, ConfigValue>,
@@ -169,20 +180,20 @@ fn require_same_live_values(
         added.filter(|(key, value)| input.live_digests.get(key).is_some_and(|live| *live != value.digest()));
     refuse_differences(
         input,
-        differing.map(|(key, _)| format!("{key} has another value or type in {}", input.args.path)),
+        differing.map(|(key, _)| format!("{} has another value or type in {}", to_shown(&key), input.args.path)),
     )
 }
 
 /// Fails if an edit would also request something else, since every edit requests the whole spec.
-fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure> {
-    let (name, Some(status)) = (&input.name, &set.status) else {
+pub(super) fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure> {
+    let (name, Some(status)) = (set.name_any(), &set.status) else {
         return Ok(());
     };
     if !status.drifted_keys.is_empty() {
         return Err(FailureKind::Rejected.with_message(format!(
             "adding keys to ConfigSet {name} would also revert these, which were undone or changed elsewhere: {}.\nCopy \
-             their live values into its spec first; `{KUBECTL_CONFMAN} get {name}` shows them",
-            comma_separated(&status.drifted_keys)
+             their live values into its spec first; `{KUBECTL_CONFMAN} get {}` shows them",
+            comma_separated(status.drifted_keys.iter().map(|key| to_shown(key))), input.name
         )));
     }
     match unpublished_author(set).filter(|author| !input.user.is_same_user(author)) {
@@ -194,7 +205,7 @@ fn require_no_other_change(input: &Input, set: &ConfigSet) -> Result<(), Failure
     }
 }
 
-fn refuse_differences(input: &Input, differing: impl Iterator<Item = String>) -> Result<(), Failure> {
+pub(super) fn refuse_differences(input: &Input, differing: impl Iterator<Item = String>) -> Result<(), Failure> {
     let differing: Vec<_> = differing.collect();
     if differing.is_empty() {
         return Ok(());
@@ -206,7 +217,7 @@ fn refuse_differences(input: &Input, differing: impl Iterator<Item = String>) ->
     )))
 }
 
-fn check_entries(input: &Input, files: &[LoadedFile], notes: &mut Vec<String>) -> Result<(), Failure> {
+pub(super) fn check_entries(input: &Input, files: &[LoadedFile], notes: &mut Vec<String>) -> Result<(), Failure> {
     let options = Options {
         credentials: input.args.allow_credentials.then_some(CredentialPolicy::Allow),
         ..Options::default()

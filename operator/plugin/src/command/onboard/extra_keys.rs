@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_translate::adoption;
+use confman_translate::pod_template::{self, Reference, Usage};
+
 use super::observe::State;
 use super::sources::Sources;
 use super::workload::Workload;
 use crate::failure::{Failure, FailureKind};
-use crate::files::config_map_entries;
-use crate::objects::pod_template::{self, Reference, Usage};
 use crate::text::comma_separated;
 
 /// Variables or keys with their bytes, which are `None` for a value that is not projected yet.
@@ -25,7 +26,7 @@ pub(super) fn check(
     let (references, secrets) = (pod_template::config_maps(&workload), pod_template::secrets(&workload));
     check_optional_keys(&references, sources, projected_keys)?;
     let values_of = |name: &str| -> Values<'_> {
-        let entries = state.config_maps.get(name).map(config_map_entries).unwrap_or_default();
+        let entries = state.config_maps.get(name).map(adoption::entries).unwrap_or_default();
         entries
             .into_iter()
             .map(|(key, bytes)| (key.to_owned(), Some(bytes)))
@@ -132,7 +133,7 @@ fn check_optional_keys(
         let (Usage::NamedKeys(keys), Some(map)) = (&reference.usage, sources.maps.get(&reference.name)) else {
             continue;
         };
-        let present = config_map_entries(map);
+        let present = adoption::entries(map);
         let mut absent = keys.iter().filter(|key| !present.contains_key(key.as_str()));
         if let Some(key) = absent.find(|key| projected_keys.contains(key.as_str())) {
             return Err(FailureKind::Rejected.with_message(format!(

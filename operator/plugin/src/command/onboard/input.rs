@@ -6,7 +6,7 @@ use confman_api::access::Role;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::principal::Principal;
-use confman_crds::{ClusterRef, ConfigNamespace, WorkloadKind};
+use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, WorkloadKind};
 use kube::ResourceExt as _;
 
 use crate::client::user::KubernetesUser;
@@ -25,6 +25,10 @@ pub(crate) struct Onboard {
     /// of them has.
     #[arg(value_parser = parse_workload, group = "target")]
     workload: Option<WorkloadName>,
+    /// Take the `ConfigMap`s over under their own names, so that no pod template changes and deploys keep the published
+    /// values. Also accepts daemonset/NAME, and reconnects a workload that a deploy has pointed at its old `ConfigMap`.
+    #[arg(long, requires = "target", conflicts_with = "reader")]
+    pub(super) adopt: bool,
     /// Let the workload read over HTTP instead: grant its ServiceAccount viewer, and give its pods a token, the CA and the
     /// address.
     #[arg(long, requires = "target", conflicts_with_all = ["config_maps", "allow_credentials"])]
@@ -83,8 +87,9 @@ pub(super) struct WorkloadName {
 }
 
 impl WorkloadName {
-    pub(super) fn covers(&self, kind: WorkloadKind) -> bool {
-        self.kind.map_or(kind != WorkloadKind::DaemonSet, |own| own == kind)
+    /// Only adoption works for a `DaemonSet`.
+    pub(super) fn covers(&self, kind: WorkloadKind, adopts: bool) -> bool {
+        self.kind.is_none_or(|own| own == kind) && (adopts || kind != WorkloadKind::DaemonSet)
     }
 }
 
@@ -181,6 +186,14 @@ impl Input {
         namespace == self.cluster_namespace && name == self.cluster_name
     }
 
+    /// Whether `set` is one of the team's `ConfigSet`s that an adoption fills: `NAME`, `NAME-2`, and so on.
+    pub(super) fn fills(&self, set: &ConfigSet) -> bool {
+        let name = set.name_any();
+        let suffix = name.strip_prefix(&format!("{}-", self.name));
+        let is_numbered = suffix.is_some_and(|suffix| suffix.parse::<u16>().is_ok());
+        set.spec.namespace_ref.name == self.name && (name == self.name || is_numbered)
+    }
+
     pub(super) fn projection_name(&self) -> String {
         projection_name(&self.name)
     }
@@ -194,6 +207,7 @@ impl Input {
         }));
         words.extend(args.deployment.iter().map(|name| format!(" --deployment {name}")));
         words.extend(args.config_maps.iter().map(|name| format!(" --configmap {name}")));
+        words.extend(args.adopt.then(|| " --adopt".to_owned()));
         words.extend(args.reader.then(|| " --reader".to_owned()));
         words.extend(args.containers.iter().map(|name| format!(" --container {name}")));
         words.extend(args.restart.then(|| " --restart".to_owned()));
@@ -216,7 +230,7 @@ pub(super) fn cluster_of(object: &ConfigNamespace) -> (String, String) {
     (namespace.or_else(|| object.namespace()).unwrap_or_default(), name)
 }
 
-/// Returns the name of the projected `ConfigMap`. It must be a new one, because the operator adopts none.
+/// Returns the name of the projected `ConfigMap` of a team that is onboarded without `--adopt`.
 pub(crate) fn projection_name(config_namespace: &str) -> String {
     format!("{config_namespace}-live")
 }
@@ -229,7 +243,7 @@ fn parse_path(text: &str) -> Result<NamespacePath, String> {
     Ok(path)
 }
 
-/// Accepts the names that kubectl has for the two kinds.
+/// Accepts the names that kubectl has for these kinds.
 fn parse_workload(text: &str) -> Result<WorkloadName, String> {
     let Some((kind, name)) = text.split_once('/') else {
         return parse_name(text).map(|name| WorkloadName { kind: None, name });
@@ -237,7 +251,8 @@ fn parse_workload(text: &str) -> Result<WorkloadName, String> {
     let kind = match kind.to_lowercase().trim_end_matches(".apps") {
         "deployment" | "deployments" | "deploy" => Some(WorkloadKind::Deployment),
         "statefulset" | "statefulsets" | "sts" => Some(WorkloadKind::StatefulSet),
-        _ => return Err("a workload is deployment/NAME, statefulset/NAME or NAME".to_owned()),
+        "daemonset" | "daemonsets" | "ds" => Some(WorkloadKind::DaemonSet),
+        _ => return Err("a workload is deployment/NAME, statefulset/NAME, daemonset/NAME or NAME".to_owned()),
     };
     parse_name(name).map(|name| WorkloadName { kind, name })
 }

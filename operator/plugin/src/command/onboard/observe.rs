@@ -6,7 +6,8 @@ use confman_api::access::Role;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::whoami::CredentialKind;
-use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest, WorkloadKind};
+use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, Projection, PublishRequest, WorkloadKind};
+use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
@@ -14,6 +15,7 @@ use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
 use super::bindings;
+use super::consumers::Consumers;
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};
 use super::workload::{self, Workload};
 use crate::change::view::EffectiveView;
@@ -22,8 +24,8 @@ use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::objects::delegation::{self, is_within};
+use crate::objects::installation;
 use crate::objects::json_patch::JsonPatch;
-use crate::objects::{installation, pod_template};
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
 
@@ -39,19 +41,41 @@ pub(super) struct State {
     pub(super) config_set: Option<ConfigSet>,
     /// The request for the last edit of the `ConfigSet`.
     pub(super) request: Option<PublishRequest>,
+    /// With `--adopt`, the other `ConfigSet`s of the Kubernetes namespace. Those that it fills have their last request.
+    pub(super) other_sets: Vec<(ConfigSet, Option<PublishRequest>)>,
+    pub(super) consumers: Consumers,
     /// The workloads of any kind that have the given name.
     pub(super) workloads: Vec<Workload>,
     /// The `Rollout` of Argo Rollouts that runs the Deployment's pod template.
     pub(super) argo_rollout: Option<String>,
     /// The workload's `ConfigMap`s and the projected one, or for a reader that of the CA, as far as they exist.
+    /// If `--adopt` may have to reconnect the workload, all of the Kubernetes namespace.
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
 }
 
 impl State {
     pub(super) fn workload(&self, input: &Input) -> Result<Option<&Workload>, Failure> {
         let wanted = input.args.workload();
-        let selected = wanted.map(|wanted| workload::select(&wanted, &self.workloads, &input.namespace));
+        let selected =
+            wanted.map(|wanted| workload::select(&wanted, &self.workloads, &input.namespace, input.args.adopt));
         selected.transpose()
+    }
+
+    /// Returns each `ConfigSet` that was read, with the request for its last edit.
+    pub(super) fn config_sets(&self) -> impl Iterator<Item = (&ConfigSet, Option<&PublishRequest>)> {
+        let first = self.config_set.iter().map(|set| (set, self.request.as_ref()));
+        first.chain(self.other_sets.iter().map(|(set, request)| (set, request.as_ref())))
+    }
+
+    pub(super) fn projections(&self) -> &[Projection] {
+        match &self.config_namespace {
+            Some(object) => &object.spec.projections,
+            None => &[],
+        }
+    }
+
+    pub(super) fn projection(&self, config_map: &str) -> Option<&Projection> {
+        self.projections().iter().find(|it| it.config_map_name == config_map)
     }
 
     /// Returns the patch that delegates the path, if the cluster is known to need it.
@@ -181,6 +205,8 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         config_namespace: connection.find(&input.name).await?,
         config_set: None,
         request: None,
+        other_sets: Vec::new(),
+        consumers: Consumers::default(),
         workloads: Vec::new(),
         argo_rollout: None,
         config_maps: BTreeMap::new(),
@@ -194,7 +220,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     let Some(wanted) = input.args.workload() else {
         return Ok(state);
     };
-    state.workloads = Box::pin(find_workloads(connection, &wanted)).await?;
+    state.workloads = Box::pin(find_workloads(connection, &wanted, input.args.adopt)).await?;
     let mut names = BTreeSet::<String>::new();
     if input.args.reader {
         names.extend(state.connection().and_then(|it| it.ca_config_map.clone()));
@@ -203,9 +229,12 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
             state.argo_rollout = Box::pin(find_argo_rollout(connection, &wanted.name)).await;
         }
         state.config_set = connection.find(&input.name).await?;
-        let set = state.config_set.as_ref();
-        if let Some(request) = set.and_then(|set| set.status.as_ref()?.request.as_ref()) {
-            state.request = connection.find(request).await?;
+        if let Some(set) = &state.config_set {
+            state.request = Box::pin(find_request(connection, set)).await?;
+        }
+        state.consumers = Box::pin(Consumers::list(connection)).await?;
+        if input.args.adopt {
+            Box::pin(read_for_adoption(connection, input, &mut state)).await?;
         }
         let used = pod_template::config_maps(&workload.to_json()).into_iter();
         names.extend(used.map(|it| it.name).chain([input.projection_name()]));
@@ -217,6 +246,32 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         }
     }
     Ok(state)
+}
+
+async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option<PublishRequest>, Failure> {
+    match set.status.as_ref().and_then(|status| status.request.as_ref()) {
+        Some(name) => connection.find(name).await,
+        None => Ok(None),
+    }
+}
+
+async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut State) -> Result<(), Failure> {
+    let mut sets = connection.list::<ConfigSet>().await?;
+    sets.retain(|set| set.name_any() != input.name);
+    for set in sets {
+        let request = if input.fills(&set) {
+            Box::pin(find_request(connection, &set)).await?
+        } else {
+            None
+        };
+        state.other_sets.push((set, request));
+    }
+    if state.projection(&input.projection_name()).is_some() {
+        for map in connection.list::<ConfigMap>().await? {
+            state.config_maps.insert(map.name_any(), map);
+        }
+    }
+    Ok(())
 }
 
 /// Also returns `None` if Argo Rollouts is not installed, or its objects cannot be listed.
@@ -231,7 +286,11 @@ async fn find_argo_rollout(connection: &Connection, deployment: &str) -> Option<
     Some(found.name_any())
 }
 
-async fn find_workloads(connection: &Connection, wanted: &WorkloadName) -> Result<Vec<Workload>, Failure> {
+async fn find_workloads(
+    connection: &Connection,
+    wanted: &WorkloadName,
+    adopts: bool,
+) -> Result<Vec<Workload>, Failure> {
     let mut found = Vec::new();
     for kind in [
         WorkloadKind::Deployment,
@@ -242,7 +301,7 @@ async fn find_workloads(connection: &Connection, wanted: &WorkloadName) -> Resul
         let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
         match api.get_opt(&wanted.name).await {
             Ok(object) => found.extend(object.map(|object| Workload { kind, object })),
-            Err(error) if wanted.covers(kind) => {
+            Err(error) if wanted.covers(kind, adopts) => {
                 return Err(kube_failure(&format!("read {kind:?} {}", wanted.name), &error));
             }
             // Other kinds only improve an error message.

@@ -1,25 +1,11 @@
-//! Computes everything that an onboarding still lacks. It does no I/O, and only ever adds to what exists.
+//! What an onboarding still lacks: `planner` computes it, and `print` and `apply` carry it out.
 
-use std::collections::BTreeSet;
-
-use confman_crds::{ConfigNamespace, ConfigSet};
-use kube::ResourceExt as _;
+use confman_crds::Projection;
 use serde_json::Value;
 
-use super::canary::{self, Canary};
-use super::config_namespace::Undo;
-use super::input::Input;
-use super::observe::State;
-use super::sources::{self, Sources, is_own_projection};
-use super::undo;
 use super::workload::Workload;
-use super::write::{Write, manifest};
-use super::{bindings, config_namespace, config_set, extra_keys, reader, switch};
-use crate::failure::{Failure, FailureKind};
-use crate::files::config_map_entries;
+use super::write::Write;
 use crate::objects::json_patch::JsonPatch;
-use crate::objects::pod_template;
-use crate::output::suggestion::KUBECTL_CONFMAN;
 
 #[derive(Debug, Default)]
 pub(super) struct Plan {
@@ -27,12 +13,18 @@ pub(super) struct Plan {
     pub(super) manifests: Vec<Value>,
     /// The writes that are safe now, in order.
     pub(super) setup: Vec<Write>,
+    /// The patches that reconnect workloads of the rollout. They need no approval, only that the projections are in effect.
+    pub(super) repairs: Vec<JsonPatch>,
     /// The workload that this onboarding switches, or has switched.
     pub(super) workload: Option<Workload>,
     /// The patches of the workload, the `ConfigSet` and the rollout, in order. They must wait until `is_switch_due`.
     pub(super) switch: Vec<JsonPatch>,
     /// The keys that the workload reads, and for which the projected `ConfigMap` lacks the same value.
     pub(super) awaited_keys: Vec<String>,
+    /// The `ConfigMap`s that the operator adopts once their content is published.
+    pub(super) awaited_maps: Vec<String>,
+    /// The projections of the chosen `ConfigMap`s that are adopted, or will be.
+    pub(super) adoptions: Vec<Projection>,
     /// What a reader still lacks.
     pub(super) reader_obstacle: Option<String>,
     /// The `ConfigMap`s that the workload still uses and will give up.
@@ -44,7 +36,7 @@ pub(super) struct Plan {
 
 impl Plan {
     pub(super) fn awaits_values(&self) -> bool {
-        !self.awaited_keys.is_empty()
+        !self.awaited_keys.is_empty() || !self.awaited_maps.is_empty()
     }
 
     pub(super) fn changes_pod_template(&self) -> bool {
@@ -56,189 +48,4 @@ impl Plan {
     pub(super) fn is_switch_due(&self) -> bool {
         !self.awaits_values() && self.reader_obstacle.is_none()
     }
-}
-
-pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
-    let mut plan = Plan::default();
-    let workload = state.workload(input)?;
-    let reading = workload.filter(|_| input.args.reader);
-    let moving = match workload {
-        Some(workload) if !input.args.reader => {
-            find_sources(input, state, workload, &mut plan.notes)?.map(|sources| (workload, sources))
-        }
-        Some(_) | None => None,
-    };
-    let switching = reading.or(moving.as_ref().map(|(workload, _)| *workload));
-    let canary = switching.map_or(Canary::Unavailable, |workload| {
-        canary::choose(input, state, workload, &mut plan.notes)
-    });
-    plan_bindings(input, state, canary, &mut plan)?;
-    plan.setup.extend(state.delegation(input).map(Write::Patch));
-
-    let (existing, subject) = (
-        state.config_namespace.as_ref(),
-        reading.map(|it| reader::subject(input, it)),
-    );
-    let desired = config_namespace::desired(input, existing, subject.as_ref(), moving.is_some())?;
-    let fresh = config_namespace::desired(input, None, subject.as_ref(), moving.is_some())?;
-    plan.has_other_settings = desired.spec != fresh.spec;
-    plan.setup.extend(Write::between(existing, &desired));
-    plan.workload = workload.cloned();
-    if let Some(workload) = reading {
-        plan_reader(input, state, workload, canary, &desired, &mut plan)?;
-        return Ok(plan);
-    }
-    let Some((workload, sources)) = moving else {
-        plan.manifests.push(manifest(&desired));
-        return Ok(plan);
-    };
-
-    let set = config_set::desired(input, state, workload, &sources, &mut plan.notes)?;
-    let projected = state.config_maps.get(&input.projection_name());
-    let mut keys = listed_keys(&set);
-    keys.extend(projected.map(config_map_entries).unwrap_or_default().keys());
-    plan.notes.extend(extra_keys::check(
-        state,
-        workload,
-        &sources,
-        (&input.projection_name(), &keys),
-    )?);
-    plan.switch
-        .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
-    // A ConfigSet that was deleted after the switch is not created again without values.
-    let has_set = state.config_set.is_some() || !sources.maps.is_empty();
-    let mut finished_set = set.clone();
-    let auto_undo = undo::choose(input, state, &desired, workload, canary, &mut plan.notes);
-    if has_set {
-        plan.switch.extend(config_set::finish(
-            input,
-            workload,
-            &mut finished_set,
-            auto_undo,
-            &mut plan.notes,
-        ));
-    }
-    plan.awaited_keys = sources.keys_missing_from(projected);
-    plan.sources = sources.names();
-    let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, &desired, &mut plan)?;
-    plan.manifests
-        .push(manifest(if plan.awaits_values() { &desired } else { &with_rollout }));
-    if has_set {
-        plan.setup.extend(Write::between(state.config_set.as_ref(), &set));
-        plan.manifests
-            .push(manifest(if plan.awaits_values() { &set } else { &finished_set }));
-    }
-    Ok(plan)
-}
-
-fn plan_bindings(input: &Input, state: &State, canary: Canary, plan: &mut Plan) -> Result<(), Failure> {
-    let for_canary = match canary {
-        Canary::Present | Canary::Planned => bindings::canary_roles(input),
-        Canary::Unavailable => &[],
-    };
-    for (role, subjects) in bindings::subjects_by_role(input, for_canary) {
-        let existing = state.bindings.iter().find(|binding| binding.name_any() == role);
-        // Without new subjects, a binding is only printed, so that the manifests stay complete.
-        if subjects.is_empty() && existing.is_none_or(|it| it.role_ref.name != role) {
-            if canary == Canary::Planned && for_canary.contains(&role) {
-                plan.notes.push(format!(
-                    "the operator needs the role {role} here, and you see no such RoleBinding. A root admin adds it by \
-                     running this, and `{KUBECTL_CONFMAN} doctor` checks it"
-                ));
-            }
-            continue;
-        }
-        let desired = bindings::desired(input, role, subjects, existing)?;
-        plan.setup.extend(Write::between(existing, &desired));
-        plan.manifests.push(manifest(&desired));
-    }
-    Ok(())
-}
-
-fn plan_reader(
-    input: &Input,
-    state: &State,
-    workload: &Workload,
-    canary: Canary,
-    desired: &ConfigNamespace,
-    plan: &mut Plan,
-) -> Result<(), Failure> {
-    plan.reader_obstacle = reader::obstacle(input, state, workload, desired);
-    let mut printed = manifest(desired);
-    // Patch the rollout before the workload. If this run stopped between the two in the other order, the next run would
-    // see a workload that already reads from the nodes, and would not add the rollout.
-    if canary == Canary::Planned {
-        let auto_undo = undo::choose(input, state, desired, workload, canary, &mut plan.notes);
-        let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, desired, plan)?;
-        if plan.is_switch_due() {
-            printed = manifest(&with_rollout);
-        }
-    }
-    plan.manifests.push(printed);
-    plan.switch
-        .extend(reader::patch(input, state, workload, canary, &mut plan.notes)?);
-    Ok(())
-}
-
-/// Adds the patch by which `workload` joins a rollout to the switch, and returns `desired` as it is afterwards.
-fn plan_rollout(
-    input: &Input,
-    state: &State,
-    workload: &Workload,
-    canary: Canary,
-    auto_undo: Undo,
-    desired: &ConfigNamespace,
-    plan: &mut Plan,
-) -> Result<ConfigNamespace, Failure> {
-    let mut object = desired.clone();
-    let patch = match canary {
-        Canary::Present => None,
-        Canary::Planned => {
-            plan.notes.extend(canary::caveat(input, workload, &plan.sources));
-            canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
-        }
-        Canary::Unavailable => {
-            config_namespace::legacy_add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
-        }
-    };
-    if let Some(patch) = patch {
-        plan.switch.push(patch);
-        plan.notes.extend(undo::unobservable_warning(input, state, workload));
-    }
-    Ok(object)
-}
-
-/// Returns the `ConfigMap`s that `workload` has yet to give up. `None` if it uses another projection already.
-fn find_sources<'s>(
-    input: &Input,
-    state: &'s State,
-    workload: &Workload,
-    notes: &mut Vec<String>,
-) -> Result<Option<Sources<'s>>, Failure> {
-    let target = input.projection_name();
-    if state.config_maps.contains_key(&target) && !is_own_projection(input, state, &target) {
-        return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another name with --name"
-        )));
-    }
-    let references = pod_template::config_maps(&workload.to_json());
-    let sources = sources::select(input, state, &references, notes)?;
-    let mut used = references.iter().map(|reference| &reference.name);
-    if !sources.maps.is_empty() || (state.config_maps.contains_key(&target) && used.clone().any(|it| *it == target)) {
-        return Ok(Some(sources));
-    }
-    if let Some(projection) = used.find(|it| is_own_projection(input, state, it)) {
-        notes.push(format!("{workload} already uses the projection {projection}"));
-        return Ok(None);
-    }
-    Err(FailureKind::Usage.with_message(format!(
-        "{workload} uses no ConfigMap with values that can move.\nAdd --reader if it reads over HTTP, or leave it out to set up only the team"
-    )))
-}
-
-fn listed_keys(set: &ConfigSet) -> BTreeSet<&str> {
-    let spec = &set.spec;
-    let texts = [&spec.json_values, &spec.secret_refs, &spec.binary_values];
-    let keys = spec.values.keys().chain(texts.into_iter().flat_map(|map| map.keys()));
-    keys.map(String::as_str).collect()
 }

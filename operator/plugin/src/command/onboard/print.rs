@@ -10,6 +10,7 @@ use super::observe::State;
 use super::plan::Plan;
 use super::reader;
 use super::workload::Workload;
+use super::write::Write;
 use crate::client::connection::Connection;
 use crate::failure::Failure;
 use crate::governance::Governed;
@@ -42,9 +43,21 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
             "operations": patch.operations, "due": is_due})
     };
     let delegation = state.delegation(input);
-    let delegation = delegation.iter().map(|patch| describe(patch, true));
+    let setup = delegation
+        .iter()
+        .chain(consents(plan))
+        .map(|patch| describe(patch, true));
+    let repairs = plan.repairs.iter().map(|patch| describe(patch, plan.setup.is_empty()));
     let switch = remaining_switch(plan).map(|patch| describe(patch, plan.is_switch_due()));
-    json!({"manifests": plan.manifests, "patches": delegation.chain(switch).collect::<Vec<_>>()})
+    json!({"manifests": plan.manifests, "patches": setup.chain(repairs).chain(switch).collect::<Vec<_>>()})
+}
+
+/// Returns the patches by which `ConfigMap`s consent to their adoption.
+fn consents(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
+    plan.setup.iter().filter_map(|write| match write {
+        Write::Patch(patch) if write.kind() == "ConfigMap" => Some(patch),
+        Write::Patch(_) | Write::Create(..) => None,
+    })
 }
 
 /// Once the values are projected, the manifests include all changes but that of the workload. The `ConfigSet` changes
@@ -75,9 +88,21 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let approve = format!("kubectl confman -n {cluster_namespace} approve cluster/{cluster}");
         steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
     }
+    let consents: Vec<_> = consents(plan).map(JsonPatch::command).collect();
+    if !consents.is_empty() {
+        steps.push((
+            "Someone who may edit the ConfigMaps consents to their adoption:".to_owned(),
+            consents,
+        ));
+    }
     let text = format!("A root admin, or another admin above {path}, applies the objects below.");
     let applying = steps.len();
     steps.push((text, Vec::new()));
+    if !plan.repairs.is_empty() {
+        let text =
+            format!("Once status.projections of ConfigNamespace {name} matches its spec, reconnect the workloads:");
+        steps.push((text, plan.repairs.iter().map(JsonPatch::command).collect()));
+    }
     if plan.awaits_values() {
         let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
         steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
@@ -86,11 +111,22 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
     if let Some(workload) = plan.workload.as_ref().filter(|_| input.args.reader) {
         steps.extend(reader_steps(input, plan, workload, commands));
     } else if let Some(workload) = plan.workload.as_ref().filter(|_| !commands.is_empty()) {
-        let change = format!("{workload} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}");
+        let (condition, change) = if input.args.adopt {
+            (
+                "the ConfigMaps have the label confman.io/adopted".to_owned(),
+                format!(
+                    "{workload}, like all that share its ConfigMaps, gets the annotation {ROLLOUT_OPT_IN_ANNOTATION}"
+                ),
+            )
+        } else {
+            (
+                format!("{target} has the values, and any rollout of them is Delivered"),
+                format!("{workload} gets ConfigMap {target} and the annotation {ROLLOUT_OPT_IN_ANNOTATION}"),
+            )
+        };
         if plan.awaits_values() {
             let text = format!(
-                "Only once {target} has the values, and any rollout of them is Delivered, {change}, and then its \
-                 rollout. Print again before that, to get automatic undo:"
+                "Only once {condition}, {change}, and then its rollout. Print again before that, to get automatic undo:"
             );
             steps.push((text, commands));
         } else {

@@ -1,7 +1,7 @@
 //! Decides from the objects' status what an onboarding waits for, once its setup is written.
 
 use confman_api::internal::RequestState;
-use confman_crds::{ConfmanCluster, PendingGovernance};
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
@@ -23,21 +23,22 @@ pub(super) enum Step {
     Approve(Approval),
     /// An approved change waits for a reviewer, the end of a freeze, or its rollout.
     Held(String),
+    Repair,
     Switch,
     Done,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Approval {
+pub(crate) struct Approval {
     /// The Kubernetes namespace and the argument for `kubectl confman approve`.
-    pub(super) namespace: String,
-    pub(super) target: String,
-    pub(super) digest: String,
+    pub(crate) namespace: String,
+    pub(crate) target: String,
+    pub(crate) digest: String,
     /// Who must approve what.
-    pub(super) description: String,
-    pub(super) is_for_values: bool,
+    pub(crate) description: String,
+    pub(crate) is_for_values: bool,
     /// Whether this user requested it, and so cannot approve it.
-    pub(super) is_own: bool,
+    pub(crate) is_own: bool,
 }
 
 pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
@@ -57,6 +58,12 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
         );
         return governance_step(input, object, pending, &approvers);
     }
+    // A disconnected workload keeps the object from being ready, so its repair cannot wait for that.
+    if !plan.repairs.is_empty() && are_in_effect(object, plan) {
+        return Step::Repair;
+    }
+    let awaits_adoption =
+        find_true(governance.conditions, "Reconciling").is_some_and(|it| it.reason == "AdoptionPending");
     match find_true(governance.conditions, "Stalled") {
         Some(stalled)
             if stalled.reason == "NotDelegated"
@@ -65,7 +72,8 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
             return delegation_step(input, cluster);
         }
         Some(stalled) => return Step::Stalled(format!("{subject}: {}", stalled.message)),
-        None if find_true(governance.conditions, "Ready").is_none() => {
+        None if !plan.repairs.is_empty() => return wait_for_operator(&subject),
+        None if !awaits_adoption && find_true(governance.conditions, "Ready").is_none() => {
             return wait_for(&subject, governance.conditions);
         }
         None => {}
@@ -75,7 +83,8 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
     // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
-    if plan.awaits_values() || (needs_status && state.config_set.as_ref().and_then(unpublished_author).is_some()) {
+    let set = current_set(input, state).map(|(set, _)| set);
+    if plan.awaits_values() || (needs_status && set.and_then(unpublished_author).is_some()) {
         values_step(input, state, plan)
     } else if plan.switch.is_empty() {
         Step::Done
@@ -86,9 +95,25 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
 }
 
+/// Whether the nodes have accepted the projections that `plan` adopts.
+fn are_in_effect(object: &ConfigNamespace, plan: &Plan) -> bool {
+    let Some(status) = &object.status else {
+        return false;
+    };
+    plan.adoptions.iter().all(|it| status.projections.contains(it))
+}
+
+/// Returns the `ConfigSet` to wait for, with its request: the first that is not published, or else the last.
+fn current_set<'s>(input: &Input, state: &'s State) -> Option<(&'s ConfigSet, Option<&'s PublishRequest>)> {
+    let sets: Vec<_> = state.config_sets().filter(|(set, _)| input.fills(set)).collect();
+    let unpublished = sets.iter().find(|(set, _)| unpublished_author(set).is_some());
+    unpublished.or(sets.last()).copied()
+}
+
 /// A failed rollout takes its keys out of the `ConfigMap` again, so another workload must not depend on them yet.
 fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
-    let delivered = find(&state.config_set.as_ref()?.status.as_ref()?.conditions, "Delivered")?;
+    let (set, _) = current_set(input, state)?;
+    let delivered = find(&set.status.as_ref()?.conditions, "Delivered")?;
     let is_over = delivered.status == "True"
         || matches!(
             delivered.reason.as_str(),
@@ -98,7 +123,7 @@ fn unfinished_rollout(input: &Input, state: &State) -> Option<String> {
         format!(
             "The values must first reach the other workloads ({}: {}). To wait:\n  kubectl -n {} wait --for condition=Delivered \
              --timeout 30m configset/{}",
-            delivered.reason, delivered.message, input.namespace, input.name
+            delivered.reason, delivered.message, input.namespace, set.name_any()
         )
     })
 }
@@ -147,12 +172,12 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
 }
 
 fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
-    let set = state.config_set.as_ref();
-    let subject = format!("ConfigSet {}", input.name);
-    let status = set.and_then(|set| {
-        let status = set.status.as_ref();
-        status.filter(|status| status.observed_generation == set.metadata.generation)
-    });
+    let Some((set, request)) = current_set(input, state) else {
+        return wait_for_operator(&format!("ConfigNamespace {}", input.name));
+    };
+    let subject = format!("ConfigSet {}", set.name_any());
+    let status = set.status.as_ref();
+    let status = status.filter(|status| status.observed_generation == set.metadata.generation);
     let Some(status) = status else {
         return wait_for_operator(&subject);
     };
@@ -163,7 +188,6 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
             stalled.message.trim_end_matches('.')
         ));
     }
-    let request = state.request.as_ref();
     let request = request.and_then(|object| Some((object, object.status.as_ref()?, request::state(object)?)));
     match request {
         Some((object, request_status, RequestState::PendingReview)) => Step::Approve(Approval {
@@ -175,9 +199,7 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
                 request::pending_message(&object.name_any(), request_status)
             ),
             is_for_values: true,
-            is_own: set
-                .and_then(unpublished_author)
-                .is_some_and(|author| input.user.is_same_user(author)),
+            is_own: unpublished_author(set).is_some_and(|author| input.user.is_same_user(author)),
         }),
         Some((object, request_status, RequestState::Approved)) => {
             let name = object.name_any();
@@ -191,6 +213,10 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
         }
         // The ConfigMap may get the values only after the soak of another workload.
         Some((.., RequestState::Published)) if let Some(why) = unfinished_rollout(input, state) => Step::Held(why),
+        Some((.., RequestState::Published)) | None if !plan.awaited_maps.is_empty() => Step::Wait(format!(
+            "the operator has yet to adopt ConfigMap {}",
+            comma_separated(&plan.awaited_maps)
+        )),
         Some((.., RequestState::Published)) if plan.awaits_values() => Step::Wait(format!(
             "ConfigMap {} still lacks {}",
             input.projection_name(),

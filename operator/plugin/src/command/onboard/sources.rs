@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::PROJECTION_OWNER_ANNOTATION;
+use confman_translate::adoption;
+use confman_translate::pod_template::Reference;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 use super::input::Input;
 use super::observe::State;
 use crate::failure::{Failure, FailureKind};
-use crate::files::config_map_entries;
-use crate::objects::pod_template::Reference;
 
 /// Kubernetes keeps its CA in this `ConfigMap`, in every namespace.
 const ROOT_CA: &str = "kube-root-ca.crt";
@@ -30,7 +30,7 @@ impl Sources<'_> {
 
     /// Returns the keys whose value `map` lacks, byte for byte.
     pub(super) fn keys_missing_from(&self, map: Option<&ConfigMap>) -> Vec<String> {
-        let found = map.map(config_map_entries).unwrap_or_default();
+        let found = map.map(adoption::entries).unwrap_or_default();
         let missing = self
             .entries
             .iter()
@@ -45,6 +45,30 @@ pub(super) fn select<'s>(
     references: &[Reference],
     notes: &mut Vec<String>,
 ) -> Result<Sources<'s>, Failure> {
+    let mut sources = Sources::default();
+    for map in chosen(input, state, references, notes)? {
+        let name = map.name_any();
+        if is_own_projection(input, state, &name) {
+            continue;
+        }
+        match reason_to_keep(state, map) {
+            Some(why) => notes.push(format!("ConfigMap {name} stays as it is: {why}")),
+            None if adoption::entries(map).is_empty() => {
+                notes.push(format!("ConfigMap {name} stays as it is: it is empty"));
+            }
+            None => add_entries(&mut sources, map)?,
+        }
+    }
+    Ok(sources)
+}
+
+/// Returns the `ConfigMap`s of `references` that exist, or those of them that `--configmap` names.
+pub(super) fn chosen<'s>(
+    input: &Input,
+    state: &'s State,
+    references: &[Reference],
+    notes: &mut Vec<String>,
+) -> Result<Vec<&'s ConfigMap>, Failure> {
     let used: BTreeSet<_> = references.iter().map(|reference| &reference.name).collect();
     let chosen = &input.args.config_maps;
     // After the switch, the workload uses the projection instead of the chosen ones.
@@ -55,7 +79,7 @@ pub(super) fn select<'s>(
             "the workload does not use ConfigMap {unused}.\nLeave out --configmap to move all that it uses"
         )));
     }
-    let mut sources = Sources::default();
+    let mut maps = Vec::new();
     for name in used
         .into_iter()
         .filter(|name| chosen.is_empty() || chosen.contains(name))
@@ -69,19 +93,9 @@ pub(super) fn select<'s>(
             notes.push(format!("the optional ConfigMap {name} does not exist, and is left out"));
             continue;
         };
-        let is_ca = state
-            .connection()
-            .is_some_and(|it| it.ca_config_map.as_ref() == Some(name));
-        match is_ca
-            .then(|| "the operator keeps the CA in it".to_owned())
-            .or_else(|| reason_to_keep(map))
-        {
-            Some(_) if is_own_projection(input, state, name) => {}
-            Some(why) => notes.push(format!("ConfigMap {name} stays as it is: {why}")),
-            None => add_entries(&mut sources, map)?,
-        }
+        maps.push(map);
     }
-    Ok(sources)
+    Ok(maps)
 }
 
 pub(super) fn is_own_projection(input: &Input, state: &State, name: &str) -> bool {
@@ -89,23 +103,27 @@ pub(super) fn is_own_projection(input: &Input, state: &State, name: &str) -> boo
     map.is_some_and(|map| map.annotations().get(PROJECTION_OWNER_ANNOTATION) == Some(&input.name))
 }
 
-fn reason_to_keep(map: &ConfigMap) -> Option<String> {
+/// Says who else writes `map`, if anyone does.
+pub(super) fn reason_to_keep(state: &State, map: &ConfigMap) -> Option<String> {
+    if state
+        .connection()
+        .is_some_and(|it| it.ca_config_map == Some(map.name_any()))
+    {
+        return Some("the operator keeps the CA in it".to_owned());
+    }
     if let Some(owner) = map.annotations().get(PROJECTION_OWNER_ANNOTATION) {
         return Some(format!("it is a projection of ConfigNamespace {owner}"));
     }
     if let Some(owner) = map.owner_references().iter().find(|it| it.controller == Some(true)) {
         return Some(format!("{} {} manages it", owner.kind, owner.name));
     }
-    if map.name_any() == ROOT_CA {
-        return Some("Kubernetes manages it".to_owned());
-    }
-    config_map_entries(map).is_empty().then(|| "it is empty".to_owned())
+    (map.name_any() == ROOT_CA).then(|| "Kubernetes manages it".to_owned())
 }
 
 fn add_entries<'s>(sources: &mut Sources<'s>, map: &'s ConfigMap) -> Result<(), Failure> {
     let name = map.name_any();
     let mut collisions = Vec::new();
-    for (key, bytes) in config_map_entries(map) {
+    for (key, bytes) in adoption::entries(map) {
         let (first_bytes, first) = sources.entries.entry(key).or_insert((bytes, map));
         if *first_bytes != bytes {
             collisions.push(format!(

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 
 use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
+use confman_translate::adoption;
+use confman_translate::pod_template::{self, Usage};
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
@@ -10,9 +12,7 @@ use super::input::Input;
 use super::sources::Sources;
 use super::workload::Workload;
 use crate::failure::{Failure, FailureKind};
-use crate::files::config_map_entries;
 use crate::objects::json_patch::{JsonPatch, add, set_annotation, test};
-use crate::objects::pod_template::{self, Usage};
 use crate::text::comma_separated;
 
 /// `projected_keys` are all keys that the projected `ConfigMap` will have. Returns `None` if nothing is left to change.
@@ -29,7 +29,7 @@ pub(super) fn patch(
         let Some(map) = sources.maps.get(&reference.name) else {
             continue;
         };
-        let (name_path, keys) = (format!("{}/name", reference.pointer), config_map_entries(map));
+        let (name_path, keys) = (format!("{}/name", reference.pointer), adoption::entries(map));
         operations.extend([test(&name_path, &reference.name), add(&name_path, &target)]);
         match &reference.usage {
             Usage::AllFiles { volume } if keys.len() < projected_keys.len() => {

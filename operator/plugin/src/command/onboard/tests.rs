@@ -1,5 +1,6 @@
 //! Tests of the plan, against objects held as JSON.
 
+mod adoptions;
 mod canaries;
 mod readers;
 
@@ -8,13 +9,15 @@ use std::collections::BTreeMap;
 use clap::Parser;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::value::ConfigValue;
-use confman_crds::WorkloadKind;
+use confman_crds::{ConfigSet, WorkloadKind};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
+use super::consumers::{Consumer, Consumers};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer};
 use super::observe::State;
-use super::plan::{Plan, plan};
+use super::plan::Plan;
+use super::planner::plan;
 use super::progress::{Step, next_step};
 use super::workload::Workload;
 use super::write::Write;
@@ -118,11 +121,20 @@ impl Objects {
             let last = self.all(&format!("{kind:?}")).pop();
             workloads.extend(last.map(|object| Workload { kind, object }));
         }
+        let mut consumers = Consumers::default();
+        for kind in ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"] {
+            for object in self.all(kind) {
+                consumers.found.extend(Consumer::new(kind, object));
+            }
+        }
+        let mut sets = self.all::<ConfigSet>("ConfigSet").into_iter();
         State {
             cluster: self.all("ConfmanCluster").pop(),
             bindings: self.all("RoleBinding"),
             config_namespace: self.all("ConfigNamespace").pop(),
-            config_set: self.all("ConfigSet").pop(),
+            config_set: sets.next(),
+            other_sets: sets.map(|set| (set, None)).collect(),
+            consumers,
             request: self.all("PublishRequest").pop(),
             workloads,
             argo_rollout: self.all::<Value>("Rollout").pop().map(|_| "canary".to_owned()),
@@ -440,6 +452,8 @@ fn contradictory_arguments_are_refused() {
         "web --deployment web",
         "--reader",
         "--restart",
+        "--adopt",
+        "web --adopt --reader",
         "web --soak soon",
         "web --container app",
         "web --reader --configmap env",
@@ -694,7 +708,7 @@ fn unusable_deployment_is_refused_with_its_fix() {
             "--allow-credentials",
         ),
         (
-            |it| it.get("ConfigMap", "env")["data"]["big"] = json!("x".repeat(200_000)),
+            |it| it.get("ConfigMap", "env")["data"] = json!({"a": "x".repeat(600_000), "b": "x".repeat(600_000)}),
             "do not fit into a ConfigSet",
         ),
         (

@@ -1,4 +1,4 @@
-//! The Deployment or StatefulSet that is onboarded. Both have a pod template in the same place, and are held alike.
+//! The workload that is onboarded. All its kinds have a pod template in the same place, and are held alike.
 
 use std::fmt;
 
@@ -9,10 +9,9 @@ use kube::api::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 
 use super::input::WorkloadName;
-use super::write::{INSTANCE_LABEL, is_applied_by_gitops};
+use super::write::{INSTANCE_LABEL, is_applied_by_gitops, is_applied_from_manifest};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::JsonPatch;
-use crate::output::suggestion::KUBECTL_CONFMAN;
 
 #[derive(Clone, Debug)]
 pub(super) struct Workload {
@@ -56,6 +55,16 @@ impl Workload {
             .then_some("updateStrategy.rollingUpdate.partition keeps some pods as they are until you lower it to 0")
     }
 
+    /// Recommends `--adopt` if any deployer, including kubectl, applies the workload.
+    pub(super) fn adoption_advice(&self) -> Option<String> {
+        (self.gitops_note().is_some() || is_applied_from_manifest(&self.object)).then(|| {
+            format!(
+                "{self} is deployed from a manifest, so its next deploy fails or brings the old ConfigMaps back. Use \
+                 --adopt, which keeps their names and changes no pod template"
+            )
+        })
+    }
+
     /// Returns a warning if a tool applies the workload, and would revert a patch.
     pub(super) fn gitops_note(&self) -> Option<String> {
         if is_applied_by_gitops(&self.object) {
@@ -88,18 +97,20 @@ pub(super) fn select<'w>(
     wanted: &WorkloadName,
     found: &'w [Workload],
     namespace: &str,
+    adopts: bool,
 ) -> Result<&'w Workload, Failure> {
     let name = &wanted.name;
-    let mut matching = found.iter().filter(|it| wanted.covers(it.kind));
+    let mut matching = found.iter().filter(|it| wanted.covers(it.kind, adopts));
     let message = match (matching.next(), matching.next(), found.first().map(|it| it.kind)) {
         (Some(only), None, _) => return Ok(only),
-        (Some(_), Some(_), _) => {
-            format!("{name} is both a Deployment and a StatefulSet.\nChoose deployment/{name} or statefulset/{name}")
+        (Some(first), Some(second), _) => {
+            let (first, second) = (first.kind, second.kind);
+            let choices = format!("{first:?}/{name} or {second:?}/{name}").to_lowercase();
+            format!("{name} is both a {first:?} and a {second:?}.\nChoose {choices}")
         }
-        (None, _, Some(WorkloadKind::DaemonSet)) => format!(
-            "{name} is a DaemonSet, and onboard switches only Deployments and StatefulSets.\nLeave it out to set up the \
-             team. Then import its ConfigMaps with `{KUBECTL_CONFMAN} import`, and give the ConfigNamespace a projection \
-             whose rollout lists the DaemonSet"
+        (None, _, Some(WorkloadKind::DaemonSet)) if !adopts => format!(
+            "{name} is a DaemonSet, and onboard switches only Deployments and StatefulSets.\nAdd --adopt to take its \
+             ConfigMaps over under their own names"
         ),
         (None, _, Some(kind)) => format!(
             "{name} is a {kind:?}.\nName it as {}/{name}",

@@ -11,11 +11,14 @@ use crate::objects::json_patch::{JsonPatch, add};
 pub(super) const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const GENERATED_ANNOTATIONS: [&str; 2] = [GOVERNANCE_STAMP_ANNOTATION, LAST_APPLIED_ANNOTATION];
 
+const ARGO_CD_TRACKING_ANNOTATION: &str = "argocd.argoproj.io/tracking-id";
+const ARGO_CD_INSTANCE_LABEL: &str = "argocd.argoproj.io/instance";
+
 /// Labels and annotations by which Helm, Argo CD and Flux mark the objects that they apply.
 const GITOPS_MARKERS: [&str; 4] = [
     "meta.helm.sh/release-name",
-    "argocd.argoproj.io/tracking-id",
-    "argocd.argoproj.io/instance",
+    ARGO_CD_TRACKING_ANNOTATION,
+    ARGO_CD_INSTANCE_LABEL,
     "kustomize.toolkit.fluxcd.io/name",
 ];
 
@@ -23,14 +26,14 @@ const GITOPS_MARKERS: [&str; 4] = [
 pub(super) const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Write {
+pub(crate) enum Write {
     Create(ApiResource, Value),
     Patch(JsonPatch),
 }
 
 impl Write {
     /// Returns the write that turns `existing` into `desired`, which only adds to it. `None` if they are the same.
-    pub(super) fn between<K>(existing: Option<&K>, desired: &K) -> Option<Self>
+    pub(crate) fn between<K>(existing: Option<&K>, desired: &K) -> Option<Self>
     where
         K: Resource<DynamicType = ()> + Serialize,
     {
@@ -47,14 +50,14 @@ impl Write {
         JsonPatch::new(existing, operations.collect()).map(Self::Patch)
     }
 
-    pub(super) fn kind(&self) -> &str {
+    pub(crate) fn kind(&self) -> &str {
         match self {
             Self::Create(resource, _) | Self::Patch(JsonPatch { resource, .. }) => &resource.kind,
         }
     }
 
     /// Returns the object as kubectl names it, such as `rolebinding/confman-edit`.
-    pub(super) fn target(&self) -> String {
+    pub(crate) fn target(&self) -> String {
         let name = match self {
             Self::Create(_, object) => object["metadata"]["name"].as_str().unwrap_or_default(),
             Self::Patch(patch) => &patch.name,
@@ -62,7 +65,7 @@ impl Write {
         format!("{}/{name}", self.kind().to_lowercase())
     }
 
-    pub(super) async fn send(&self, client: &Client, dry_run: bool) -> kube::Result<()> {
+    pub(crate) async fn send(&self, client: &Client, dry_run: bool) -> kube::Result<()> {
         let (resource, object) = match self {
             Self::Create(resource, object) => (resource, object),
             Self::Patch(patch) => return patch.send(client, dry_run).await,
@@ -78,7 +81,7 @@ impl Write {
 }
 
 /// Returns `object` as it belongs in Git: without its status, and without what the API server and admission add.
-pub(super) fn manifest(object: &(impl Resource + Serialize)) -> Value {
+pub(crate) fn manifest(object: &(impl Resource + Serialize)) -> Value {
     let mut manifest = json!(object);
     let mut annotations = object.annotations().clone();
     annotations.retain(|name, _| !GENERATED_ANNOTATIONS.contains(&name.as_str()));
@@ -104,4 +107,20 @@ pub(crate) fn is_applied_by_gitops(object: &impl Resource) -> bool {
     let mut managers = entries.filter_map(|entry| entry.manager.as_deref());
     GITOPS_MARKERS.iter().any(is_marked)
         || (object.labels().contains_key(INSTANCE_LABEL) && managers.any(|manager| manager.starts_with("argocd")))
+}
+
+/// Whether a client-side or server-side apply has written `object`.
+pub(super) fn is_applied_from_manifest(object: &impl Resource) -> bool {
+    let entries = object.meta().managed_fields.iter().flatten();
+    let mut entries = entries.filter(|entry| entry.subresource.is_none());
+    object.annotations().contains_key(LAST_APPLIED_ANNOTATION)
+        || entries.any(|entry| entry.operation.as_deref() == Some("Apply"))
+}
+
+pub(super) fn is_applied_by_argo_cd(object: &impl Resource) -> bool {
+    let entries = object.meta().managed_fields.iter().flatten();
+    let mut managers = entries.filter_map(|entry| entry.manager.as_deref());
+    object.annotations().contains_key(ARGO_CD_TRACKING_ANNOTATION)
+        || object.labels().contains_key(ARGO_CD_INSTANCE_LABEL)
+        || managers.any(|manager| manager.starts_with("argocd"))
 }

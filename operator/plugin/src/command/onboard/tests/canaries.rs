@@ -22,7 +22,7 @@ impl Objects {
         plan.notes.join("\n")
     }
 
-    fn spec(&mut self) -> &mut Value {
+    pub(super) fn spec(&mut self) -> &mut Value {
         &mut self.get("ConfigNamespace", "shop")["spec"]
     }
 }

@@ -1,0 +1,180 @@
+//! Plans `--adopt`, which takes `ConfigMap`s over under their own names.
+//!
+//! `selection` decides what happens to each. A new one gets a folder of keys (`values`), whereas one whose keys have moved
+//! earlier gets those again (`reconnect`). All workloads that use them join the `rollout`.
+
+mod capacity;
+mod reconnect;
+mod repository;
+mod rollout;
+mod selection;
+mod values;
+
+use std::collections::BTreeSet;
+
+use confman_api::cluster_version::Feature;
+use confman_crds::{ADOPT_ANNOTATION, ConfigNamespace, Projection};
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use super::input::Input;
+use super::observe::State;
+use super::plan::Plan;
+use super::workload::Workload;
+use super::write::{Write, manifest};
+use super::{config_namespace, config_set};
+use crate::failure::{Failure, FailureKind};
+use crate::objects::json_patch::{JsonPatch, set_annotation};
+
+/// This is the limit of the CRD.
+const MAX_PROJECTIONS: usize = 16;
+
+/// Whether the team has adopted a `ConfigMap`, or is about to.
+pub(super) fn has_begun(input: &Input, state: &State) -> bool {
+    state.projections().iter().any(|it| it.folder.is_some())
+        || state.config_maps.values().any(|map| consents(input, map))
+}
+
+/// Adds all but the `RoleBinding`s and the delegation to `plan`.
+pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, plan: &mut Plan) -> Result<(), Failure> {
+    require_cluster_version(input, state)?;
+    let selection = selection::select(input, state, workload, &mut plan.notes)?;
+    for map in &selection.connected {
+        if adoption::is_adopted(&map.metadata) {
+            plan.adoptions.extend(state.projection(&map.name_any()).cloned());
+        }
+    }
+    for map in &selection.new {
+        let name = map.name_any();
+        let projection = json!({"configMapName": name, "format": "keys", "folder": name});
+        plan.adoptions.push(config_namespace::parse(projection)?);
+        plan.awaited_maps.push(name);
+    }
+    let mut joining = selection.new.clone();
+    if reconnect::has_legacy_rollout(input, state) {
+        reconnect::point_back(input, state, workload, &selection.stale, plan)?;
+    } else {
+        for map in &selection.stale {
+            reconnect::take_over(input, state, map, plan)?;
+        }
+        joining.extend_from_slice(&selection.stale);
+    }
+    // The consent comes first, since a projection stalls on a ConfigMap without it.
+    plan_consent(input, state, &joining, plan);
+    let declared = plan_config_namespace(input, state, plan)?;
+    let sets = values::desired(input, state, workload, &selection.new, &mut plan.notes)?;
+
+    let mut with_rollout = declared.clone();
+    let undo = rollout::join(input, state, workload, &mut with_rollout, plan)?;
+    plan.manifests
+        .push(manifest(if plan.awaits_values() { &declared } else { &with_rollout }));
+    for set in sets {
+        let mut stored = state.config_sets().map(|(stored, _)| stored);
+        let existing = stored.find(|it| it.metadata.name == set.metadata.name);
+        plan.setup.extend(Write::between(existing, &set));
+        let mut finished = set.clone();
+        // It precedes the rollout, after which a second run would no longer turn on automatic undo.
+        if let Some(patch) = config_set::finish(workload, &mut finished, undo, &mut plan.notes) {
+            plan.switch.insert(0, patch);
+        }
+        plan.manifests
+            .push(manifest(if plan.awaits_values() { &set } else { &finished }));
+    }
+    let mut seen = BTreeSet::new();
+    plan.notes.retain(|note| seen.insert(note.clone()));
+    Ok(())
+}
+
+fn require_cluster_version(input: &Input, state: &State) -> Result<(), Failure> {
+    let version = Feature::AdoptedConfigMaps.version();
+    if state.cluster_version() >= Some(i32::from(version)) {
+        return Ok(());
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "--adopt needs cluster version {version}, which ConfmanCluster {} has not reached.\nUpgrade the operator and \
+         the nodes until its status.clusterVersion is {version}, or leave out --adopt",
+        input.cluster_name
+    )))
+}
+
+fn consents(input: &Input, map: &ConfigMap) -> bool {
+    adoption::consents_to(&map.metadata) == Some(input.name.as_str())
+}
+
+fn plan_consent(input: &Input, state: &State, maps: &[&ConfigMap], plan: &mut Plan) {
+    let mut names = Vec::new();
+    for &map in maps {
+        names.push(map.name_any());
+        if !consents(input, map) {
+            let operation = set_annotation(map, ADOPT_ANNOTATION, &input.name);
+            plan.setup
+                .extend(JsonPatch::new(map, vec![operation]).map(Write::Patch));
+        }
+    }
+    plan.notes.extend(state.consumers.notes_for_adoption(&names));
+    plan.notes.extend(repository::argo_cd_setting(maps));
+}
+
+/// Returns the `ConfigNamespace` as the setup leaves it.
+fn plan_config_namespace(input: &Input, state: &State, plan: &mut Plan) -> Result<ConfigNamespace, Failure> {
+    let existing = state.config_namespace.as_ref();
+    let mut desired = config_namespace::desired(input, existing, None, false)?;
+    for projection in &plan.adoptions {
+        add_projection(input, &mut desired.spec.projections, projection)?;
+    }
+    if !plan.awaited_maps.is_empty() {
+        keep_folders_out(state, &mut desired.spec.projections, &mut plan.notes);
+    }
+    let mut fresh = config_namespace::desired(input, None, None, false)?;
+    fresh.spec.projections.clone_from(&plan.adoptions);
+    plan.has_other_settings = desired.spec != fresh.spec;
+    plan.setup.extend(Write::between(existing, &desired));
+    Ok(desired)
+}
+
+fn add_projection(input: &Input, projections: &mut Vec<Projection>, wanted: &Projection) -> Result<(), Failure> {
+    let (owner, name) = (&input.name, &wanted.config_map_name);
+    let message = match projections.iter().find(|it| it.config_map_name == *name) {
+        Some(existing) if existing == wanted => return Ok(()),
+        Some(_) => format!(
+            "ConfigNamespace {owner} has a projection {name} with other settings.\nRemove it from spec.projections, or \
+             name the other ConfigMaps with --configmap"
+        ),
+        None if projections.len() >= MAX_PROJECTIONS => format!(
+            "ConfigMap {name} needs a projection, and ConfigNamespace {owner} can have only {MAX_PROJECTIONS}.\nChoose \
+             fewer ConfigMaps with --configmap, or onboard the workload under another path"
+        ),
+        None => {
+            projections.push(wanted.clone());
+            return Ok(());
+        }
+    };
+    Err(FailureKind::Rejected.with_message(message))
+}
+
+/// A projection of all keys would gain those of the new folders. An adopted one is limited to its present files.
+fn keep_folders_out(state: &State, projections: &mut [Projection], notes: &mut Vec<String>) {
+    for projection in projections {
+        if projection.folder.is_some() || !projection.files.is_empty() {
+            continue;
+        }
+        let name = &projection.config_map_name;
+        if let Some(map) = state
+            .config_maps
+            .get(name)
+            .filter(|map| adoption::is_adopted(&map.metadata))
+        {
+            projection.files = adoption::entries(map).into_keys().map(str::to_owned).collect();
+            notes.push(format!(
+                "the projection {name} gets `files`, so that it keeps exactly its keys; list new ones there"
+            ));
+        } else {
+            notes.push(format!(
+                "the projection {name} has all keys, so it also gets the new ones. To avoid that, first give it `files`, \
+                 or remove it if nothing uses it"
+            ));
+        }
+    }
+}

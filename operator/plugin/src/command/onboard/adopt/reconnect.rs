@@ -1,0 +1,168 @@
+//! Reconnects a workload that was onboarded without `--adopt`, and that a deploy has pointed back at its old `ConfigMap`.
+//!
+//! Nothing is imported. The workload only gets values that were approved for it, so no second admin is needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_api::setting_name::FOLDER_SEPARATOR;
+use confman_crds::Projection;
+use confman_translate::{adoption, pod_template};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use crate::command::onboard::input::Input;
+use crate::command::onboard::observe::State;
+use crate::command::onboard::plan::Plan;
+use crate::command::onboard::sources::{Sources, is_own_projection};
+use crate::command::onboard::workload::Workload;
+use crate::command::onboard::{canary, config_namespace, switch};
+use crate::failure::{Failure, FailureKind};
+use crate::objects::json_patch::{JsonPatch, add};
+use crate::text::comma_separated;
+
+type Files<'s> = BTreeMap<&'s str, &'s [u8]>;
+
+/// Such a rollout restarts only the workloads that use its own `ConfigMap`.
+pub(super) fn has_legacy_rollout(input: &Input, state: &State) -> bool {
+    state
+        .projection(&input.projection_name())
+        .is_some_and(|it| it.rollout.is_some())
+}
+
+/// Whether the keys of `map` have moved to the team already. Fails if only some have, since the others would be lost.
+pub(super) fn is_stale(input: &Input, state: &State, workload: &Workload, map: &ConfigMap) -> Result<bool, Failure> {
+    let (name, path) = (map.name_any(), &input.args.path);
+    let has_folder = state.projection(&name).is_some_and(|it| it.folder.is_some());
+    let published = published_files(input, state);
+    let keys = adoption::entries(map).into_keys();
+    let (known, unknown): (Vec<_>, Vec<_>) = keys.partition(|key| published.contains_key(*key));
+    if has_folder || known.is_empty() || !canary::is_restarted(state, workload) {
+        return Ok(false);
+    }
+    if unknown.is_empty() {
+        return Ok(true);
+    }
+    // A workload that is still connected has never given this ConfigMap up.
+    let references = pod_template::config_maps(&workload.to_json());
+    if references.iter().any(|it| it.name == input.projection_name()) {
+        return Ok(false);
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "reconnecting {workload} would drop these keys of ConfigMap {name}, which {path} does not deliver: {}.\nPublish \
+         them through ConfigSet {}, or remove them from the ConfigMap, and run this again. If this ConfigMap never \
+         moved to Confman, name the others with --configmap",
+        comma_separated(unknown),
+        input.name
+    )))
+}
+
+/// Plans that `map` is marked as adopted, on which the operator overwrites it.
+pub(super) fn take_over(input: &Input, state: &State, map: &ConfigMap, plan: &mut Plan) -> Result<(), Failure> {
+    let name = map.name_any();
+    let projection = match state.projection(&name) {
+        Some(existing) => existing.clone(),
+        None => new_projection(input, state, map, !plan.awaited_maps.is_empty())?,
+    };
+    let is_listed = |key: &str| projection.files.is_empty() || projection.files.iter().any(|file| file == key);
+    let published = published_files(input, state).into_iter();
+    let (delivered, left_out): (Files<'_>, Files<'_>) = published.partition(|(key, _)| is_listed(key));
+    plan.notes.push(format!(
+        "ConfigMap {name} gets the published values. {}",
+        describe_changes(map, &delivered)
+    ));
+    if !left_out.is_empty() {
+        plan.notes.push(format!(
+            "ConfigMap {name} gets only the keys in `files` of its projection. List new ones there, and any of these \
+             that it needs: {}",
+            comma_separated(left_out.keys())
+        ));
+    }
+    let mut adopted = map.clone();
+    adoption::adopt(&mut adopted, &input.name);
+    let operations = vec![
+        add("/metadata/labels", adopted.labels()),
+        add("/metadata/annotations", adopted.annotations()),
+    ];
+    plan.repairs.extend(JsonPatch::new(map, operations));
+    plan.adoptions.push(projection);
+    Ok(())
+}
+
+/// Plans that `workload` uses the team's projection again instead of `maps`.
+pub(super) fn point_back(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    maps: &[&ConfigMap],
+    plan: &mut Plan,
+) -> Result<(), Failure> {
+    let (published, mut sources) = (published_files(input, state), Sources::default());
+    for &map in maps {
+        sources.maps.insert(map.name_any(), map);
+        plan.notes.push(format!(
+            "the projection {} has a rollout of its own, so {workload} uses it again instead of ConfigMap {}. Name it \
+             in the manifest too, or the next deploy undoes this. {}",
+            input.projection_name(),
+            map.name_any(),
+            describe_changes(map, &published)
+        ));
+    }
+    let keys: BTreeSet<&str> = match maps {
+        [] => return Ok(()),
+        // Keys that were published later belong to the only source, so its volume needs no `items`.
+        [only] if !has_other_source(input, state, only) => adoption::entries(only).into_keys().collect(),
+        _ => published.into_keys().collect(),
+    };
+    plan.repairs
+        .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
+    Ok(())
+}
+
+fn published_files<'s>(input: &Input, state: &'s State) -> Files<'s> {
+    let name = input.projection_name();
+    let projected = state
+        .config_maps
+        .get(&name)
+        .filter(|_| is_own_projection(input, state, &name));
+    projected.map(adoption::entries).unwrap_or_default()
+}
+
+fn new_projection(input: &Input, state: &State, map: &ConfigMap, adds_folders: bool) -> Result<Projection, Failure> {
+    let has_folders = adds_folders
+        || state.projections().iter().any(|it| it.folder.is_some())
+        || input.live_digests.keys().any(|key| key.contains(FOLDER_SEPARATOR));
+    let mut projection: Projection =
+        config_namespace::parse(json!({"configMapName": map.name_any(), "format": "keys"}))?;
+    projection.effective = state.projection(&input.projection_name()).and_then(|it| it.effective);
+    if has_folders || has_other_source(input, state, map) {
+        projection.files = adoption::entries(map).into_keys().map(str::to_owned).collect();
+    }
+    Ok(projection)
+}
+
+/// Whether some of the team's keys came from another `ConfigMap` than `map`. No record of the move exists, so this looks
+/// for one that has only published keys, among them one that `map` lacks.
+fn has_other_source(input: &Input, state: &State, map: &ConfigMap) -> bool {
+    let (published, own) = (published_files(input, state), adoption::entries(map));
+    state.config_maps.iter().any(|(name, other)| {
+        let is_generated = is_own_projection(input, state, name) && !adoption::is_adopted(&other.metadata);
+        let entries = adoption::entries(other);
+        let has_moved = entries.keys().all(|key| published.contains_key(*key));
+        !is_generated && has_moved && entries.keys().any(|key| !own.contains_key(*key))
+    })
+}
+
+fn describe_changes(map: &ConfigMap, delivered: &Files<'_>) -> String {
+    let present = adoption::entries(map);
+    let mut keys: BTreeSet<&str> = present.keys().copied().collect();
+    keys.extend(delivered.keys().copied());
+    keys.retain(|key| present.get(*key) != delivered.get(*key));
+    if keys.is_empty() {
+        return "No key changes".to_owned();
+    }
+    format!(
+        "The pods are replaced, and these keys change: {}",
+        comma_separated(keys)
+    )
+}

@@ -1,0 +1,94 @@
+//! Plans that all workloads that use the adopted `ConfigMap`s join the rollout. Only their metadata changes.
+
+use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION};
+use kube::ResourceExt as _;
+
+use crate::command::onboard::canary::{self, Canary};
+use crate::command::onboard::config_namespace::{Undo, turn_on_undo};
+use crate::command::onboard::input::Input;
+use crate::command::onboard::observe::State;
+use crate::command::onboard::plan::Plan;
+use crate::command::onboard::workload::Workload;
+use crate::command::onboard::{switch, undo};
+use crate::failure::Failure;
+use crate::objects::json_patch::JsonPatch;
+
+/// Adds `workload` and its sharers to the rollout of `object`, and returns where automatic undo begins.
+pub(super) fn join(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    object: &mut ConfigNamespace,
+    plan: &mut Plan,
+) -> Result<Undo, Failure> {
+    let config_maps: Vec<_> = plan.adoptions.iter().map(|it| it.config_map_name.clone()).collect();
+    let mut joining = Vec::new();
+    for member in members(input, state, workload, &config_maps, &mut plan.notes) {
+        let opt_in = member.patch(Vec::from_iter(switch::opt_in(input, &member)?));
+        if canary::is_restarted(state, &member) {
+            restore_opt_in(opt_in, &mut plan.repairs);
+        } else if canary::choose(input, state, &member, &mut plan.notes) == Canary::Planned {
+            plan.switch.extend(opt_in);
+            joining.push(member);
+        } else {
+            plan.notes
+                .push(format!("no change restarts {member} until a rollout lists it"));
+        }
+    }
+    let Some(first) = joining.first() else {
+        return Ok(Undo::Unchanged);
+    };
+    let auto_undo = undo::choose(input, state, object, first, Canary::Planned, &mut plan.notes);
+    let mut operations = Vec::new();
+    for member in &joining {
+        plan.notes.extend(canary::caveat(input, member, &config_maps));
+        plan.notes.extend(if member.reference() == workload.reference() {
+            undo::unobservable_warning(input, state, member)
+        } else {
+            member
+                .restart_obstacle()
+                .map(|why| format!("every rollout to {member} blocks until its pods have the change: {why}"))
+        });
+        if let Some(patch) = canary::add_to_rollout(input, object, member.reference(), Undo::Unchanged)? {
+            operations.extend(patch.operations);
+        }
+    }
+    if let Undo::Workflow(window) = auto_undo {
+        operations.extend(turn_on_undo(object, window)?);
+    }
+    plan.switch.extend(JsonPatch::new(object, operations));
+    Ok(auto_undo)
+}
+
+fn members(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    config_maps: &[String],
+    notes: &mut Vec<String>,
+) -> Vec<Workload> {
+    let mut members = vec![workload.clone()];
+    for sharer in state.consumers.sharers(workload, config_maps) {
+        match sharer.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) {
+            Some(owner) if *owner != input.name => notes.push(format!(
+                "{sharer} shares a ConfigMap, but ConfigNamespace {owner} rolls it out, so no change of {} restarts it. \
+                 Restart it yourself, or give it a ConfigMap of its own",
+                input.args.path
+            )),
+            Some(_) | None => members.push(sharer),
+        }
+    }
+    members
+}
+
+/// The opt-in goes first, so that the operator may replace the pods when it overwrites a `ConfigMap`. A patch that points
+/// the workload back has it already.
+fn restore_opt_in(opt_in: Option<JsonPatch>, repairs: &mut Vec<JsonPatch>) {
+    if let Some(patch) = opt_in
+        && !repairs
+            .iter()
+            .any(|it| it.resource == patch.resource && it.name == patch.name)
+    {
+        repairs.insert(0, patch);
+    }
+}

@@ -1,0 +1,199 @@
+//! Plans the `ConfigSet`s of an adoption. The entry `KEY` of `ConfigMap` `X` becomes `X/KEY` in the first that has room.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use confman_api::setting_name::{FOLDER_SEPARATOR, to_shown};
+use confman_api::value::ConfigValue;
+use confman_crds::ConfigSet;
+use confman_formats::limits::MAX_KEYS;
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use serde_json::json;
+
+use super::capacity::Size;
+use crate::command::onboard::config_set;
+use crate::command::onboard::input::Input;
+use crate::command::onboard::observe::State;
+use crate::command::onboard::workload::Workload;
+use crate::failure::Failure;
+use crate::files::LoadedFile;
+
+/// The values of all the team's `ConfigSet`s, by stored key.
+type Listed = BTreeMap<String, ConfigValue>;
+
+/// A `ConfigSet` that is being filled.
+struct Part {
+    set: ConfigSet,
+    size: Size,
+    has_grown: bool,
+}
+
+struct Entry {
+    /// The nested key, as people write it.
+    key: String,
+    /// The text, or the bytes in base64.
+    content: String,
+    is_binary: bool,
+    size: Size,
+}
+
+/// Returns the `ConfigSet`s `NAME`, `NAME-2` and so on, with the entries of `maps` that the team does not list yet.
+pub(super) fn desired(
+    input: &Input,
+    state: &State,
+    workload: &Workload,
+    maps: &[&ConfigMap],
+    notes: &mut Vec<String>,
+) -> Result<Vec<ConfigSet>, Failure> {
+    if let Some(set) = &state.config_set {
+        config_set::require_own(input, set)?;
+    }
+    let (mut listed, mut parts) = (Listed::new(), Vec::new());
+    for (set, _) in state.config_sets() {
+        if set.spec.namespace_ref.name == input.name {
+            listed.extend(config_set::listed_values(&set.spec)?);
+        }
+        if input.fills(set) {
+            parts.push(Part {
+                set: set.clone(),
+                size: Size::of_spec(&set.spec)?,
+                has_grown: false,
+            });
+        }
+    }
+    for map in maps {
+        require_same_folder(input, map, &listed)?;
+        for entry in missing_entries(input, map, &listed, notes)? {
+            if let Some(part) = parts.iter_mut().find(|part| part.size.plus(entry.size).fits()) {
+                part.insert(entry);
+            } else {
+                let mut part = new_part(input, state, &parts, notes);
+                part.insert(entry);
+                parts.push(part);
+            }
+        }
+    }
+    for Part { set, size, .. } in parts.iter_mut().filter(|part| part.has_grown) {
+        config_set::require_no_other_change(input, set)?;
+        config_set::require_same_live_values(input, &set.spec, &listed)?;
+        set.spec.reason = Some(config_set::move_reason(workload));
+        if size.needs_server_side_apply() {
+            notes.push(format!(
+                "ConfigSet {} is so large that its manifest needs `kubectl apply --server-side`",
+                set.name_any()
+            ));
+        }
+    }
+    Ok(parts.into_iter().map(|part| part.set).collect())
+}
+
+impl Part {
+    fn insert(&mut self, entry: Entry) {
+        self.size = self.size.plus(entry.size);
+        self.has_grown = true;
+        if entry.is_binary {
+            self.set.spec.binary_values.insert(entry.key, entry.content);
+        } else {
+            self.set.spec.values.insert(entry.key, json!(entry.content));
+        }
+    }
+}
+
+fn new_part(input: &Input, state: &State, parts: &[Part], notes: &mut Vec<String>) -> Part {
+    let mut taken: BTreeSet<_> = state.config_sets().map(|(set, _)| set.name_any()).collect();
+    taken.extend(parts.iter().map(|part| part.set.name_any()));
+    let (mut name, mut number) = (input.name.clone(), 1);
+    while taken.contains(&name) {
+        number += 1;
+        name = format!("{}-{number}", input.name);
+    }
+    if number > 1 {
+        notes.push(format!(
+            "the values do not fit into one ConfigSet, so some go to {name}, which needs its own approval"
+        ));
+    }
+    Part {
+        set: config_set::empty(input, &name),
+        size: Size::default(),
+        has_grown: false,
+    }
+}
+
+fn stored_key(map: &ConfigMap, key: &str) -> String {
+    format!("{}{FOLDER_SEPARATOR}{key}", map.name_any())
+}
+
+/// Fails if the folder has anything that `map` does not, since the operator would then never adopt it.
+fn require_same_folder(input: &Input, map: &ConfigMap, listed: &Listed) -> Result<(), Failure> {
+    let (name, prefix, entries) = (map.name_any(), stored_key(map, ""), adoption::entries(map));
+    let mut differences = BTreeSet::new();
+    for stored in listed.keys().chain(input.live_digests.keys()) {
+        let Some(key) = stored.strip_prefix(&prefix) else {
+            continue;
+        };
+        let shown = to_shown(stored);
+        differences.insert(match (entries.get(key), listed.get(stored)) {
+            (None, _) => format!("{} has {shown}, which ConfigMap {name} lacks", input.args.path),
+            (Some(bytes), Some(value)) if value.canonical_bytes() != *bytes => {
+                format!("{shown} differs between ConfigMap {name} and the team's ConfigSet")
+            }
+            (Some(_), _) => continue,
+        });
+    }
+    config_set::refuse_differences(input, differences.into_iter())
+}
+
+fn missing_entries(
+    input: &Input,
+    map: &ConfigMap,
+    listed: &Listed,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Entry>, Failure> {
+    let (mut entries, mut files) = (Vec::new(), Vec::new());
+    for (key, bytes) in adoption::entries(map) {
+        let stored = stored_key(map, key);
+        if !listed.contains_key(&stored) {
+            let text = map.data.as_ref().and_then(|data| data.get(key));
+            entries.push(to_entry(&stored, bytes, text.map(String::as_str), notes));
+            files.push(LoadedFile::from_config_map(&map.name_any(), key, bytes));
+        }
+    }
+    for chunk in files.chunks(MAX_KEYS) {
+        config_set::check_entries(input, chunk, notes)?;
+    }
+    Ok(entries)
+}
+
+fn to_entry(stored_key: &str, bytes: &[u8], text: Option<&str>, notes: &mut Vec<String>) -> Entry {
+    let key = to_shown(stored_key).into_owned();
+    if let Some(text) = text {
+        let size = Size::of_entry(stored_key, bytes, &json!(text));
+        if size.fits() {
+            return Entry {
+                key,
+                content: text.to_owned(),
+                is_binary: false,
+                size,
+            };
+        }
+    }
+    let why = if text.is_some() {
+        "too large for Kubernetes as JSON text"
+    } else {
+        "binaryData"
+    };
+    notes.push(format!(
+        "{key} is {why}: it goes to spec.binaryValues, and reviewers cannot read it"
+    ));
+    let content = STANDARD.encode(bytes);
+    let size = Size::of_entry(stored_key, bytes, &json!(content));
+    Entry {
+        key,
+        content,
+        is_binary: true,
+        size,
+    }
+}

@@ -1,0 +1,179 @@
+//! Finds all that uses a `ConfigMap`, and says what an onboarding means for it.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use confman_crds::WorkloadKind;
+use confman_translate::pod_template;
+use k8s_openapi::api::batch::v1::{CronJob, Job};
+use kube::api::{ApiResource, DynamicObject, ListParams};
+use kube::{Api, ResourceExt as _};
+
+use super::workload::{Workload, resource};
+use crate::client::connection::Connection;
+use crate::failure::{Failure, kube_failure};
+use crate::text::comma_separated;
+
+const WORKLOAD_KINDS: [WorkloadKind; 3] = [
+    WorkloadKind::Deployment,
+    WorkloadKind::StatefulSet,
+    WorkloadKind::DaemonSet,
+];
+
+/// The annotations by which Reloader restarts a workload when a `ConfigMap` changes.
+const RELOADER_ANNOTATIONS: [&str; 4] = [
+    "reloader.stakater.com/auto",
+    "reloader.stakater.com/search",
+    "configmap.reloader.stakater.com/auto",
+    "configmap.reloader.stakater.com/reload",
+];
+
+/// An object with a pod template.
+pub(super) struct Consumer {
+    kind: String,
+    object: DynamicObject,
+    config_maps: BTreeSet<String>,
+}
+
+impl fmt::Display for Consumer {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} {}", self.kind, self.object.name_any())
+    }
+}
+
+impl Consumer {
+    /// Returns `None` for the Job of a `CronJob`, which stands for all its Jobs.
+    pub(super) fn new(kind: &str, object: DynamicObject) -> Option<Self> {
+        if object.owner_references().iter().any(|owner| owner.kind == "CronJob") {
+            return None;
+        }
+        let references = pod_template::config_maps(&object.data);
+        let config_maps = references.into_iter().map(|reference| reference.name).collect();
+        Some(Self {
+            kind: kind.to_owned(),
+            object,
+            config_maps,
+        })
+    }
+
+    /// Returns `None` for a kind that no rollout can restart.
+    fn to_workload(&self) -> Option<Workload> {
+        let kind = WORKLOAD_KINDS
+            .into_iter()
+            .find(|kind| resource(*kind).kind == self.kind)?;
+        Some(Workload {
+            kind,
+            object: self.object.clone(),
+        })
+    }
+
+    fn is(&self, workload: &Workload) -> bool {
+        self.kind == resource(workload.kind).kind && self.object.metadata.name == workload.object.metadata.name
+    }
+}
+
+/// The consumers in the team's Kubernetes namespace.
+#[derive(Default)]
+pub(super) struct Consumers {
+    pub(super) found: Vec<Consumer>,
+    /// The resources that the user may not list.
+    forbidden: Vec<String>,
+}
+
+impl Consumers {
+    pub(super) async fn list(connection: &Connection) -> Result<Self, Failure> {
+        let mut consumers = Self::default();
+        let jobs = [ApiResource::erase::<Job>(&()), ApiResource::erase::<CronJob>(&())];
+        for resource in WORKLOAD_KINDS.map(resource).into_iter().chain(jobs) {
+            let api =
+                Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
+            match api.list(&ListParams::default()).await {
+                Ok(list) => {
+                    for object in list.items {
+                        consumers.found.extend(Consumer::new(&resource.kind, object));
+                    }
+                }
+                Err(kube::Error::Api(status)) if status.code == 403 => consumers.forbidden.push(resource.plural),
+                Err(error) => return Err(kube_failure(&format!("list {}", resource.plural), &error)),
+            }
+        }
+        Ok(consumers)
+    }
+
+    /// Returns the workloads other than `workload` that use one of `config_maps`.
+    pub(super) fn sharers(&self, workload: &Workload, config_maps: &[String]) -> Vec<Workload> {
+        let shares = |consumer: &&Consumer| config_maps.iter().any(|name| consumer.config_maps.contains(name));
+        let others = self.found.iter().filter(|consumer| !consumer.is(workload));
+        others.filter(shares).filter_map(Consumer::to_workload).collect()
+    }
+
+    /// Names all that use the `config_maps` that are about to be adopted.
+    pub(super) fn notes_for_adoption(&self, config_maps: &[String]) -> Vec<String> {
+        let mut notes = Vec::new();
+        for name in config_maps {
+            let users = self.users_of(name);
+            if !users.is_empty() {
+                notes.push(format!("ConfigMap {name} is used by {}", comma_separated(&users)));
+            }
+            for user in users {
+                match user.to_workload() {
+                    Some(workload) => notes.extend(reloader_note(&workload)),
+                    None => notes.push(format!(
+                        "{user} is in no rollout: its pods get what the ConfigMaps have when they start"
+                    )),
+                }
+            }
+            notes.extend(self.forbidden_note());
+        }
+        notes
+    }
+
+    /// Names all that stay behind when `workload` gives up `config_maps`.
+    pub(super) fn notes_for_move(&self, workload: &Workload, config_maps: &[String]) -> Vec<String> {
+        let mut notes = Vec::new();
+        for name in config_maps {
+            let mut users = self.users_of(name);
+            users.retain(|user| !user.is(workload));
+            if !users.is_empty() {
+                notes.push(format!(
+                    "these keep the old ConfigMap {name}, and get no published value: {}. With --adopt, they follow",
+                    comma_separated(users)
+                ));
+            }
+        }
+        notes.extend(reloader_note(workload));
+        notes.extend(self.forbidden_note());
+        notes
+    }
+
+    fn users_of(&self, config_map: &str) -> Vec<&Consumer> {
+        self.found
+            .iter()
+            .filter(|it| it.config_maps.contains(config_map))
+            .collect()
+    }
+
+    fn forbidden_note(&self) -> Option<String> {
+        (!self.forbidden.is_empty()).then(|| {
+            format!(
+                "you cannot list {}, so any that share the ConfigMaps are missed. To find them, have someone who can \
+                 run this",
+                comma_separated(&self.forbidden)
+            )
+        })
+    }
+}
+
+fn reloader_note(workload: &Workload) -> Option<String> {
+    let of_pods = &workload.spec()["template"]["metadata"]["annotations"];
+    let is_set = |name: &&str| {
+        let own = workload.object.annotations().get(*name).map(String::as_str);
+        own.or_else(|| of_pods[*name].as_str())
+            .is_some_and(|value| value != "false")
+    };
+    let annotation = RELOADER_ANNOTATIONS.into_iter().find(is_set)?;
+    Some(format!(
+        "Reloader watches {workload}, and would restart all its pods ahead of the canary. Remove the annotation \
+         {annotation} from its manifest; `secret.reloader.stakater.com/auto: \"true\"` still reloads Secrets"
+    ))
+}

@@ -1,0 +1,208 @@
+//! Tests of `--adopt`.
+
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+use serde_json::{Value, json};
+
+use super::{ARGS, Objects, Step, Write, input, next_step, print, targets};
+
+const ADOPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt";
+
+impl Objects {
+    fn at_version_6(mut self) -> Self {
+        self.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 6});
+        self
+    }
+
+    fn add_sharer(&mut self, kind: &str, metadata: &Value) {
+        let mut spec = json!({"template": {"spec": {"volumes": [{"name": "v", "configMap": {"name": "env"}}]}}});
+        if kind == "CronJob" {
+            spec = json!({"jobTemplate": {"spec": spec}});
+        }
+        self.0.insert(
+            0,
+            json!({"apiVersion": "v1", "kind": kind, "metadata": metadata, "spec": spec}),
+        );
+    }
+
+    fn adopt_as_operator(&mut self) {
+        for name in ["env", "files"] {
+            let stored = self.get("ConfigMap", name);
+            let mut map: ConfigMap = serde_json::from_value(stored.clone()).expect("a ConfigMap");
+            adoption::adopt(&mut map, "shop");
+            *stored = json!(map);
+        }
+    }
+
+    /// Switches without `--adopt`, publishes a change, and deploys the original manifest.
+    fn disconnect(mut self) -> Self {
+        let original = self.get("Deployment", "web").clone();
+        self.write(self.plan(ARGS).setup);
+        self.switch();
+        self.get("ConfigMap", "shop-live")["data"]["LEVEL"] = json!("debug");
+        *self.get("Deployment", "web") = original;
+        self.at_version_6()
+    }
+
+    fn adoption_step(&self) -> Step {
+        next_step(&input(ADOPT), &self.state(), &self.plan(ADOPT))
+    }
+
+    #[track_caller]
+    fn assert_noted(&self, line: &str, fragment: &str) {
+        let notes = self.plan(line).notes.join("\n");
+        assert!(notes.contains(fragment), "{fragment:?} is not in: {notes}");
+    }
+
+    #[track_caller]
+    fn assert_settled(&self, line: &str) {
+        let plan = self.plan(line);
+        assert_eq!((plan.setup, plan.repairs, plan.switch), Default::default());
+    }
+}
+
+#[test]
+fn adoption_keeps_config_maps_apart_and_changes_no_pod_template() {
+    Objects::new().assert_refused(&input(ADOPT), "needs cluster version 6");
+    let mut objects = Objects::new().at_version_6();
+    objects.get("ConfigMap", "files")["data"]["LEVEL"] = json!("debug");
+    let printed = print::to_yaml(&input(ADOPT), &objects.state(), &objects.plan(ADOPT)).expect("YAML");
+    assert!(
+        printed.contains("patch configmap env") && !printed.contains("shop-live"),
+        "{printed}"
+    );
+    objects.write(objects.plan(ADOPT).setup);
+    assert_eq!(objects.plan(ADOPT).setup, []);
+    let values = &objects.get("ConfigSet", "shop")["spec"]["values"];
+    assert_eq!([&values["env/LEVEL"], &values["files/LEVEL"]], ["info", "debug"]);
+    objects.assert_refused(&input("/teams/shop web --configmap env"), "Add --adopt");
+
+    objects.set_condition("ConfigNamespace", "shop", "Reconciling", "AdoptionPending");
+    assert!(matches!(objects.adoption_step(), Step::Wait(_)));
+    objects.adopt_as_operator();
+    assert_eq!(objects.adoption_step(), Step::Switch);
+    let plan = objects.plan(ADOPT);
+    assert!(!plan.changes_pod_template());
+    objects.write(plan.switch.into_iter().map(Write::Patch));
+    assert_eq!(objects.spec()["workflow"]["autoUndo"], true);
+
+    objects.get("ConfigMap", "env")["data"] = json!({"LEVEL": "warn", "NEW": "1"});
+    objects.assert_settled(ADOPT);
+    objects.assert_settled("/teams/shop web");
+    assert!(objects.plan(ADOPT).notes.is_empty());
+}
+
+#[test]
+fn sharers_are_named_and_join_the_rollout() {
+    let mut objects = Objects::new().at_version_6();
+    let owner = json!({"apiVersion": "batch/v1", "kind": "CronJob", "name": "report", "uid": "1"});
+    objects.add_sharer("CronJob", &json!({"name": "report"}));
+    objects.add_sharer("Job", &json!({"name": "report-1", "ownerReferences": [owner]}));
+    objects.add_sharer(
+        "DaemonSet",
+        &json!({"name": "agent", "annotations": {"reloader.stakater.com/auto": "true"}}),
+    );
+    objects.add_sharer(
+        "StatefulSet",
+        &json!({"name": "db", "annotations": {"confman.io/rollout": "bank"}}),
+    );
+    objects.assert_noted(
+        ARGS,
+        "no published value: StatefulSet db, DaemonSet agent, CronJob report.",
+    );
+    let line = "/teams/shop ds/agent --editors devs --adopt";
+    objects.assert_noted(line, "Reloader watches DaemonSet agent");
+    objects.assert_noted(line, "ConfigNamespace bank rolls it out");
+    objects.write(objects.plan(line).setup);
+    objects.write(objects.plan(line).switch.into_iter().map(Write::Patch));
+    let expected = json!([{"kind": "DaemonSet", "name": "agent"}, {"kind": "Deployment", "name": "web"}]);
+    assert_eq!(objects.spec()["rollout"]["stages"][0]["workloads"], expected);
+}
+
+#[test]
+fn values_overflow_into_further_config_sets() {
+    let mut objects = Objects::new().at_version_6();
+    for number in 0..2000 {
+        objects.get("ConfigMap", "env")["data"][format!("K{number}")] = json!("1");
+    }
+    objects.get("ConfigMap", "files")["data"] = json!({"page": "<p>\n".repeat(262_143)});
+    objects.assert_noted(ADOPT, "files/page is too large");
+    objects.write(objects.plan(ADOPT).setup);
+    assert_eq!(objects.get("ConfigSet", "shop-2")["spec"]["values"]["env/ZIP"], "01234");
+    assert!(objects.get("ConfigSet", "shop-3")["spec"]["binaryValues"]["files/page"].is_string());
+    assert!(objects.plan(ADOPT).setup.is_empty());
+}
+
+#[test]
+fn unadoptable_config_map_gets_the_change_for_its_repository() {
+    for (name, map, fragment) in [
+        ("app-5g7hk2m9bt", json!({}), "disableNameSuffixHash: true"),
+        ("app", json!({"immutable": true}), "Remove `immutable: true`"),
+        (
+            "app",
+            json!({"metadata": {"annotations": {"helm.sh/hook": "pre-install"}}}),
+            "Helm hook",
+        ),
+        ("app", json!({"data": {"k".repeat(249): ""}}), "Shorten either"),
+    ] {
+        let mut objects = Objects::new().at_version_6();
+        objects.add_config_map(name, map);
+        objects.pod()["volumes"][0]["configMap"]["name"] = json!(name);
+        objects.assert_noted(ADOPT, fragment);
+        objects.assert_refused(&input(&format!("{ADOPT} --configmap {name}")), fragment);
+    }
+}
+
+#[test]
+fn deployers_are_noted() {
+    let mut objects = Objects::new().at_version_6();
+    objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);
+    objects.assert_noted(ADOPT, "name: env, jsonPointers: [/data, /binaryData]");
+    objects.get("Deployment", "web")["metadata"]["managedFields"] = json!([{"operation": "Apply"}]);
+    objects.assert_noted(ARGS, "Use --adopt");
+}
+
+#[test]
+fn disconnected_workload_gets_the_published_values_without_an_import() {
+    let mut objects = Objects::new().at_version_6().disconnect();
+    objects.assert_noted(ADOPT, "these keys change: LEVEL");
+    let setup = objects.plan(ADOPT).setup;
+    assert_eq!(
+        targets(&setup),
+        ["configmap/env", "configmap/files", "confignamespace/shop"]
+    );
+    objects.write(setup);
+    let projections = objects.spec()["projections"].clone();
+    assert_eq!(
+        projections[1],
+        json!({"configMapName": "env", "format": "keys", "files": ["LEVEL", "ZIP"]})
+    );
+    objects.get("ConfigNamespace", "shop")["status"] = json!({"projections": projections});
+    assert_eq!(objects.adoption_step(), Step::Repair);
+    let repairs: Vec<_> = objects.plan(ADOPT).repairs.into_iter().map(Write::Patch).collect();
+    assert_eq!(
+        targets(&repairs),
+        ["deployment/web", "configmap/env", "configmap/files"]
+    );
+    objects.write(repairs);
+    objects.assert_settled(ADOPT);
+}
+
+#[test]
+fn only_source_gets_later_keys_and_loses_none() {
+    let mut objects = Objects::new().at_version_6();
+    objects.pod()["volumes"] = json!([]);
+    let mut objects = objects.disconnect();
+    objects.get("ConfigMap", "shop-live")["data"]["OFF"] = json!("true");
+    objects.assert_noted(ADOPT, "these keys change: LEVEL, OFF");
+    objects.get("ConfigMap", "env")["data"]["NEW"] = json!("1");
+    objects.assert_refused(&input(ADOPT), "does not deliver: NEW");
+}
+
+#[test]
+fn workload_of_a_projection_rollout_is_pointed_back() {
+    let mut objects = Objects::new().disconnect();
+    objects.write(objects.plan(ADOPT).repairs.into_iter().map(Write::Patch));
+    assert_eq!(objects.pod()["volumes"][0]["configMap"]["name"], "shop-live");
+    objects.assert_settled(ADOPT);
+}
