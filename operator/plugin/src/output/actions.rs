@@ -2,7 +2,7 @@
 
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
 
-use super::suggestion::KUBECTL_CONFMAN;
+use super::suggestion::{KUBECTL_CONFMAN, prefix_without_namespace};
 use crate::text::sanitize;
 
 /// Returns two lines: what the action does and who else it needs, then its command.
@@ -38,6 +38,9 @@ fn command(action: &ActionView, has_kubernetes: bool) -> String {
         ([verb, _, "-n", _, flag], Some(id)) if !has_kubernetes => format!("{verb} {id} {flag}"),
         _ => words.join(" "),
     };
+    if words.contains(&"-n") {
+        return format!("{} {}", prefix_without_namespace(), sanitize(&arguments));
+    }
     format!("{KUBECTL_CONFMAN} {}", sanitize(&arguments))
 }
 
@@ -74,6 +77,16 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::output::suggestion::with_namespace;
+
+    #[tokio::test]
+    async fn namespace_of_the_request_replaces_that_of_the_caller() {
+        let action = json!({"action": "undo", "namespace": "/shop", "needs": "nobody",
+            "command": "kubectl confman undo limit-2000 -n shop"});
+        let action: ActionView = serde_json::from_value(action).expect("an action");
+        let printed = with_namespace("other".to_owned(), async { command(&action, true) }).await;
+        assert_eq!(printed, action.command);
+    }
 
     #[test]
     fn command_names_the_id_without_kubernetes() {

@@ -34,6 +34,13 @@ pub(crate) async fn with_namespace<T>(namespace: String, work: impl Future<Outpu
     NAMESPACE.scope(namespace, work).await
 }
 
+/// Returns [`KUBECTL_CONFMAN`] without `-n`, for arguments that have their own.
+pub(crate) fn prefix_without_namespace() -> String {
+    let mut options = current_options();
+    options.retain(|option| !option.starts_with(" -n "));
+    format!("kubectl confman{}", options.concat())
+}
+
 /// Returns the context of the enclosing [`with_context`].
 pub(crate) fn scoped_context() -> Option<String> {
     CONTEXT.try_with(Clone::clone).ok().flatten()
@@ -44,17 +51,21 @@ pub(crate) struct CommandPrefix;
 
 impl fmt::Display for CommandPrefix {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut options = REPEATED_OPTIONS.get().cloned().unwrap_or_default();
-        if let Some(context) = scoped_context() {
-            options.retain(|option| !option.starts_with(" --context "));
-            options.push(format!(" --context {}", shell_quote(&context)));
-        }
-        if let Ok(namespace) = NAMESPACE.try_with(|namespace| shell_quote(namespace)) {
-            options.retain(|option| !option.starts_with(" -n "));
-            options.insert(0, format!(" -n {namespace}"));
-        }
-        write!(formatter, "kubectl confman{}", options.concat())
+        write!(formatter, "kubectl confman{}", current_options().concat())
     }
+}
+
+fn current_options() -> Vec<String> {
+    let mut options = REPEATED_OPTIONS.get().cloned().unwrap_or_default();
+    if let Some(context) = scoped_context() {
+        options.retain(|option| !option.starts_with(" --context "));
+        options.push(format!(" --context {}", shell_quote(&context)));
+    }
+    if let Ok(namespace) = NAMESPACE.try_with(|namespace| shell_quote(namespace)) {
+        options.retain(|option| !option.starts_with(" -n "));
+        options.insert(0, format!(" -n {namespace}"));
+    }
+    options
 }
 
 /// Returns the prefix for a command that another user should run on `request`. It includes only `-n`: that user has
