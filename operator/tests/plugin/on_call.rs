@@ -1,9 +1,10 @@
 //! What an on-call engineer does with the plugin: standby changes, urgent requests and freezes.
 
+use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
 
 use crate::cluster::Cluster;
-use crate::reviews::assert_shows;
+use crate::reviews::{assert_shows, screen_and_code};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
@@ -109,4 +110,33 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
         ensure(screen.contains("is not frozen"), screen)
     })
     .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activation_outside_the_named_namespace_asks_or_warns() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let submit = "kubectl confman submit payments/enabled false --standby off --expires-after 2h";
+    assert_shows(&terminal.capture(submit), 0, &[]);
+    assert_shows(
+        &terminal.capture_confirmed("kubectl confman approve --context bob"),
+        0,
+        &[],
+    );
+    let home = &cluster.world.namespace;
+    let other = kubernetes::create_namespace(&kubernetes::client("admin").await).await;
+    let activate = |namespace: &str| {
+        format!("kubectl confman --context platform --confman {home}/demo -n {namespace} activate off")
+    };
+
+    let declined = tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&activate(&other), "n")));
+    assert_shows(&declined, 1, &["nothing was changed", "--in /teams/payments"]);
+    assert_shows(
+        &terminal.capture(&activate(&other)),
+        0,
+        &["outside Kubernetes namespace", "is active"],
+    );
+    let ended = terminal.capture(&format!("{} --end", activate(home)));
+    assert_shows(&ended, 0, &["has ended"]);
+    assert!(!ended.0.contains("outside"), "{ended:?}");
 }

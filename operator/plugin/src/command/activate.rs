@@ -1,5 +1,7 @@
-//! `activate`: lists the standby changes, activates one, or ends its activation. It talks only to the nodes, so it
+//! `activate`: lists the standby changes, activates one, or ends its activation. It writes only to the nodes, so it
 //! works while the operator is down.
+
+use std::io::{self, IsTerminal as _};
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::{NamespacePath, Period};
@@ -7,12 +9,14 @@ use confman_api::internal::Rejection;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::setting_name::to_shown;
 use confman_api::temporary::ActivationBody;
+use confman_crds::ConfigNamespace;
 use serde_json::json;
 
-use crate::client::connection::Options;
+use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
-use crate::output::print_notice;
+use crate::objects::delegation::is_within;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::output::{confirm, print_notice};
 use crate::request::difference::RequestDiff;
 use crate::standby::{self, Standby};
 use crate::text::{comma_separated, sanitize, shown_keys};
@@ -52,9 +56,18 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
     };
     let mut all = Box::pin(standby::list(&nodes, within.clone())).await?;
     all.retain(|standby| args.end || standby.available_until.is_some());
+    let mut is_elsewhere = false;
+    if within.is_none()
+        && let Some(paths) = Box::pin(declared_paths(options)).await
+    {
+        is_elsewhere = !narrow_to(&mut all, wanted, &paths);
+    }
     let Standby {
         name, id, namespace, ..
     } = select(&all, wanted, within.as_ref(), args.end)?;
+    if is_elsewhere && id.as_str() != wanted {
+        confirm_elsewhere(options, wanted, namespace)?;
+    }
     let body = ActivationBody {
         duration: args.duration,
         end: args.end,
@@ -98,6 +111,47 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
         )
     };
     options.output.print(&activation, || sanitize(&message))
+}
+
+/// Returns the paths of the `ConfigNamespace`s in the Kubernetes namespace of `-n`. `None` without `-n`, or if they cannot
+/// be read, which must not stand in the way of an activation.
+async fn declared_paths(options: &Options) -> Option<Vec<NamespacePath>> {
+    options.namespace.as_ref()?;
+    let connection = Connection::open(options).ok()?;
+    let objects = connection.list::<ConfigNamespace>().await.ok()?;
+    let paths = objects
+        .iter()
+        .filter_map(|object| NamespacePath::parse(&object.spec.path).ok());
+    Some(paths.collect())
+}
+
+/// Keeps only the standby changes in `paths`, or else below them, if one of those is called `wanted`. Returns whether one is.
+fn narrow_to(all: &mut Vec<Standby>, wanted: &str, paths: &[NamespacePath]) -> bool {
+    let is_named = |standby: &&Standby| standby.name.as_str() == wanted;
+    let is_declared = |standby: &Standby| paths.contains(&standby.namespace);
+    let is_covered = |standby: &Standby| paths.iter().any(|path| is_within(&standby.namespace, path));
+    if all.iter().filter(is_named).any(is_declared) {
+        all.retain(is_declared);
+    } else if all.iter().filter(is_named).any(is_covered) {
+        all.retain(is_covered);
+    } else {
+        return false;
+    }
+    true
+}
+
+/// Asks before acting outside the Kubernetes namespace of `-n`. A script is only warned, so that a runbook keeps working.
+fn confirm_elsewhere(options: &Options, name: &str, path: &NamespacePath) -> Result<(), Failure> {
+    let namespace = options.namespace.as_deref().unwrap_or_default();
+    print_notice(&sanitize(&format!(
+        "warning: {name} belongs to {path}, which is outside Kubernetes namespace {namespace}"
+    )));
+    let advice = format!("If you mean that one, add --in {path}");
+    let is_interactive = io::stdin().is_terminal() && io::stderr().is_terminal();
+    if is_interactive && !confirm(&format!("Continue in {path}?"), &advice)? {
+        return Err(FailureKind::Runtime.with_message(format!("nothing was changed.\n{advice}")));
+    }
+    Ok(())
 }
 
 /// Shows the values of a standby change, and warns of the descendants that keep theirs.
