@@ -3,7 +3,6 @@
 
 pub(crate) mod manifests;
 
-use std::collections::BTreeMap;
 use std::io::Read as _;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -16,6 +15,7 @@ use confman_formats::options::{
     self, ArrayStyle, BooleanMode, CredentialPolicy, DuplicatePolicy, NumberMode, QuoteMode,
 };
 use confman_formats::{Format, ImportResult, Message, SourceFile, import, limits};
+use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::Api;
 use strum::VariantNames;
@@ -135,7 +135,28 @@ impl Files {
         if files.is_empty() {
             print_notice("warning: there are no files to import");
         }
-        let imported = import_files(&files, &self.import_options());
+        self.parse_files(&files)
+    }
+
+    pub(crate) fn config_map(&self) -> Option<&str> {
+        self.from_configmap.as_deref()
+    }
+
+    /// Imports each entry of `content` as one key, in place of the adopted `ConfigMap` `name`.
+    pub(crate) fn import_whole_entries(&self, name: &str, content: &ConfigMap) -> Result<ImportResult, Failure> {
+        let changes_entries =
+            self.format.is_some() || self.as_key.is_some() || self.flatten.is_some() || self.charset.is_some();
+        if changes_entries || !self.from_file.is_empty() {
+            return Err(FailureKind::Usage.with_message(format!(
+                "ConfigMap {name} is adopted, so its entries are submitted as they are.\nLeave out --from-file, --format, \
+                 --key, --flatten and --charset"
+            )));
+        }
+        self.parse_files(&to_files(name, content))
+    }
+
+    fn parse_files(&self, files: &[LoadedFile]) -> Result<ImportResult, Failure> {
+        let imported = import_files(files, &self.import_options());
         print_messages(&imported.messages);
         if imported.has_errors() {
             return Err(FailureKind::Usage.with_message("nothing was imported"));
@@ -231,17 +252,14 @@ async fn load_config_map(connection: &Connection, name: &str) -> Result<Vec<Load
     let api = Api::<ConfigMap>::namespaced(connection.client.clone(), &connection.namespace);
     let what = format!("read ConfigMap {name} in namespace {}", connection.namespace);
     let found = api.get(name).await.map_err(|error| kube_failure(&what, &error))?;
-    let entries = config_map_entries(&found).into_iter();
-    let files = entries.map(|(key, bytes)| LoadedFile::from_config_map(name, key, bytes));
-    Ok(files.collect())
+    Ok(to_files(name, &found))
 }
 
-/// Returns the entries of both `data` and `binaryData`.
-pub(crate) fn config_map_entries(map: &ConfigMap) -> BTreeMap<&str, &[u8]> {
-    let (texts, binary) = (map.data.iter().flatten(), map.binary_data.iter().flatten());
-    let texts = texts.map(|(key, text)| (key.as_str(), text.as_bytes()));
-    let binary = binary.map(|(key, bytes)| (key.as_str(), bytes.0.as_slice()));
-    texts.chain(binary).collect()
+fn to_files(name: &str, map: &ConfigMap) -> Vec<LoadedFile> {
+    let entries = adoption::entries(map).into_iter();
+    entries
+        .map(|(key, bytes)| LoadedFile::from_config_map(name, key, bytes))
+        .collect()
 }
 
 pub(crate) fn print_messages(messages: &[Message]) {

@@ -16,6 +16,7 @@ mod files;
 mod governance;
 mod objects;
 mod output;
+mod projection;
 mod rbac;
 mod request;
 mod standby;

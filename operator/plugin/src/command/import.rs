@@ -1,5 +1,7 @@
 //! `import`: submits the keys of a file, a directory or a `ConfigMap` as one request.
 
+mod adopted;
+
 use std::collections::BTreeMap;
 
 use confman_api::effective::EffectiveValueView;
@@ -13,6 +15,7 @@ use confman_formats::{Entry, ImportResult, find_credential};
 use confman_translate::{changes, inheritance};
 use serde_json::json;
 
+use self::adopted::AdoptedEdit;
 use super::submit::ChangeSetArgs;
 use crate::backend::{Backend, Target};
 use crate::change::proposal::Proposal;
@@ -38,7 +41,7 @@ pub(crate) struct Import {
     name: String,
     #[command(flatten)]
     files: Files,
-    /// Also delete the namespace's own keys that are not imported.
+    /// Also delete the namespace's own keys that are not imported; for an adopted `ConfigMap`, only in its folder.
     #[arg(long)]
     prune: bool,
     /// Show the diff, and submit nothing. Exits as the import would.
@@ -55,8 +58,13 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if !args.files.has_source() {
         return Err(FailureKind::Usage.with_message("give --from-file or --from-configmap"));
     }
-    let mut imported = args.files.import(options).await?;
-    if args.prune && imported.entries.is_empty() {
+    let adopted = Box::pin(AdoptedEdit::find(options, &args.files, &args.name)).await?;
+    let adopted = adopted.as_ref();
+    let mut imported = match adopted {
+        Some(edit) => edit.import(&args.files, &args.name)?,
+        None => args.files.import(options).await?,
+    };
+    if args.prune && adopted.is_none_or(AdoptedEdit::is_complete) && imported.entries.is_empty() {
         return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
     }
     let backend = Backend::select(options, Target::Namespace(&args.name)).await?;
@@ -68,7 +76,7 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         failure
     })?;
-    let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported)).await? else {
+    let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported, adopted)).await? else {
         return Ok(());
     };
     check_fits_object(&backend, &view, &changes)?;
@@ -122,21 +130,12 @@ fn check_sizes(path: &NamespacePath, changes: &Changes) -> Result<(), Failure> {
         .iter()
         .filter_map(|(key, value)| Some((key, value.as_ref()?.canonical_bytes().len())));
     let total: usize = sizes.clone().map(|(_, size)| size).sum();
-    let Some((key, size)) = sizes.max_by_key(|(_, size)| *size) else {
-        return Ok(());
-    };
-    let (what, limit) = if size > RequestSpec::MAX_VALUE_BYTES {
-        (
-            format!("{} has {size} bytes", key.shown()),
-            RequestSpec::MAX_VALUE_BYTES,
-        )
-    } else if total > RequestSpec::MAX_OBJECT_BYTES {
-        (format!("the values have {total} bytes"), RequestSpec::MAX_OBJECT_BYTES)
-    } else {
+    let limit = RequestSpec::MAX_OBJECT_BYTES;
+    let Some((key, _)) = sizes.max_by_key(|(_, size)| *size).filter(|_| total > limit) else {
         return Ok(());
     };
     Err(FailureKind::Usage.with_message(format!(
-        "{what}, and the limit through Kubernetes is {limit}; nothing was submitted.\n\
+        "the values have {total} bytes, and the limit through Kubernetes is {limit}; nothing was submitted.\n\
          Import into {path} with --url and --token instead, or leave the largest value out and submit it alone:\n  \
          {KUBECTL_CONFMAN} submit {} --draft --file FILE",
         key_arguments(&path.to_string(), key)
@@ -151,6 +150,7 @@ async fn plan_changes(
     args: &Import,
     view: &EffectiveView,
     imported: &mut ImportResult,
+    adopted: Option<&AdoptedEdit>,
 ) -> Result<Option<Changes>, Failure> {
     view.print_temporary_keys();
     print_messages(&imported.keep_live_credentials(|key| {
@@ -166,19 +166,8 @@ async fn plan_changes(
         }
     }
     let mut unchanged = imported.entries.len() - changes.len();
-    if args.prune {
-        let own = view.own_values().map(|live| &live.key);
-        let gone = own.filter(|key| !imported.entries.contains_key(*key) && !imported.skipped.contains(*key));
-        changes.extend(gone.map(|key| (key.clone(), None)));
-    } else {
-        let is_secret = |key: &ConfigKey| {
-            view.own_value(key)
-                .is_some_and(|live| live.sensitive || live.value_type == ValueType::SecretRef)
-        };
-        let (deleted, messages) = imported.replace_lists(view.own_values().map(|live| &live.key), is_secret);
-        print_messages(&messages);
-        changes.extend(deleted.into_iter().map(|key| (key.clone(), None)));
-    }
+    let deleted = keys_to_delete(view, imported, adopted, args.prune);
+    changes.extend(deleted.into_iter().map(|key| (key.clone(), None)));
     let mut listed = changes.clone();
     let republished = if changes.is_empty() {
         view.warn_about_mixed_lists();
@@ -245,6 +234,33 @@ async fn plan_changes(
     refusal.map_or(Ok(is_submitted.then_some(listed)), Err)
 }
 
+fn keys_to_delete<'v>(
+    view: &'v EffectiveView,
+    imported: &ImportResult,
+    adopted: Option<&AdoptedEdit>,
+    prune: bool,
+) -> Vec<&'v ConfigKey> {
+    let own = view.own_values().map(|live| &live.key);
+    let is_absent = |key: &&ConfigKey| !imported.entries.contains_key(*key) && !imported.skipped.contains(*key);
+    let is_secret = |key: &ConfigKey| {
+        view.own_value(key)
+            .is_some_and(|live| live.sensitive || live.value_type == ValueType::SecretRef)
+    };
+    if let Some(edit) = adopted {
+        // A projection leaves secrets out, so their absence is no deletion.
+        return own
+            .filter(is_absent)
+            .filter(|key| edit.deletes(key, prune && !is_secret(key)))
+            .collect();
+    }
+    if prune {
+        return own.filter(is_absent).collect();
+    }
+    let (deleted, messages) = imported.replace_lists(own, is_secret);
+    print_messages(&messages);
+    deleted.into_iter().collect()
+}
+
 /// Adds the unchanged keys of the import that a rollout has not finished with. Readers could otherwise get a mix of the
 /// imported values and older ones. Returns those that the request writes again: the failed ones, or all if it is urgent.
 async fn add_withheld_values<'v>(
@@ -309,15 +325,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn oversized_value_error_suggests_draft_command() {
+    fn oversized_import_error_suggests_draft_command() {
         let check = |size: usize| {
             let value = ConfigValue::from_text(&"x".repeat(size)).expect("text");
-            let changes = Changes::from([(ConfigKey::parse("$big one").expect("a key"), Some(value))]);
-            check_sizes(&NamespacePath::root(), &changes)
+            let changes = ["$a", "$big one"].map(|name| (ConfigKey::parse(name).expect("a key"), Some(value.clone())));
+            check_sizes(&NamespacePath::root(), &Changes::from(changes))
         };
-        assert_eq!(check(RequestSpec::MAX_VALUE_BYTES), Ok(()));
-        let message = check(RequestSpec::MAX_VALUE_BYTES + 1).expect_err("too large").message;
-        assert!(message.starts_with("$big one has 131073 bytes"), "{message}");
+        assert_eq!(check(RequestSpec::MAX_OBJECT_BYTES / 2), Ok(()));
+        let message = check(RequestSpec::MAX_OBJECT_BYTES / 2 + 1)
+            .expect_err("too large")
+            .message;
         assert!(message.contains("submit '/$big one' --draft"), "{message}");
     }
 }

@@ -28,8 +28,8 @@ pub(crate) struct Submit {
     change: ChangeArgs,
     #[command(flatten)]
     key_flag: KeyFlag,
-    /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and values over
-    /// 128 KiB.
+    /// Upload the value to the nodes as a draft, so that no Kubernetes object contains it. For secrets and, before
+    /// cluster version 6, values over 128 KiB.
     #[arg(long, conflicts_with = "delete")]
     draft: bool,
     /// Show the diff, and submit nothing. Exits as the submission would.

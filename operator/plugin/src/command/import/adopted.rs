@@ -1,0 +1,173 @@
+//! Imports an adopted `ConfigMap` into the namespace that projects it. Its content is already published, so the source is
+//! the edit that admission ignored or, while it is paused, what was written by hand.
+
+use std::collections::BTreeSet;
+
+use confman_api::ids::ConfigKey;
+use confman_api::value::ConfigValue;
+use confman_crds::{ConfigNamespace, Projection, ProjectionFormat};
+use confman_formats::ImportResult;
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+
+use crate::client::connection::{Connection, Options};
+use crate::failure::{Failure, FailureKind};
+use crate::files::Files;
+use crate::output::print_notice;
+use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
+use crate::projection;
+use crate::text::sanitize;
+
+pub(super) struct AdoptedEdit {
+    projection: Projection,
+    /// The entries to submit.
+    content: ConfigMap,
+    is_paused: bool,
+    removed: BTreeSet<ConfigKey>,
+    /// The changed keys whose new value was not kept.
+    unrecorded: Vec<ConfigKey>,
+}
+
+impl AdoptedEdit {
+    /// Returns `None` unless `files` names a `ConfigMap` that `namespace`, a name or a path, has adopted.
+    pub(super) async fn find(options: &Options, files: &Files, namespace: &str) -> Result<Option<Self>, Failure> {
+        let Some(name) = files.config_map() else {
+            return Ok(None);
+        };
+        let connection = Connection::open(options)?;
+        if let Some(map) = connection.find::<ConfigMap>(name).await?
+            && adoption::is_adopted(&map.metadata)
+            && let Some(owner) = adoption::consents_to(&map.metadata)
+            && let Some(object) = connection.find::<ConfigNamespace>(owner).await?
+            && (owner == namespace || object.spec.path == namespace)
+            && let Some(projection) = projection::find(&object, name)
+            && projection.format == ProjectionFormat::Keys
+        {
+            return Self::new(&map, projection).map(Some);
+        }
+        Ok(None)
+    }
+
+    fn new(map: &ConfigMap, projection: &Projection) -> Result<Self, Failure> {
+        let mut edit = Self {
+            projection: projection.clone(),
+            content: ConfigMap::default(),
+            is_paused: adoption::is_paused(&map.metadata),
+            removed: BTreeSet::new(),
+            unrecorded: Vec::new(),
+        };
+        if edit.is_paused {
+            edit.content.clone_from(map);
+            return Ok(edit);
+        }
+        for (file, change) in adoption::ignored_changes(&map.metadata) {
+            let key = projection::key_of(projection, &file)?;
+            if let Some(text) = change.text {
+                edit.content.data.get_or_insert_default().insert(file, text);
+            } else if change.digest.is_some() {
+                edit.unrecorded.push(key);
+            } else {
+                edit.removed.insert(key);
+            }
+        }
+        Ok(edit)
+    }
+
+    /// Returns the new values under their keys, after the importer has checked them for credentials.
+    pub(super) fn import(&self, files: &Files, namespace: &str) -> Result<ImportResult, Failure> {
+        let checked = files.import_whole_entries(&self.projection.config_map_name, &self.content)?;
+        let mut imported = ImportResult::default();
+        for (file, mut entry) in checked.entries {
+            // The importer may decode a text, whereas the manifest counts as published only with the same bytes.
+            if let Some(text) = self.content.data.as_ref().and_then(|data| data.get(file.as_str()))
+                && let Ok(value) = ConfigValue::from_text(text)
+            {
+                entry.value = value;
+            }
+            imported
+                .entries
+                .insert(projection::key_of(&self.projection, file.as_str())?, entry);
+        }
+        for file in checked.skipped {
+            imported
+                .skipped
+                .insert(projection::key_of(&self.projection, file.as_str())?);
+        }
+        let is_empty = imported.entries.is_empty() && self.removed.is_empty();
+        match self.advice_on_unrecorded(namespace) {
+            Some(advice) if is_empty => return Err(FailureKind::Usage.with_message(advice)),
+            Some(advice) => print_notice(&sanitize(&format!("warning: {advice}"))),
+            None if is_empty => print_notice("note: the ConfigMap is adopted, and has no edit to submit"),
+            None => {}
+        }
+        Ok(imported)
+    }
+
+    fn advice_on_unrecorded(&self, namespace: &str) -> Option<String> {
+        let mut lines =
+            vec!["the edit had values that are binary or too large to keep. Submit them from your files:".to_owned()];
+        for key in &self.unrecorded {
+            lines.push(format!(
+                "  {KUBECTL_CONFMAN} submit {} --file FILE",
+                key_arguments(namespace, key)
+            ));
+        }
+        (!self.unrecorded.is_empty()).then(|| lines.join("\n"))
+    }
+
+    /// Whether the entries are the whole content, so that `--prune` can tell what is gone.
+    pub(super) fn is_complete(&self) -> bool {
+        self.is_paused
+    }
+
+    /// Whether to delete `key`, which is not among the imported ones.
+    pub(super) fn deletes(&self, key: &ConfigKey, prune: bool) -> bool {
+        self.removed.contains(key) || (prune && self.is_complete() && projection::covers(&self.projection, key))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn config_map(value: Value) -> ConfigMap {
+        serde_json::from_value(value).expect("a ConfigMap")
+    }
+
+    fn edit_of(map: &ConfigMap) -> AdoptedEdit {
+        let projection = json!({"configMapName": "env", "format": "keys", "folder": "env"});
+        AdoptedEdit::new(map, &serde_json::from_value(projection).expect("a projection")).expect("valid keys")
+    }
+
+    fn key(name: &str) -> ConfigKey {
+        ConfigKey::parse_typed(name).expect("a key")
+    }
+
+    #[test]
+    fn ignored_edit_has_only_its_own_changes() {
+        let mut map = config_map(json!({"data": {"same": "1", "changed": "1", "gone": "1"}}));
+        adoption::adopt(&mut map, "shop");
+        let attempted = config_map(json!({"data": {"same": "1", "changed": "2\r\n"}, "binaryData": {"logo": "AP8="}}));
+        adoption::record_ignored_changes(&mut map, &attempted);
+        let edit = edit_of(&map);
+        assert_eq!(json!(edit.content.data), json!({"changed": "2\r\n"}));
+        assert!(edit.deletes(&key("env/gone"), false));
+        assert!(!edit.deletes(&key("env/same"), true));
+        let advice = edit.advice_on_unrecorded("shop").expect("advice");
+        assert!(advice.ends_with("submit shop --key env/logo --file FILE"), "{advice}");
+    }
+
+    #[test]
+    fn paused_config_map_prunes_only_its_folder() {
+        let edit = edit_of(&config_map(
+            json!({"metadata": {"annotations": {"confman.io/paused": "true"}}}),
+        ));
+        assert!(edit.deletes(&key("env/gone"), true));
+        assert!(!edit.deletes(&key("env/gone"), false));
+        for other in ["gone", "env2/gone", "env/deeper/gone"] {
+            assert!(!edit.deletes(&key(other), true), "{other}");
+        }
+    }
+}
