@@ -43,7 +43,7 @@ pub(crate) async fn run(connection: &Connection, args: &Doctor) -> Result<(), Fa
         Box::pin(rbac::check(connection, found, &user)),
         Box::pin(check_admission(connection, found, &user)),
         Box::pin(check_with_nodes(connection, found)),
-        Box::pin(namespace::check(connection, found)),
+        Box::pin(namespace::check(connection, found, args.strict)),
     );
     let has_missing_piece = namespace.iter().any(|finding| finding.status == Status::Warning);
     let sections = [

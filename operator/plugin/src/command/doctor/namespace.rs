@@ -1,14 +1,15 @@
 //! Checks that the `ConfigNamespace`s and `ConfigSet`s of the Kubernetes namespace have all that they need. An object's
 //! conditions report one obstacle at a time, so these checks also look for those that would come next.
 //!
-//! They only warn: scripts take the exit code of `doctor` to mean that the installation works.
+//! They only warn: scripts take the exit code of `doctor` to mean that the installation works. The exception is a
+//! disconnected workload, which no kill switch would reach.
 
 use confman_api::ids::NamespacePath;
-use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster};
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, Projection};
 use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;
 
-use super::finding::Finding;
+use super::finding::{Finding, Status};
 use super::{bindings, workloads};
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
@@ -19,7 +20,7 @@ use crate::objects::conditions::find_true;
 use crate::objects::delegation;
 use crate::output::suggestion::shell_quote;
 
-pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>) -> Vec<Finding> {
+pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>, is_strict: bool) -> Vec<Finding> {
     let namespace = &connection.namespace;
     let Ok(objects) = connection.list::<ConfigNamespace>().await else {
         return vec![Finding::skipped(
@@ -34,10 +35,17 @@ pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanClust
     if objects.is_empty() {
         let fix = format!(
             "a root admin runs: kubectl confman -n {namespace} onboard PATH WORKLOAD --editors GROUP --reviewers GROUP \
-             --apply"
+             --adopt --apply"
         );
+        // The team may have been offboarded.
+        let status = if is_strict { Status::Warning } else { Status::Skipped };
         return vec![
-            Finding::warning("config-namespaces", format!("{namespace} has no ConfigNamespace")).with_fix(fix),
+            Finding::new(
+                "config-namespaces",
+                status,
+                format!("{namespace} has no ConfigNamespace"),
+            )
+            .with_fix(fix),
         ];
     }
     let mut findings = Vec::new();
@@ -47,6 +55,7 @@ pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanClust
         findings.extend(check_stamp(object, cluster));
         findings.extend(check_status(object));
         findings.extend(check_switch(object));
+        findings.extend(check_drift(object));
     }
     if findings.is_empty() {
         let message = format!("no ConfigNamespace in {namespace} is stalled or awaits approval");
@@ -130,17 +139,29 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
     (!is_reported).then(|| Finding::warning("config-namespaces", message))
 }
 
+fn check_drift(object: &ConfigNamespace) -> Option<Finding> {
+    let drifted = find_true(object.governance_state().conditions, "Drifted")?;
+    let message = format!("ConfigNamespace {}: {}", object.name_any(), drifted.message);
+    Some(Finding::warning("drift", message))
+}
+
 /// `onboard` adds the rollout last, so its projection lacks one while the workload may still use its old `ConfigMap`s.
 fn check_switch(object: &ConfigNamespace) -> Option<Finding> {
-    if has_restart_stage(&object.spec) {
+    // While `offboard` awaits its approval, only the status has the rollout.
+    let is_leaving =
+        object.spec.rollout.is_none() && object.status.as_ref().is_some_and(|status| status.rollout.is_some());
+    if is_leaving || has_restart_stage(&object.spec) {
         return None;
     }
     let (namespace, name) = (object.namespace()?, projection_name(&object.name_any()));
-    let mut projections = object.spec.projections.iter();
-    projections.find(|it| it.config_map_name == name && it.rollout.is_none())?;
+    let is_adopted = |projection: &Projection| projection.folder.as_ref() == Some(&projection.config_map_name);
+    let mut unstaged = object.spec.projections.iter().filter(|it| it.rollout.is_none());
+    let projection = unstaged.find(|it| it.config_map_name == name || is_adopted(it))?;
+    let name = &projection.config_map_name;
+    let adopt = if is_adopted(projection) { " --adopt" } else { "" };
     let message = format!("the projection {name} has no rollout, so its onboarding may be unfinished");
     Some(Finding::warning("onboarding", message).with_fix(format!(
-        "the second root admin runs: kubectl confman -n {namespace} onboard {} WORKLOAD --approve",
+        "the second root admin runs: kubectl confman -n {namespace} onboard {} WORKLOAD{adopt} --approve",
         shell_quote(&object.spec.path)
     )))
 }

@@ -1,7 +1,8 @@
-//! Checks that the workloads of each rollout and watch exist, and that those which are restarted have opted in, use their
-//! stage's `ConfigMap` and can have a canary.
+//! Checks that the workloads of each rollout and watch exist and get the values, and that those which are restarted have
+//! opted in, use their stage's `ConfigMap` and can have a canary.
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind, WorkloadRef};
+use confman_translate::pod_template;
 use confman_translate::rollout::resolve_stages;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use kube::api::{ApiResource, DynamicObject};
@@ -10,7 +11,7 @@ use kube::{Api, ResourceExt as _};
 use super::finding::Finding;
 use crate::client::connection::Connection;
 use crate::failure::kube_failure;
-use crate::objects::pod_template;
+use crate::output::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "workloads";
 
@@ -55,7 +56,10 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     for object in objects {
         for (workload, delivery) in &list_workloads(object) {
             has_workloads = true;
-            match get(connection, workload).await {
+            let result = get(connection, workload).await;
+            let readable = result.as_ref().ok().and_then(Option::as_ref);
+            findings.extend(check_connection(object, workload, readable));
+            match result {
                 Ok(found) => findings.extend(check_workload(object, delivery, workload, found.as_ref())),
                 Err(kube::Error::Api(status)) if status.code == 403 => {
                     findings.push(Finding::skipped(CHECK_NAME, format!("you may not read {workload}")));
@@ -84,6 +88,43 @@ async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Op
     };
     let api = Api::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
     api.get_opt(&workload.name).await
+}
+
+/// The operator's verdict can be two minutes late, so the pod template is checked too, if it could be read.
+fn check_connection(
+    object: &ConfigNamespace,
+    workload: &WorkloadRef,
+    found: Option<&DynamicObject>,
+) -> Option<Finding> {
+    let progress = object.status.as_ref()?.watch_progress.as_ref()?;
+    let status = progress
+        .workloads
+        .iter()
+        .find(|status| status.kind == workload.kind && status.name == workload.name);
+    let restart = status.and_then(|status| status.restart.as_ref());
+    let cause = if let Some((restart, found)) = restart.zip(found)
+        && !restart.config_maps.is_empty()
+        && !uses_any(found, &restart.config_maps)
+    {
+        format!("no longer uses ConfigMap {}", restart.config_maps.join(" or "))
+    } else if progress.rollout.as_ref()?.disconnected.contains(&workload.to_string()) {
+        "neither uses a projection nor reads over HTTP".to_owned()
+    } else {
+        return None;
+    };
+    let fix = format!(
+        "kubectl confman -n {} onboard {} {} --adopt --apply",
+        object.namespace()?,
+        shell_quote(&object.spec.path),
+        workload.to_string().to_lowercase().replace(' ', "/")
+    );
+    let message = format!("{workload} {cause}, so no change of {} reaches it", object.spec.path);
+    Some(Finding::failed("disconnected", message).with_fix(fix))
+}
+
+fn uses_any(workload: &DynamicObject, config_maps: &[String]) -> bool {
+    let references = pod_template::config_maps(&workload.data);
+    references.iter().any(|reference| config_maps.contains(&reference.name))
 }
 
 fn check_workload(
@@ -116,10 +157,7 @@ fn check_workload(
         findings.extend(check_mount(object, workload, found));
         return findings;
     };
-    if !pod_template::config_maps(&found.data)
-        .iter()
-        .any(|it| it.name == *config_map)
-    {
+    if !uses_any(found, std::slice::from_ref(config_map)) {
         let fix =
             format!("once it has the values, name it in envFrom, env or volumes: kubectl -n {namespace} edit {target}");
         findings.push(
@@ -140,7 +178,10 @@ fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &Dynamic
                 .any(|projection| projection.config_map_name == reference.name)
     })?;
     let mut stages = object.spec.rollout.as_ref()?.stages.iter();
-    if projections.len() > 1 && stages.any(|stage| stage.restart && !stage.workloads.contains(workload)) {
+    // A projection of another folder has other keys, and so tests nothing for this one.
+    let folder = &crate::projection::find(object, &mounted.name)?.folder;
+    let alike = projections.iter().filter(|projection| projection.folder == *folder);
+    if alike.count() > 1 && stages.any(|stage| stage.restart && !stage.workloads.contains(workload)) {
         return None;
     }
     let message = format!(
@@ -149,4 +190,38 @@ fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &Dynamic
     );
     let fix = "for a canary, list a second workload that mounts a second projection in an earlier stage";
     Some(Finding::warning("canary", message).with_fix(fix))
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_crds::{ReaderProgress, WatchProgress};
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn disconnected_workload_fails_with_the_command_that_reconnects_it() {
+        let object = json!({"metadata": {"name": "shop", "namespace": "apps"},
+            "spec": {"clusterRef": {"name": "demo"}, "path": "/shop"}});
+        let mut object: ConfigNamespace = serde_json::from_value(object).expect("a namespace");
+        let workload = WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: "web".to_owned(),
+        };
+        assert!(check_connection(&object, &workload, None).is_none());
+        let rollout = Some(ReaderProgress {
+            disconnected: vec![workload.to_string()],
+            ..ReaderProgress::default()
+        });
+        object.status.get_or_insert_default().watch_progress = Some(WatchProgress {
+            rollout,
+            ..WatchProgress::default()
+        });
+        let finding = json!(check_connection(&object, &workload, None));
+        assert_eq!(finding["status"], "failed");
+        assert_eq!(
+            finding["fix"],
+            "kubectl confman -n apps onboard /shop deployment/web --adopt --apply"
+        );
+    }
 }

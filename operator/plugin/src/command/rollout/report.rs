@@ -53,17 +53,31 @@ impl Report<'_> {
         self.view.observed.iter().flat_map(|observed| &observed.workloads)
     }
 
+    /// Using no `ConfigMap` is no evidence that a workload reads over HTTP.
+    fn may_be_disconnected(&self, workload: &ObservedWorkload) -> bool {
+        let is_suspect = workload.message.is_some() || self.view.readers.is_empty();
+        self.view.blocked.is_some() && workload.config_maps.is_empty() && is_suspect
+    }
+
     /// Describes a rollout in which no stage or bake is running.
     fn describe_rest(&self) -> &'static str {
         let view = self.view;
         if is_returning(view) {
             "returning; some pods still have a change that was taken back"
+        } else if view.blocked.is_some() && (view.changes.is_empty() || view.is_watch) {
+            "blocked; some applications may not get the published values"
         } else if view.changes.is_empty() {
             "idle; all applications get the published values"
         } else if view.is_watch {
             "watching; all applications get the published values"
         } else if view.changes.iter().any(|change| change.is_activation) {
             "stopped; an activation has not finished its stages"
+        } else if view.unstaged.is_empty()
+            && self
+                .observed_workloads()
+                .any(|workload| self.may_be_disconnected(workload))
+        {
+            "withheld; some applications may not get the last good values"
         } else if view.unstaged.is_empty() {
             "withheld; all applications get the last good values"
         } else {
@@ -203,6 +217,7 @@ impl Report<'_> {
         let rows = self.observed_workloads().map(|workload| {
             let source = match workload.config_maps.as_slice() {
                 [] if workload.is_missing => "<none>".to_owned(),
+                [] if self.may_be_disconnected(workload) => "<unknown>".to_owned(),
                 [] => "HTTP".to_owned(),
                 names => format!("ConfigMap {}", comma_separated(names)),
             };
@@ -552,6 +567,14 @@ mod tests {
     fn commands(text: &str) -> Vec<&str> {
         let lines = text.lines();
         lines.filter_map(|it| it.strip_prefix("  kubectl confman ")).collect()
+    }
+
+    #[test]
+    fn blocked_idle_rollout_claims_no_delivery() {
+        let view =
+            json!({"namespace": "/shop", "revision": 1, "stages": [], "changes": [], "readers": [], "blocked": "why"});
+        let text = render(&view, true);
+        assert!(text.contains("may not get the published values"), "{text}");
     }
 
     #[test]
