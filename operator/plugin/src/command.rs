@@ -21,6 +21,7 @@ mod get;
 mod history;
 mod import;
 mod key_path;
+mod offboard;
 mod onboard;
 mod promote;
 mod readers;
@@ -134,6 +135,8 @@ pub(crate) enum Command {
     Whoami,
     /// Set up a Kubernetes namespace for a team, and move a workload from its `ConfigMap`s or let it read over HTTP.
     Onboard(onboard::Onboard),
+    /// Hand a team's `ConfigMap`s back with the last good values, and remove what onboard added.
+    Offboard(offboard::Offboard),
     /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
     Doctor(doctor::Doctor),
 }
@@ -159,6 +162,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Watch(args) => watch::run(&options, &args).await,
         Command::Ui(args) => Box::pin(ui::run(connection("the nodes' own console at /ui/")?, &args)).await,
         Command::Onboard(args) => Box::pin(onboard::run(&connection("`import`")?, &args)).await,
+        Command::Offboard(args) => Box::pin(offboard::run(&connection("`export`")?, &args)).await,
         Command::Doctor(args) => Box::pin(doctor::run(&connection("`status` and `whoami`")?, &args)).await,
         // These commands can use several contexts.
         Command::Compare(args) => Box::pin(compare::run(&options, &args)).await,

@@ -14,6 +14,7 @@ mod imports;
 mod inheritance;
 mod login;
 mod nested_keys;
+mod offboarding;
 mod on_call;
 mod onboarding;
 mod other_namespaces;

@@ -90,6 +90,16 @@ impl EffectiveView {
         Ok(self)
     }
 
+    /// Returns the keys that have a temporary change, after [`Self::into_permanent`].
+    pub(crate) fn temporary_keys(&self) -> Vec<ConfigKey> {
+        let expiring = self.values.values().filter(|value| value.expires_at.is_some());
+        self.temporary
+            .keys()
+            .chain(expiring.map(|value| &value.key))
+            .cloned()
+            .collect()
+    }
+
     /// Names the keys that have a temporary change, on standard error.
     pub(crate) fn print_temporary_keys(&self) {
         if !self.temporary.is_empty() {

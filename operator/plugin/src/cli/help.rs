@@ -85,7 +85,13 @@ const JOBS: [(&str, &[&str]); 7] = [
     ),
     (
         "get started",
-        &["onboard /teams/shop deployment/shop", "whoami", "doctor", "ui"],
+        &[
+            "onboard /teams/shop deployment/shop --adopt",
+            "offboard /teams/shop",
+            "whoami",
+            "doctor",
+            "ui",
+        ],
     ),
 ];
 

@@ -1,0 +1,237 @@
+//! Finds what keeps the `ConfigMap`s from being handed back, and what the team must know before they are.
+
+use std::collections::BTreeSet;
+
+use confman_api::rollout::{RolloutChangeState, RolloutView};
+use confman_api::value::ValueType;
+use confman_crds::{
+    ConfigNamespaceStatus, DELIVERED, PAUSED_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ProjectionFormat, RolloutStatus,
+};
+use confman_formats::write::to_flat_text;
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+
+use super::observe::{State, Team};
+use super::plan;
+use crate::client::nodes::parse_value;
+use crate::command::onboard::is_applied_by_gitops;
+use crate::failure::{Failure, FailureKind};
+use crate::objects::conditions::find_true;
+use crate::objects::delegation::is_within;
+use crate::output::actions;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::projection;
+use crate::request::waiting::is_returning;
+use crate::text::{comma_separated, shown_keys};
+
+const ARGO_CD_OPTIONS: [&str; 2] = ["argocd.argoproj.io/sync-options", "argocd.argoproj.io/compare-options"];
+
+/// Fails, with all obstacles, unless the `ConfigMap`s hold the last good values.
+pub(super) fn require_settled(team: &Team, state: &State) -> Result<(), Failure> {
+    let obstacles = obstacles(team, state);
+    if obstacles.is_empty() {
+        return Ok(());
+    }
+    Err(FailureKind::Rejected.with_message(format!(
+        "{} cannot be offboarded yet:\n{}",
+        team.path,
+        obstacles.join("\n")
+    )))
+}
+
+fn obstacles(team: &Team, state: &State) -> Vec<String> {
+    let (path, rollout) = (&team.path, state.stored.rollout.as_ref());
+    let status = state
+        .config_namespace
+        .as_ref()
+        .and_then(|object| object.status.as_ref());
+    let is_unaccepted = state.config_namespace.is_some() && status.is_none_or(|status| status.revision.is_none());
+    if !state.stored.exists && !is_unaccepted {
+        return vec![format!(
+            "The nodes do not show you {path}. Check the path and your roles:\n  {KUBECTL_CONFMAN} whoami"
+        )];
+    }
+    if state.config_namespace.is_none() {
+        let has_own_rollout = rollout.is_some_and(|view| view.namespace == *path);
+        let advice = "Its ConfigNamespace was deleted, but the nodes still have its rollout. Create the ConfigNamespace \
+                      again as it was, then run this again";
+        return Vec::from_iter(has_own_rollout.then(|| advice.to_owned()));
+    }
+    let mut found = rollout.map(|view| unfinished_changes(team, view)).unwrap_or_default();
+    let follow = format!("{KUBECTL_CONFMAN} rollout status {path}");
+    if !found.is_empty() || status.is_some_and(has_unfinished_projection) {
+        found.push(format!(
+            "Let the rollout finish, or take its changes back. To see where it stands:\n  {follow}"
+        ));
+    }
+    if rollout.is_some_and(is_returning) || status.is_some_and(is_replacing_pods) {
+        found.push(format!("Pods are still being replaced. To follow that:\n  {follow}"));
+    }
+    if !state.stored.temporary_keys.is_empty() {
+        found.push(format!(
+            "A temporary change of {} is active, and would stay for good. Wait for its end, or end it with the command \
+             that this shows:\n  {KUBECTL_CONFMAN} status",
+            shown_keys(&state.stored.temporary_keys)
+        ));
+    }
+    let expects_published_values = found.is_empty();
+    for map in &state.config_maps {
+        let name = map.name_any();
+        if adoption::is_paused(&map.metadata) {
+            found.push(format!(
+                "ConfigMap {name} is paused, and may have unreviewed values. Submit them, and resume it once they are \
+                 published:\n  {KUBECTL_CONFMAN} import {} --from-configmap {name}\n  kubectl -n {} annotate configmap {name} \
+                 {PAUSED_ANNOTATION}-",
+                team.name, team.namespace
+            ));
+        } else if expects_published_values && let Some(file) = find_outdated_file(state, map) {
+            found.push(format!(
+                "ConfigMap {name} does not have the published value of {file} yet. If that lasts, see why:\n  \
+                 kubectl -n {} describe confignamespace {}",
+                team.namespace, team.name
+            ));
+        }
+    }
+    found
+}
+
+fn unfinished_changes(team: &Team, view: &RolloutView) -> Vec<String> {
+    let mut lines = Vec::new();
+    for change in view.changes.iter().chain(&view.covered) {
+        // An ancestor's rollout also has the changes of other teams.
+        if view.namespace == team.path || is_within(&team.path, &change.namespace) {
+            let progress = if change.state == RolloutChangeState::Failed {
+                "has failed, and is still published"
+            } else {
+                "is still in the rollout"
+            };
+            lines.push(format!("A change of {} {progress}.", shown_keys(&change.keys)));
+        }
+    }
+    if !lines.is_empty() {
+        for action in &view.actions {
+            lines.push(actions::describe(action, true).trim_end().to_owned());
+        }
+    }
+    lines
+}
+
+/// Only the operator knows how far the rollout of a projection is.
+fn has_unfinished_projection(status: &ConfigNamespaceStatus) -> bool {
+    let is_unfinished = |rollout: &RolloutStatus| {
+        let is_proven = rollout
+            .last_good
+            .as_ref()
+            .is_some_and(|good| good.digest == rollout.digest);
+        !is_proven || !rollout.failed.is_empty()
+    };
+    find_true(&status.conditions, DELIVERED).is_none() && status.rollouts.iter().any(is_unfinished)
+}
+
+fn is_replacing_pods(status: &ConfigNamespaceStatus) -> bool {
+    let workloads = status.watch_progress.iter().flat_map(|progress| &progress.workloads);
+    let mut restarts = workloads.filter_map(|workload| workload.restart.as_ref());
+    restarts.any(|restart| restart.returning || !restart.evicting.is_empty())
+}
+
+/// Finds a text that the operator has yet to write, such as after a temporary change that ended while it was down.
+fn find_outdated_file<'m>(state: &State, map: &'m ConfigMap) -> Option<&'m String> {
+    let projected = projection::find(state.config_namespace.as_ref()?, &map.name_any())?;
+    if projected.format != ProjectionFormat::Keys || !map.annotations().contains_key(PROJECTION_OWNER_ANNOTATION) {
+        return None;
+    }
+    for (file, text) in map.data.iter().flatten() {
+        if let Ok(key) = projection::key_of(projected, file)
+            && let Some(live) = state.stored.values.get(&key)
+            && live.value_type == ValueType::String
+            && !live.sensitive
+            && let Ok(value) = parse_value(live.value.get(), live.value_type)
+            && to_flat_text(&value) != *text
+        {
+            return Some(file);
+        }
+    }
+    None
+}
+
+pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -> Vec<String> {
+    let mut found = Vec::new();
+    if !state.config_maps.is_empty() {
+        found.push(
+            "commit the printed ConfigMaps, or the next deploy brings back the stale values of its manifests"
+                .to_owned(),
+        );
+    }
+    for map in &state.config_maps {
+        found.extend(config_map_warnings(team, map));
+    }
+    let sets = state.config_sets.iter().filter(|set| is_applied_by_gitops(*set));
+    let mut deployed: Vec<_> = sets.map(|set| format!("ConfigSet {}", set.name_any())).collect();
+    if state.config_namespace.as_ref().is_some_and(is_applied_by_gitops) {
+        deployed.push(format!("ConfigNamespace {}", team.name));
+    }
+    for object in deployed {
+        found.push(format!(
+            "Helm, Argo CD or Flux applies {object}, and brings it back. Suspend the sync until it has left Git"
+        ));
+    }
+    if !readers.is_empty() {
+        found.push(format!(
+            "{} read over HTTP in the last 24 hours. Viewers, ServiceAccounts and API keys keep their access, and get any \
+             later change without this rollout",
+            comma_separated(readers)
+        ));
+    }
+    if let Some(name) = state.used_ca() {
+        found.push(format!(
+            "ConfigMap {name} stays for the HTTP readers, but gets a new CA only while a ConfigNamespace is here"
+        ));
+    }
+    if let Some(why) = plan::reason_to_keep_roles(state) {
+        found.push(format!("the team's roles stay, because {why}"));
+    }
+    if let Some(patch) = plan::revoke_delegation(team, state).filter(|_| !plan::is_cluster_settled(state)) {
+        found.push(format!(
+            "the delegation stays, because an edit of ConfmanCluster {} would also submit its unapplied settings. Once \
+             those are resolved, run:\n  {}",
+            team.cluster.name,
+            patch.command()
+        ));
+    }
+    for name in state.canary_copies.iter().map(ConfigMap::name_any) {
+        if state.used_config_maps.contains(&name) {
+            found.push(format!(
+                "the canary's copy {name} stays, because a pod refers to it. Once that pod is replaced, run:\n  \
+                 kubectl -n {} delete configmap {name}",
+                team.namespace
+            ));
+        }
+    }
+    found
+}
+
+fn config_map_warnings(team: &Team, map: &ConfigMap) -> Vec<String> {
+    let (name, mut found) = (map.name_any(), Vec::new());
+    let ignored = adoption::ignored_changes(&map.metadata);
+    if !ignored.is_empty() {
+        found.push(format!(
+            "ConfigMap {name} is handed back without the ignored edit of {}",
+            comma_separated(ignored.keys())
+        ));
+    }
+    let mut released = map.clone();
+    adoption::release(&mut released.metadata);
+    let is_protected = ARGO_CD_OPTIONS
+        .iter()
+        .all(|option| released.annotations().contains_key(*option));
+    if is_protected && adoption::is_adopted(&map.metadata) {
+        found.push(format!(
+            "ConfigMap {name} keeps the annotations that stop Argo CD from pruning it. Once it is in Git again, run:\n  \
+             kubectl -n {} annotate configmap {name} {}-",
+            team.namespace,
+            ARGO_CD_OPTIONS.join("- ")
+        ));
+    }
+    found
+}

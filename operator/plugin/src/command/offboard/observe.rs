@@ -1,0 +1,257 @@
+//! Reads what `offboard` plans from.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_api::effective::EffectiveValueView;
+use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::principal::Principal;
+use confman_api::readers::ReaderScope;
+use confman_api::rollout::RolloutView;
+use confman_crds::{
+    ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION,
+};
+use confman_translate::{adoption, pod_template};
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use k8s_openapi::api::batch::v1::{CronJob, Job};
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::api::{ApiResource, DynamicObject, ListParams};
+use kube::{Api, ResourceExt as _};
+
+use crate::change::view::EffectiveView;
+use crate::client::cluster::refers_to;
+use crate::client::connection::Connection;
+use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::failure::{Failure, kube_failure};
+use crate::governance::Governed as _;
+use crate::output::suggestion::shell_quote;
+
+/// The label of a Kubernetes namespace whose canary pods get copies of their `ConfigMap`s.
+pub(super) const CANARY_LABEL: &str = "confman.io/canary";
+const MIN_HASH_CHARS: usize = 6;
+
+/// The facts that stay the same during a run, also once the `ConfigNamespace` is gone.
+pub(super) struct Team {
+    pub(super) path: NamespacePath,
+    pub(super) namespace: String,
+    /// Name of the `ConfigNamespace`.
+    pub(super) name: String,
+    pub(super) cluster: ClusterRef,
+}
+
+impl Team {
+    /// Returns the command that continues the offboarding at any point, for any admin.
+    pub(super) fn command(&self, flag: &str) -> String {
+        let home = self.cluster.namespace.as_ref().unwrap_or(&self.namespace);
+        let name = if self.name == default_name(&self.path) {
+            String::new()
+        } else {
+            format!(" --name {}", shell_quote(&self.name))
+        };
+        format!(
+            "kubectl confman -n {} --confman {home}/{} offboard {}{name} {flag}",
+            self.namespace, self.cluster.name, self.path
+        )
+    }
+}
+
+/// What only the nodes know about the path.
+#[derive(Default)]
+pub(super) struct Stored {
+    pub(super) exists: bool,
+    /// The Kubernetes namespace and the name of the object that manages it.
+    pub(super) owner: Option<(String, String)>,
+    pub(super) has_descendants: bool,
+    pub(super) rollout: Option<RolloutView>,
+    /// The permanent values.
+    pub(super) values: BTreeMap<ConfigKey, EffectiveValueView>,
+    pub(super) temporary_keys: Vec<ConfigKey>,
+}
+
+pub(super) struct State {
+    pub(super) cluster: ConfmanCluster,
+    pub(super) stored: Stored,
+    pub(super) config_namespace: Option<ConfigNamespace>,
+    /// The other `ConfigNamespace`s in the Kubernetes namespace.
+    pub(super) neighbours: Vec<ConfigNamespace>,
+    pub(super) config_sets: Vec<ConfigSet>,
+    /// The `ConfigMap`s to hand back.
+    pub(super) config_maps: Vec<ConfigMap>,
+    pub(super) canary_copies: Vec<ConfigMap>,
+    /// The workloads that have opted in to the team's rollouts.
+    pub(super) workloads: Vec<(ApiResource, DynamicObject)>,
+    /// The names of the `ConfigMap`s to which any pod or workload refers.
+    pub(super) used_config_maps: BTreeSet<String>,
+    pub(super) bindings: Vec<RoleBinding>,
+    pub(super) has_canary_label: bool,
+}
+
+impl State {
+    pub(super) fn new(cluster: ConfmanCluster, stored: Stored) -> Self {
+        Self {
+            cluster,
+            stored,
+            config_namespace: None,
+            neighbours: Vec::new(),
+            config_sets: Vec::new(),
+            config_maps: Vec::new(),
+            canary_copies: Vec::new(),
+            workloads: Vec::new(),
+            used_config_maps: BTreeSet::new(),
+            bindings: Vec::new(),
+            has_canary_label: false,
+        }
+    }
+
+    /// Returns the `ConfigNamespace` if the nodes have accepted it. Any other has no settings to take back.
+    pub(super) fn governing_object(&self, team: &Team) -> Option<&ConfigNamespace> {
+        let (namespace, name) = self.stored.owner.as_ref()?;
+        let is_owner = *namespace == team.namespace && *name == team.name;
+        self.config_namespace.as_ref().filter(|_| is_owner)
+    }
+
+    /// Returns the name of the CA's `ConfigMap`, if readers mount it.
+    pub(super) fn used_ca(&self) -> Option<&String> {
+        let status = self.config_namespace.as_ref()?.status.as_ref()?;
+        self.used_config_maps
+            .get(status.connection.as_ref()?.ca_config_map.as_ref()?)
+    }
+
+    pub(super) fn add_config_map(&mut self, map: ConfigMap) {
+        let name = map.name_any();
+        let hash = name.rsplit_once("-canary-").map_or("", |(_, hash)| hash);
+        let has_hash = hash.len() >= MIN_HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let mut projections = self.config_namespace.iter().flat_map(|object| &object.spec.projections);
+        let is_projection = projections.any(|projection| projection.config_map_name == name);
+        if has_hash && !is_projection && !adoption::is_adopted(&map.metadata) {
+            self.canary_copies.push(map);
+        } else {
+            self.config_maps.push(map);
+        }
+    }
+}
+
+fn default_name(path: &NamespacePath) -> String {
+    path.segments().last().unwrap_or_default().replace('_', "-")
+}
+
+pub(super) async fn connect(
+    connection: &Connection,
+    path: &NamespacePath,
+    former_name: Option<&str>,
+) -> Result<(Team, NodeConnection), Failure> {
+    let mut objects = connection.list::<ConfigNamespace>().await?;
+    objects.retain(|object| object.spec.path == path.as_str());
+    let reference = match objects.as_slice() {
+        [only] => Some(&only.spec.cluster_ref),
+        _ => None,
+    };
+    let cluster = connection.select_cluster(reference).await?;
+    let name = match objects.iter().find(|object| refers_to(object, &cluster)) {
+        Some(object) => object.name_any(),
+        None => former_name.map_or_else(|| default_name(path), str::to_owned),
+    };
+    let team = Team {
+        path: path.clone(),
+        namespace: connection.namespace.clone(),
+        name,
+        cluster: cluster.cluster_ref(),
+    };
+    let nodes = Box::pin(NodeConnection::for_cluster(connection, &cluster, None)).await?;
+    Ok((team, nodes))
+}
+
+pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team: &Team) -> Result<State, Failure> {
+    // The ConfigMaps are read before the nodes, so that the nodes know of any change that is in them.
+    let maps = connection.list::<ConfigMap>().await?;
+    let stored = Box::pin(read_from_nodes(nodes, &team.path)).await?;
+    let mut state = State::new(Box::pin(connection.select_cluster(Some(&team.cluster))).await?, stored);
+    for object in connection.list::<ConfigNamespace>().await? {
+        if object.name_any() == team.name
+            && object.spec.path == team.path.as_str()
+            && refers_to(&object, &state.cluster)
+        {
+            state.config_namespace = Some(object);
+        } else {
+            state.neighbours.push(object);
+        }
+    }
+    // The marks hold only a name, which may be that of another path's object.
+    if state.neighbours.iter().any(|object| object.name_any() == team.name) {
+        return Ok(state);
+    }
+    for map in maps {
+        let owner = map.annotations().get(PROJECTION_OWNER_ANNOTATION).map(String::as_str);
+        if owner.or_else(|| adoption::consents_to(&map.metadata)) == Some(team.name.as_str()) {
+            state.add_config_map(map);
+        }
+    }
+    state.config_sets = connection.list().await?;
+    state.config_sets.retain(|set| set.spec.namespace_ref.name == team.name);
+    state.bindings = connection.list().await?;
+    Box::pin(read_workloads(connection, team, &mut state)).await?;
+    let namespaces = Api::<Namespace>::all(connection.client.clone());
+    let found = namespaces.get(&team.namespace).await;
+    let found = found.map_err(|error| kube_failure(&format!("read namespace {}", team.namespace), &error))?;
+    state.has_canary_label = found.labels().contains_key(CANARY_LABEL);
+    Ok(state)
+}
+
+async fn read_workloads(connection: &Connection, team: &Team, state: &mut State) -> Result<(), Failure> {
+    for resource in [
+        ApiResource::erase::<Deployment>(&()),
+        ApiResource::erase::<StatefulSet>(&()),
+        ApiResource::erase::<DaemonSet>(&()),
+        ApiResource::erase::<CronJob>(&()),
+        ApiResource::erase::<Job>(&()),
+        ApiResource::erase::<Pod>(&()),
+    ] {
+        let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &team.namespace, &resource);
+        let listed = api.list(&ListParams::default()).await;
+        let listed = listed.map_err(|error| kube_failure(&format!("list {}", resource.plural), &error))?;
+        for object in listed.items {
+            let references = pod_template::config_maps(&object.data).into_iter();
+            state
+                .used_config_maps
+                .extend(references.map(|reference| reference.name));
+            if resource.kind != "Pod" && object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) == Some(&team.name) {
+                state.workloads.push((resource.clone(), object));
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn read_from_nodes(nodes: &NodeConnection, path: &NamespacePath) -> Result<Stored, Failure> {
+    let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
+    let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
+    let has_descendants = listed.iter().any(|view| view.path.is_below(path));
+    let Some(own) = listed.into_iter().find(|view| view.path == *path) else {
+        return Ok(Stored::default());
+    };
+    let live = Box::pin(EffectiveView::from_nodes(nodes, path.clone())).await?;
+    let permanent = Box::pin(live.into_permanent()).await?;
+    let rollout = match nodes.client.rollout(path).await {
+        Ok(view) => Some(view),
+        Err(error) if error.is_not_found() => None,
+        Err(error) => return Err(nodes.to_failure(&format!("read the rollout of {path}"), &error)),
+    };
+    Ok(Stored {
+        exists: true,
+        owner: own.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
+        has_descendants,
+        rollout,
+        temporary_keys: permanent.temporary_keys(),
+        values: permanent.values,
+    })
+}
+
+/// Returns who has recently read over HTTP. It serves only a warning, so a failure counts as nobody.
+pub(super) async fn http_readers(nodes: &NodeConnection, team: &Team) -> BTreeSet<String> {
+    let Ok(readers) = nodes.client.readers(&team.path, ReaderScope::Namespace).await else {
+        return BTreeSet::new();
+    };
+    let mut principals: BTreeSet<String> = readers.items.into_iter().map(|reader| reader.principal).collect();
+    principals.remove(&Principal::operator().to_string());
+    principals
+}

@@ -1,0 +1,261 @@
+//! Computes the changes that an offboarding still has to make. It does no I/O.
+
+use confman_api::ids::NamespacePath;
+use confman_crds::{ConfigNamespace, DeletionPolicy, Projection, ROLLOUT_OPT_IN_ANNOTATION, Workflow};
+use confman_translate::adoption;
+use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
+use confman_translate::rollout::resolve_stages;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::api::rbac::v1::RoleBinding;
+use kube::api::{ApiResource, DeleteParams, Preconditions, PropagationPolicy};
+use kube::{Resource, ResourceExt as _};
+use serde_json::{Value, json};
+
+use super::observe::{State, Team};
+use crate::client::cluster::refers_to;
+use crate::command::onboard::Write;
+use crate::governance::Governed as _;
+use crate::objects::conditions::find_true;
+use crate::objects::delegation;
+use crate::objects::json_patch::{JsonPatch, add, remove_annotation, test};
+use crate::rbac::TEAM_ROLES;
+
+pub(super) struct Deletion {
+    pub(super) resource: ApiResource,
+    pub(super) name: String,
+    pub(super) params: DeleteParams,
+}
+
+impl Deletion {
+    fn of<K: Resource<DynamicType = ()>>(object: &K) -> Self {
+        let preconditions = Preconditions {
+            uid: object.uid(),
+            resource_version: None,
+        };
+        Self {
+            resource: ApiResource::erase::<K>(&()),
+            name: object.name_any(),
+            params: DeleteParams::default().preconditions(preconditions),
+        }
+    }
+
+    pub(super) fn target(&self) -> String {
+        format!("{}/{}", self.resource.kind.to_lowercase(), self.name)
+    }
+}
+
+/// What is left once the `ConfigNamespace` is gone. The patches come last, since they remove the traces by which an
+/// interrupted offboarding is recognised.
+#[derive(Default)]
+pub(super) struct Cleanup {
+    pub(super) removes_canary_label: bool,
+    pub(super) deletions: Vec<Deletion>,
+    pub(super) patches: Vec<Write>,
+}
+
+impl Cleanup {
+    pub(super) fn is_empty(&self) -> bool {
+        !self.removes_canary_label && self.deletions.is_empty() && self.patches.is_empty()
+    }
+}
+
+/// Whether anything ties the path to this Kubernetes namespace. `RoleBinding`s alone do not.
+pub(super) fn has_traces(team: &Team, state: &State) -> bool {
+    state.config_namespace.is_some()
+        || !state.config_sets.is_empty()
+        || !state.canary_copies.is_empty()
+        || !cleanup(team, state).patches.is_empty()
+}
+
+/// Returns the patch that removes rollouts, the watch and automatic undo, and keeps every `ConfigMap` projected.
+pub(super) fn remove_safeguards(object: &ConfigNamespace) -> Option<JsonPatch> {
+    let spec = &object.spec;
+    let mut operations = Vec::new();
+    for (path, is_set) in [
+        ("/spec/rollout", spec.rollout.is_some()),
+        ("/spec/watch", spec.watch.is_some()),
+        (
+            "/spec/deletionPolicy",
+            spec.deletion_policy == Some(DeletionPolicy::Delete),
+        ),
+    ] {
+        if is_set {
+            operations.push(remove(path));
+        }
+    }
+    if spec.projections.iter().any(|projection| projection.rollout.is_some()) {
+        operations.push(add("/spec/projections", without_rollouts(&spec.projections)));
+    }
+    operations.extend(spec.workflow.as_ref().and_then(remove_auto_undo));
+    JsonPatch::new(object, operations)
+}
+
+/// The `ConfigMap` of each stage becomes a projection, so that the operator keeps it.
+fn without_rollouts(projections: &[Projection]) -> Vec<Projection> {
+    let mut plain = Vec::new();
+    for (index, projection) in projections.iter().enumerate() {
+        let mut names = vec![projection.config_map_name.clone()];
+        for stage in resolve_stages(index, projection).unwrap_or_default() {
+            if !names.contains(&stage.config_map) {
+                names.push(stage.config_map);
+            }
+        }
+        for config_map_name in names {
+            plain.push(Projection {
+                config_map_name,
+                rollout: None,
+                ..projection.clone()
+            });
+        }
+    }
+    plain
+}
+
+fn remove_auto_undo(workflow: &Workflow) -> Option<Value> {
+    let only_undo = json!({"autoUndo": true, "defaultUndoWindow": workflow.default_undo_window});
+    if json!(workflow) == only_undo {
+        return Some(remove("/spec/workflow"));
+    }
+    (workflow.auto_undo == Some(true)).then(|| remove("/spec/workflow/autoUndo"))
+}
+
+pub(super) fn reason_to_keep_roles(state: &State) -> Option<&'static str> {
+    let spec = &state.config_namespace.as_ref()?.spec;
+    if state.stored.has_descendants {
+        return Some("the namespaces below inherit them, as they inherited the rollout");
+    }
+    let has_rules = spec
+        .workflow
+        .as_ref()
+        .is_some_and(|workflow| !workflow.approvers.is_empty());
+    has_rules.then_some("workflow.approvers relies on them")
+}
+
+/// Returns the patch that revokes the roles of groups of people. Any other subject may be an HTTP reader.
+pub(super) fn revoke_roles(state: &State, object: &ConfigNamespace) -> Option<JsonPatch> {
+    let granted = object.spec.roles.as_ref()?;
+    let mut kept = granted.clone();
+    for subjects in [&mut kept.editor, &mut kept.publisher, &mut kept.admin] {
+        subjects.retain(|subject| !subject.starts_with("group:") || subject.starts_with("group:system:"));
+    }
+    if kept == *granted || reason_to_keep_roles(state).is_some() {
+        return None;
+    }
+    JsonPatch::new(object, vec![add("/spec/roles", kept)])
+}
+
+/// Returns the deletions of the `ConfigSet`s and the `ConfigNamespace`, apart from those under way.
+pub(super) fn delete_objects(state: &State) -> Vec<Deletion> {
+    let sets = state.config_sets.iter().filter(|set| is_live(*set));
+    let mut deletions: Vec<_> = sets.map(Deletion::of).collect();
+    if let Some(object) = state.config_namespace.as_ref().filter(|object| is_live(*object)) {
+        let maps = state.config_maps.iter().chain(&state.canary_copies);
+        let mut owners = maps.flat_map(ConfigMap::owner_references);
+        let mut deletion = Deletion::of(object);
+        // The operator would put back an owner reference that was removed beforehand.
+        if state.used_ca().is_some() || owners.any(|owner| owner.kind == "ConfigNamespace") {
+            deletion.params.propagation_policy = Some(PropagationPolicy::Orphan);
+        }
+        deletions.push(deletion);
+    }
+    deletions
+}
+
+fn is_live(object: &impl Resource) -> bool {
+    object.meta().deletion_timestamp.is_none()
+}
+
+pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
+    let mut cleanup = Cleanup::default();
+    for copy in &state.canary_copies {
+        if is_live(copy) && !state.used_config_maps.contains(&copy.name_any()) {
+            cleanup.deletions.push(Deletion::of(copy));
+        }
+    }
+    if state.neighbours.is_empty() {
+        cleanup.removes_canary_label = state.has_canary_label;
+        // Beside the cluster, the same roles let its admins govern it.
+        if state.cluster.namespace().as_ref() != Some(&team.namespace) {
+            let bindings = state.bindings.iter().filter(|binding| is_from_onboarding(binding));
+            cleanup.deletions.extend(bindings.map(Deletion::of));
+        }
+    }
+    let mut patches: Vec<_> = state.config_maps.iter().filter_map(release).collect();
+    for (resource, workload) in &state.workloads {
+        let operations = vec![remove_annotation(ROLLOUT_OPT_IN_ANNOTATION)];
+        patches.extend(JsonPatch::for_resource(resource.clone(), workload, operations));
+    }
+    if is_cluster_settled(state) {
+        patches.extend(revoke_delegation(team, state));
+    }
+    cleanup.patches.extend(patches.into_iter().map(Write::Patch));
+    cleanup
+}
+
+fn is_from_onboarding(binding: &RoleBinding) -> bool {
+    let roles = [
+        TEAM_ROLES.map(|(_, role)| role),
+        [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE],
+    ]
+    .concat();
+    let role = &binding.role_ref;
+    role.kind == "ClusterRole" && role.name == binding.name_any() && roles.contains(&role.name.as_str())
+}
+
+fn release(map: &ConfigMap) -> Option<JsonPatch> {
+    let mut metadata = map.metadata.clone();
+    adoption::release(&mut metadata);
+    let mut operations = Vec::new();
+    if adoption::disown_content(&mut metadata) {
+        operations.push(add("/metadata/managedFields", metadata.managed_fields));
+    }
+    if let Some(mut owners) = metadata.owner_references {
+        owners.retain(|owner| owner.kind != "ConfigNamespace");
+        operations.push(add("/metadata/ownerReferences", owners));
+    }
+    operations.push(add("/metadata/labels", metadata.labels));
+    operations.push(add("/metadata/annotations", metadata.annotations));
+    JsonPatch::new(map, operations)
+}
+
+/// Any edit of the cluster submits all its governance fields, including those that wait or were refused.
+pub(super) fn is_cluster_settled(state: &State) -> bool {
+    let governance = state.cluster.governance_state();
+    governance.pending.is_none()
+        && find_true(governance.conditions, "GovernanceDiffers").is_none()
+        && find_true(governance.conditions, "Stalled").is_none()
+}
+
+pub(super) fn revoke_delegation(team: &Team, state: &State) -> Option<JsonPatch> {
+    for neighbour in &state.neighbours {
+        if refers_to(neighbour, &state.cluster)
+            && let Ok(path) = NamespacePath::parse(&neighbour.spec.path)
+            && delegation::is_within(&path, &team.path)
+        {
+            return None;
+        }
+    }
+    let delegated = &state.cluster.spec.delegations;
+    let mut kept = delegated.clone();
+    for entry in kept
+        .iter_mut()
+        .filter(|entry| entry.kubernetes_namespace == team.namespace)
+    {
+        entry.paths.retain(|path| path != team.path.as_str());
+    }
+    kept.retain(|entry| !entry.paths.is_empty());
+    if kept == *delegated {
+        return None;
+    }
+    let field = "/spec/delegations";
+    let change = if kept.is_empty() {
+        remove(field)
+    } else {
+        add(field, kept)
+    };
+    JsonPatch::new(&state.cluster, vec![test(field, delegated), change])
+}
+
+pub(super) fn remove(path: &str) -> Value {
+    json!({"op": "remove", "path": path})
+}

@@ -1,0 +1,140 @@
+//! Tests of what `offboard` plans, refuses and prints.
+
+use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_crds::ConfigNamespace;
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::PropagationPolicy;
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use super::observe::{State, Stored, Team};
+use super::plan::{self, Deletion, remove};
+use super::{checks, print};
+use crate::objects::json_patch::add;
+
+fn parse<T: DeserializeOwned>(value: Value) -> T {
+    serde_json::from_value(value).expect("a valid object")
+}
+
+fn config_namespace(mut spec: Value) -> ConfigNamespace {
+    spec["clusterRef"] = json!({"name": "demo", "namespace": "confman"});
+    parse(json!({"metadata": {"name": "shop", "namespace": "apps"}, "spec": spec}))
+}
+
+fn shop() -> (Team, State) {
+    let object = config_namespace(json!({"path": "/shop"}));
+    let team = Team {
+        path: NamespacePath::parse("/shop").expect("a path"),
+        namespace: "apps".to_owned(),
+        name: "shop".to_owned(),
+        cluster: object.spec.cluster_ref.clone(),
+    };
+    let cluster = json!({"metadata": {"name": "demo", "namespace": "confman"}, "spec": {"replicas": 1, "image": "node",
+        "rootAdmins": ["user:ada"], "delegations": [{"kubernetesNamespace": "apps", "paths": ["/shop"]}]}});
+    let mut state = State::new(
+        parse(cluster),
+        Stored {
+            exists: true,
+            ..Stored::default()
+        },
+    );
+    state.config_namespace = Some(object);
+    (team, state)
+}
+
+#[test]
+fn first_edit_keeps_projections_and_roles_and_second_keeps_readers() {
+    let object = config_namespace(json!({"path": "/shop", "rollout": {"stages": [{"name": "canary"}]},
+        "workflow": {"autoUndo": true, "minApprovers": 2}, "projections": [{"configMapName": "env", "format": "keys"}],
+        "roles": {"viewer": ["group:apps"], "editor": ["group:devs", "key:ci"]}}));
+    let first = plan::remove_safeguards(&object).expect("a patch");
+    assert_eq!(
+        first.operations,
+        [remove("/spec/rollout"), remove("/spec/workflow/autoUndo")]
+    );
+    let second = plan::revoke_roles(&shop().1, &object).expect("a patch");
+    assert_eq!(
+        second.operations,
+        [add(
+            "/spec/roles",
+            json!({"viewer": ["group:apps"], "editor": ["key:ci"]})
+        )]
+    );
+}
+
+#[test]
+fn refusal_lists_all_obstacles() {
+    let (team, mut state) = shop();
+    assert_eq!(checks::require_settled(&team, &state), Ok(()));
+    state
+        .stored
+        .temporary_keys
+        .push(ConfigKey::parse("enabled").expect("a key"));
+    state.stored.rollout = Some(parse(
+        json!({"namespace": "/shop", "revision": 2, "stages": [], "readers": [],
+        "changes": [{"index": 1, "namespace": "/shop", "keys": ["limit"], "state": "Failed"}]}),
+    ));
+    state.add_config_map(parse(
+        json!({"metadata": {"name": "env", "annotations": {"confman.io/paused": "true"}}}),
+    ));
+    let message = checks::require_settled(&team, &state).expect_err("obstacles").message;
+    for part in ["limit has failed", "temporary change of enabled", "env is paused"] {
+        assert!(message.contains(part), "{message}");
+    }
+}
+
+#[test]
+fn only_unused_canary_copies_are_deleted() {
+    let (team, mut state) = shop();
+    for name in ["shop-canary-live", "env-canary-0123abcd", "env-canary-4567abcd"] {
+        state.add_config_map(parse(json!({"metadata": {"name": name}})));
+    }
+    state.used_config_maps.insert("env-canary-4567abcd".to_owned());
+    let deleted: Vec<_> = plan::cleanup(&team, &state)
+        .deletions
+        .iter()
+        .map(Deletion::target)
+        .collect();
+    assert_eq!(deleted, ["configmap/env-canary-0123abcd"]);
+    assert_eq!(state.config_maps.len(), 1);
+}
+
+#[test]
+fn neighbour_below_keeps_delegation_bindings_and_label() {
+    let (team, mut state) = shop();
+    state.has_canary_label = true;
+    state.bindings.push(parse(json!({"metadata": {"name": "confman-edit"},
+        "roleRef": {"apiGroup": "", "kind": "ClusterRole", "name": "confman-edit"}})));
+    let alone = plan::cleanup(&team, &state);
+    assert_eq!(
+        (alone.removes_canary_label, alone.deletions.len(), alone.patches.len()),
+        (true, 1, 1)
+    );
+    state.neighbours.push(config_namespace(json!({"path": "/shop/eu"})));
+    assert!(plan::cleanup(&team, &state).is_empty());
+}
+
+#[test]
+fn owned_config_map_outlives_its_owner() {
+    let (_, mut state) = shop();
+    let owner = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "name": "shop", "uid": "u"});
+    state.add_config_map(parse(json!({"metadata": {"name": "env", "ownerReferences": [owner]}})));
+    let deletions = plan::delete_objects(&state);
+    assert!(matches!(
+        deletions[0].params.propagation_policy,
+        Some(PropagationPolicy::Orphan)
+    ));
+}
+
+#[test]
+fn manifest_has_only_the_marks_of_the_team() {
+    let original = json!({"apiVersion": "v1", "kind": "ConfigMap", "data": {"A": "1"},
+        "metadata": {"name": "env", "labels": {"app": "web"}}});
+    let mut deployed = original.clone();
+    deployed["metadata"]["annotations"] =
+        json!({"argocd.argoproj.io/tracking-id": "a", "meta.helm.sh/release-name": "b"});
+    let mut map: ConfigMap = parse(deployed);
+    adoption::adopt(&mut map, "shop");
+    assert_eq!(print::to_manifest(&map), original);
+}
