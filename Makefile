@@ -19,7 +19,9 @@ PREFIX ?= $(HOME)/.local
 LOAD := $(CARGO_TARGET_DIR)/release/load
 TUNING := $(CARGO_TARGET_DIR)/tuning
 BASELINE := $(CARGO_TARGET_DIR)/tuning-baseline/confman-node
-FLUX := $(HOME)/.cache/confman/flux
+CONTROLLERS := $(HOME)/.cache/confman/gitops
+# Other projects' controllers do little work in a test, and compile faster without optimisation.
+BUILD_CONTROLLER := build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o "$(CONTROLLERS)/"
 BUILT_CONSUL := $(HOME)/.cache/confman/consul/consul
 NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 
@@ -90,6 +92,7 @@ verify: lint-all ## Check format, lints, links, dependencies, imports and genera
 lint-all: prepare lint
 	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
+	@$(STEP) "tests on real pods: go vet" e2e/scripts/go -C e2e/gitops vet ./pods/...
 	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
 	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
 	@$(STEP) "examples: go vet" e2e/scripts/go vet docs/examples/watch.go
@@ -181,13 +184,12 @@ rollouts: prepare build ## Test rollouts, metric checks and automatic undo on re
 	cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
 
 .PHONY: gitops
-# The same flags as e2e/kube, to share its compiled packages.
-gitops: export GOFLAGS += -gcflags=all=-dwarf=false
-gitops: prepare build ## Test Argo CD's libraries, Flux's controllers and approval through Gitea's pull requests (CASES=PullRequest selects; as root)
-	@$(STEP) "health for Argo CD and Flux" env CGO_ENABLED=0 go -C e2e/gitops test -trimpath -count=1 .
-	@$(STEP) "Flux's controllers" env CGO_ENABLED=0 go -C e2e/gitops/flux build -trimpath -ldflags "-s -w" -o "$(FLUX)/" tool
+gitops: prepare build ## Test Argo CD, Flux, adoption under each deployer, and approval through Gitea's pull requests (CASES=Adoption selects; as root)
+	@$(STEP) "health for Argo CD and Flux" e2e/scripts/go -C e2e/gitops test -gcflags 'all=-N -l -dwarf=false' -count=1 .
+	@$(STEP) "Argo CD's controller and repository server" e2e/scripts/go -C e2e/gitops $(BUILD_CONTROLLER) ./argocd
+	@$(STEP) "Flux's controllers" e2e/scripts/go -C e2e/gitops/flux $(BUILD_CONTROLLER) tool
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
-	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(FLUX)" CONFMAN_GITOPS_CASES="$(CASES)" \
+	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
 .PHONY: newest-kube

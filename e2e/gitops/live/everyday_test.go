@@ -110,9 +110,9 @@ func playReviewerChangesValue(t *testing.T, p *project) {
 	p.set("timeout", "40s")
 	pull := p.propose("ada")
 	p.moveBranch()
-	moved := git(t, p.clone, "rev-parse", "HEAD")
+	moved := Git(t, p.clone, "rev-parse", "HEAD")
 	p.checkOut(t, pull.branch)
-	git(t, p.clone, "merge", "--quiet", "--no-commit", "--no-ff", moved)
+	Git(t, p.clone, "merge", "--quiet", "--no-commit", "--no-ff", moved)
 	p.set("retries", "99")
 	p.commit(t)
 	pull.push(t, "bob")
@@ -238,7 +238,7 @@ func playRenamedManifest(t *testing.T, p *project) {
 	const renamed = "deploy/values.yaml"
 	p.begin()
 	p.set("timeout", "40s")
-	git(t, p.clone, "mv", manifestFile, renamed)
+	Git(t, p.clone, "mv", manifestFile, renamed)
 	pull := p.land("ada", "bob")
 	p.syncFile(renamed)
 	p.expectWaiting("NotCovered", manifestFile)
@@ -272,7 +272,7 @@ patches:
       - {op: replace, path: /spec/values/timeout, value: 40s}
 `)
 	pull := p.land("ada", "bob")
-	p.apply(output(t, p.cluster.Kubectl("admin", "kustomize", filepath.Join(p.clone, "deploy"))))
+	p.apply(Output(t, p.cluster.Kubectl("admin", "kustomize", filepath.Join(p.clone, "deploy"))))
 	p.expectPublished(values{"timeout": "40s", "retries": "3"}, pull, "user:bob")
 }
 

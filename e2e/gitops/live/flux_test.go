@@ -3,19 +3,13 @@ package live
 
 import (
 	"fmt"
-	"net/http/cgi"
-	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
-
-const fluxNamespace = "flux-system"
 
 func TestFluxBringsWhatIsInGitToPeople(t *testing.T) {
 	kubernetes := Connect(t)
@@ -102,7 +96,7 @@ func (f *flux) tool(t *testing.T) Tool {
 			})
 		},
 		Revert: func() {
-			git(t, f.repository, "revert", "--no-edit", "HEAD")
+			Git(t, f.repository, "revert", "--no-edit", "HEAD")
 			f.announce(t)
 			f.expect(t, "ReconciliationSucceeded", "")
 		},
@@ -134,41 +128,12 @@ func startFlux(t *testing.T, kubernetes Kubernetes) *flux {
 	served := t.TempDir()
 	made := &flux{kubernetes: kubernetes, name: "config", repository: filepath.Join(served, "config")}
 	Check(t, os.MkdirAll(filepath.Join(made.repository, "production"), 0o755))
-	git(t, made.repository, "init", "--quiet", "--initial-branch=main")
+	Git(t, made.repository, "init", "--quiet", "--initial-branch=main")
 	made.commit(t, map[string]string{"README.md": "Nothing yet.\n"})
-	startControllers(t, kubernetes)
-	made.follow(t, serve(t, served)+"/config/.git")
+	StartFluxControllers(t, kubernetes)
+	made.follow(t, ServeGit(t, served)+"/config/.git")
 	made.expect(t, "ReconciliationSucceeded", "")
 	return made
-}
-
-func startControllers(t *testing.T, kubernetes Kubernetes) {
-	t.Helper()
-	definitions, err := filepath.Glob(filepath.Join(module(t, "source-controller"), "config/crd/bases/*.yaml"))
-	Check(t, err)
-	definitions = append(definitions, filepath.Join(module(t, "kustomize-controller"), "config/crd/bases/kustomize.toolkit.fluxcd.io_kustomizations.yaml"))
-	for _, definition := range definitions {
-		manifest, err := os.ReadFile(definition)
-		Check(t, err)
-		kubernetes.Apply(t, string(manifest))
-	}
-	address := reserveAddress(t)
-	run(t, kubernetes, "source-controller", "--storage-path="+t.TempDir(), "--storage-addr="+address, "--storage-adv-addr="+address)
-	run(t, kubernetes, "kustomize-controller", "--feature-gates=CancelHealthCheckOnNewRevision=true")
-}
-
-// reserveAddress returns a loopback address whose port the kernel gives to nobody else until the test ends. The socket
-// is bound but does not listen, so a server that sets SO_REUSEADDR, as Go does, can listen there and restart.
-func reserveAddress(t *testing.T) string {
-	t.Helper()
-	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	Check(t, err)
-	t.Cleanup(func() { _ = syscall.Close(socket) })
-	Check(t, syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1))
-	Check(t, syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
-	bound, err := syscall.Getsockname(socket)
-	Check(t, err)
-	return fmt.Sprintf("127.0.0.1:%d", bound.(*syscall.SockaddrInet4).Port)
 }
 
 // follow applies the example of the documentation, fitted as it says and with further pairs of old and new text.
@@ -187,73 +152,6 @@ func (f *flux) follow(t *testing.T, url string, replacements ...string) {
 	f.isKnown = true
 }
 
-// module is the folder of a controller's sources, which hold its definitions.
-func module(t *testing.T, controller string) string {
-	t.Helper()
-	command := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "github.com/fluxcd/"+controller)
-	command.Dir = "../flux"
-	printed, err := command.Output()
-	Check(t, err)
-	return strings.TrimSpace(string(printed))
-}
-
-// serve lets others clone what is in `folder`.
-func serve(t *testing.T, folder string) string {
-	t.Helper()
-	programs, err := exec.Command("git", "--exec-path").Output()
-	Check(t, err)
-	server := httptest.NewServer(&cgi.Handler{
-		Path: filepath.Join(strings.TrimSpace(string(programs)), "git-http-backend"),
-		Env:  []string{"GIT_PROJECT_ROOT=" + folder, "GIT_HTTP_EXPORT_ALL=1"},
-	})
-	t.Cleanup(server.Close)
-	return server.URL
-}
-
-// run starts a controller, which ends with the test. It is alone, and outside of a cluster it could not lead.
-func run(t *testing.T, kubernetes Kubernetes, controller string, arguments ...string) {
-	t.Helper()
-	folder := os.Getenv("CONFMAN_GITOPS_PROGRAMS")
-	arguments = append(arguments, "--metrics-addr=0", "--health-addr=0")
-	command := exec.Command(filepath.Join(folder, controller), arguments...)
-	command.Env = append(os.Environ(), "KUBECONFIG="+kubernetes.Kubeconfig, "RUNTIME_NAMESPACE="+fluxNamespace)
-	start(t, command)
-}
-
-// start runs a program until the test ends, and shows the end of its log if the test fails.
-func start(t *testing.T, command *exec.Cmd) {
-	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	Check(t, err)
-	command.Stdout, command.Stderr = log, log
-	Check(t, command.Start())
-	t.Cleanup(func() {
-		kill(command)
-		if t.Failed() {
-			written, _ := os.ReadFile(log.Name())
-			t.Logf("the end of the log of %s:\n%s", filepath.Base(command.Path), written[max(0, len(written)-6000):])
-		}
-	})
-}
-
-// output runs a program that must succeed.
-func output(t *testing.T, command *exec.Cmd) string {
-	t.Helper()
-	var stderr strings.Builder
-	command.Stderr = &stderr
-	printed, err := command.Output()
-	if err != nil {
-		t.Fatalf("%s: %v: %s%s", command, err, printed, &stderr)
-	}
-	return strings.TrimSpace(string(printed))
-}
-
-func git(t *testing.T, repository string, arguments ...string) string {
-	t.Helper()
-	options := []string{"-C", repository, "-c", "user.name=ada", "-c", "user.email=ada@example.com"}
-	return output(t, exec.Command("git", append(options, arguments...)...))
-}
-
 // commit writes the files, or removes those that are empty, and tells Flux.
 func (f *flux) commit(t *testing.T, files map[string]string) {
 	t.Helper()
@@ -266,15 +164,15 @@ func (f *flux) commit(t *testing.T, files map[string]string) {
 			Check(t, os.WriteFile(path, []byte(content), 0o644))
 		}
 	}
-	git(t, f.repository, "add", "--all")
-	git(t, f.repository, "commit", "--quiet", "--message=change the configuration")
+	Git(t, f.repository, "add", "--all")
+	Git(t, f.repository, "commit", "--quiet", "--message=change the configuration")
 	f.announce(t)
 }
 
 // announce tells Flux about the newest commit.
 func (f *flux) announce(t *testing.T) {
 	t.Helper()
-	f.revision = "main@sha1:" + git(t, f.repository, "rev-parse", "HEAD")
+	f.revision = "main@sha1:" + Git(t, f.repository, "rev-parse", "HEAD")
 	if f.isKnown {
 		f.ask(t, "GitRepository")
 	}

@@ -81,16 +81,16 @@ func startGitea(t *testing.T, kubernetes Kubernetes, users ...string) *gitea {
 	folder, err := os.MkdirTemp("", "gitea")
 	Check(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(folder) })
-	g := &gitea{folder: folder, address: reserveAddress(t), repository: repository, clone: t.TempDir(), userIDs: map[string]int{}}
+	g := &gitea{folder: folder, address: ReserveAddress(t), repository: repository, clone: t.TempDir(), userIDs: map[string]int{}}
 	_, port, _ := net.SplitHostPort(g.address)
 	g.issueCertificate(t)
 	writeFile(t, filepath.Join(folder, "custom/conf/app.ini"), fmt.Sprintf(giteaSettings, folder, port))
-	output(t, exec.Command("cp", output(t, exec.Command("../../scripts/tool", "--path", "gitea")), folder))
-	output(t, exec.Command("chown", "-R", fmt.Sprint(nobody), folder))
+	Output(t, exec.Command("cp", Output(t, exec.Command("../../scripts/tool", "--path", "gitea")), folder))
+	Output(t, exec.Command("chown", "-R", fmt.Sprint(nobody), folder))
 	g.start(t)
 	g.expose(t, kubernetes)
 
-	output(t, g.command("admin", "user", "create", "--admin", "--username=platform", "--email=platform@example.com",
+	Output(t, g.command("admin", "user", "create", "--admin", "--username=platform", "--email=platform@example.com",
 		"--password="+password, "--must-change-password=false"))
 	created := g.call(t, "platform", "POST", "user/repos", Object{"name": "config", "private": true, "auto_init": true, "default_branch": "main"})
 	g.repositoryID = int(created["id"].(float64))
@@ -106,7 +106,7 @@ func startGitea(t *testing.T, kubernetes Kubernetes, users ...string) *gitea {
 	g.token = g.call(t, "confman", "POST", "users/confman/tokens", Object{"name": "confman", "scopes": []string{"read:repository", "read:issue", "read:organization"}})["sha1"].(string)
 
 	t.Setenv("GIT_SSL_CAINFO", filepath.Join(folder, "ca.crt"))
-	git(t, g.clone, "clone", "--quiet", g.remote("ada"), ".")
+	Git(t, g.clone, "clone", "--quiet", g.remote("ada"), ".")
 	return g
 }
 
@@ -129,7 +129,7 @@ func (g *gitea) addRepository(t *testing.T, organization, name string) *gitea {
 	created := g.call(t, "platform", "POST", "orgs/"+organization+"/repos", Object{"name": name, "private": true, "auto_init": true, "default_branch": "main"})
 	added := *g
 	added.repository, added.repositoryID, added.clone = organization+"/"+name, int(created["id"].(float64)), t.TempDir()
-	git(t, added.clone, "clone", "--quiet", added.remote("ada"), ".")
+	Git(t, added.clone, "clone", "--quiet", added.remote("ada"), ".")
 	return &added
 }
 
@@ -146,7 +146,7 @@ func (g *gitea) command(arguments ...string) *exec.Cmd {
 func (g *gitea) start(t *testing.T) {
 	t.Helper()
 	g.server = g.command("web")
-	start(t, g.server)
+	Start(t, g.server)
 	Eventually(t, "Gitea starts", func() error {
 		answer, err := g.client.Get("https://" + g.address + "/api/healthz")
 		if err != nil {
@@ -197,7 +197,7 @@ func (g *gitea) expose(t *testing.T, kubernetes Kubernetes) {
 	network, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", cage.ID))
 	Check(t, err)
 	defer network.Close()
-	node := output(t, kubernetes.Kubectl("admin", "get", "nodes", "-o", `jsonpath={..addresses[?(@.type=="InternalIP")].address}`))
+	node := Output(t, kubernetes.Kubectl("admin", "get", "nodes", "-o", `jsonpath={..addresses[?(@.type=="InternalIP")].address}`))
 	var listener net.Listener
 	done := make(chan error)
 	go func() {
@@ -287,9 +287,9 @@ func (g *gitea) checkOutMain(t *testing.T) string {
 
 func (g *gitea) checkOut(t *testing.T, branch string) string {
 	t.Helper()
-	git(t, g.clone, "fetch", "--quiet", "origin", branch)
-	git(t, g.clone, "checkout", "--quiet", "--detach", "FETCH_HEAD")
-	return git(t, g.clone, "rev-parse", "HEAD")
+	Git(t, g.clone, "fetch", "--quiet", "origin", branch)
+	Git(t, g.clone, "checkout", "--quiet", "--detach", "FETCH_HEAD")
+	return Git(t, g.clone, "rev-parse", "HEAD")
 }
 
 // commit commits the working copy. Every commit names ada, whoever pushes it.
@@ -300,13 +300,13 @@ func (g *gitea) commit(t *testing.T) {
 
 func (g *gitea) commitAs(t *testing.T, user string) {
 	t.Helper()
-	git(t, g.clone, "add", "--all")
-	git(t, g.clone, "-c", "user.name="+user, "-c", "user.email="+user+"@example.com", "commit", "--quiet", "--message=Change the configuration")
+	Git(t, g.clone, "add", "--all")
+	Git(t, g.clone, "-c", "user.name="+user, "-c", "user.email="+user+"@example.com", "commit", "--quiet", "--message=Change the configuration")
 }
 
 func (g *gitea) push(t *testing.T, user, branch string) {
 	t.Helper()
-	git(t, g.clone, "push", "--quiet", g.remote(user), "HEAD:refs/heads/"+branch)
+	Git(t, g.clone, "push", "--quiet", g.remote(user), "HEAD:refs/heads/"+branch)
 }
 
 type pullRequest struct {
@@ -349,7 +349,7 @@ func (p *pullRequest) url() string {
 func (p *pullRequest) push(t *testing.T, user string) {
 	t.Helper()
 	p.gitea.push(t, user, p.branch)
-	p.awaitHead(t, git(t, p.gitea.clone, "rev-parse", "HEAD"))
+	p.awaitHead(t, Git(t, p.gitea.clone, "rev-parse", "HEAD"))
 }
 
 // update presses "Update branch", whose `style` is merge or rebase.
@@ -363,7 +363,7 @@ func (p *pullRequest) awaitHead(t *testing.T, commit string) {
 	t.Helper()
 	p.head = commit
 	Eventually(t, "the pull request shows the push", func() error {
-		return contains(git(t, p.gitea.clone, "ls-remote", "origin", fmt.Sprintf("refs/pull/%d/head", p.number)), p.head)
+		return contains(Git(t, p.gitea.clone, "ls-remote", "origin", fmt.Sprintf("refs/pull/%d/head", p.number)), p.head)
 	})
 }
 

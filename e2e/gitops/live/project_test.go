@@ -199,16 +199,16 @@ func (p *project) sync() {
 func (p *project) syncFile(file string) {
 	p.t.Helper()
 	p.checkOut(p.t, p.branch)
-	p.apply(git(p.t, p.clone, "show", "HEAD:"+file))
+	p.apply(Git(p.t, p.clone, "show", "HEAD:"+file))
 }
 
 // syncChart applies what Helm renders from the folder `chart` at the tip of the branch.
 func (p *project) syncChart(arguments ...string) {
 	p.t.Helper()
 	p.checkOut(p.t, p.branch)
-	helm := exec.Command(output(p.t, exec.Command("../../scripts/tool", "--path", "helm4")), append([]string{"template", p.name, "chart"}, arguments...)...)
+	helm := exec.Command(Output(p.t, exec.Command("../../scripts/tool", "--path", "helm4")), append([]string{"template", p.name, "chart"}, arguments...)...)
 	helm.Dir = p.clone
-	p.apply(output(p.t, helm))
+	p.apply(Output(p.t, helm))
 }
 
 func (p *project) apply(manifest string) {
@@ -220,7 +220,7 @@ func (p *project) apply(manifest string) {
 // requestAgain has the tool ask for the same values again.
 func (p *project) requestAgain() {
 	p.t.Helper()
-	output(p.t, p.cluster.Kubectl("admin", "annotate", "--as", machine, "--namespace", p.cluster.Namespace, "--overwrite",
+	Output(p.t, p.cluster.Kubectl("admin", "annotate", "--as", machine, "--namespace", p.cluster.Namespace, "--overwrite",
 		"ConfigSet", p.name, fmt.Sprint("confman.io/resubmit=", time.Now().UnixNano())))
 }
 
@@ -369,7 +369,7 @@ func (p *project) finish(author, other string, expected values) {
 	}
 	if InState("PendingReview")(request) == nil {
 		p.t.Logf("the approval of %s is not enough, so %s resubmits", other, author)
-		output(p.t, p.cluster.plugin(author, "resubmit", p.name))
+		Output(p.t, p.cluster.plugin(author, "resubmit", p.name))
 		p.await("there is a new request", InState("PendingReview"))
 		p.expectBarred(author)
 		p.decide(other, "Approve")

@@ -87,7 +87,7 @@ func TestPullRequestApprovedOncePublishesInEveryCluster(t *testing.T) {
 		f.set(t, stagingFile, "pool", "20")
 		f.set(t, productionFile, "pool", "20")
 		f.expectPublished(t, values{"pool": "20"}, f.approveAndMerge(t))
-		t.Log(output(t, f.compare()))
+		t.Log(Output(t, f.compare()))
 	})
 	for index, style := range []string{"merge", "rebase", "squash"} {
 		step(style+" onto a branch that has moved publishes", func(t *testing.T) {
@@ -107,7 +107,7 @@ func TestPullRequestApprovedOncePublishesInEveryCluster(t *testing.T) {
 		})
 	}
 	step("git revert publishes", func(t *testing.T) {
-		git(t, g.clone, "revert", "--no-edit", g.checkOutMain(t))
+		Git(t, g.clone, "revert", "--no-edit", g.checkOutMain(t))
 		f.expectPublished(t, values{"timeout": "42s", "retries": "5"}, f.approveAndMerge(t))
 	})
 	step("two merges between two syncs publish", func(t *testing.T) {
@@ -189,7 +189,7 @@ func TestPullRequestApprovedOncePublishesInEveryCluster(t *testing.T) {
 		staging.expectLive(t, values{"timeout": "70s"})
 	})
 	step("old manifest publishes nothing", func(t *testing.T) {
-		output(t, staging.Kubectl("admin", "patch", "GitRepository", staging.Namespace, "--namespace", fluxNamespace,
+		Output(t, staging.Kubectl("admin", "patch", "GitRepository", staging.Namespace, "--namespace", fluxNamespace,
 			"--type=merge", "-p", fmt.Sprintf(`{"spec": {"ref": {"commit": %q}}}`, old)))
 		staging.expectWaiting(t, values{"timeout": "60s"}, "NotCovered", "timeout differs between the request and the files")
 		staging.expectLive(t, values{"timeout": "70s"})
@@ -218,7 +218,7 @@ func TestPullRequestApprovedOncePublishesInEveryCluster(t *testing.T) {
 		Check(t, contains(export, f.first.url(), f.first.head))
 		verifier := exec.Command("audit-verifier", "-")
 		verifier.Stdin = strings.NewReader(export)
-		report := output(t, verifier)
+		report := Output(t, verifier)
 		t.Log(report)
 		Check(t, contains(report, "hidden: 0", " 0 unreviewed"))
 	})
@@ -248,11 +248,11 @@ func startFleet(t *testing.T) *fleet {
 	g := startGitea(t, kubernetes, slices.Sorted(maps.Keys(people))...)
 	f := &fleet{gitea: g}
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	writeFile(t, kubeconfig, output(t, kubernetes.Kubectl("admin", "config", "view", "--flatten")))
+	writeFile(t, kubeconfig, Output(t, kubernetes.Kubectl("admin", "config", "view", "--flatten")))
 	t.Setenv("KUBECONFIG", kubeconfig)
-	server := output(t, exec.Command("kubectl", "config", "view", "-o", "jsonpath={.clusters[0].name}"))
+	server := Output(t, exec.Command("kubectl", "config", "view", "-o", "jsonpath={.clusters[0].name}"))
 	for _, name := range []string{"staging", "production"} {
-		output(t, exec.Command("kubectl", "config", "set-context", name, "--cluster", server, "--user=bob", "--namespace", name))
+		Output(t, exec.Command("kubectl", "config", "set-context", name, "--cluster", server, "--user=bob", "--namespace", name))
 		c := &cluster{Kubernetes: Kubernetes{kubeconfig, name}}
 		c.flux = &flux{kubernetes: c.Kubernetes, name: name}
 		f.clusters = append(f.clusters, c)
@@ -305,7 +305,7 @@ kind: Secret
 metadata: {name: gitea, namespace: %[1]s}
 stringData: {username: confman, password: %[2]q, ca.crt: %[3]q}
 `, fluxNamespace, g.token, g.caPem))
-	startControllers(t, kubernetes)
+	StartFluxControllers(t, kubernetes)
 	for _, c := range f.clusters {
 		// Flux syncs only when the test asks, as a webhook would.
 		c.flux.follow(t, "https://"+g.address+"/"+repository+".git", "./production", "./"+c.Namespace,
@@ -373,14 +373,14 @@ spec:
 func (c *cluster) loosen(t *testing.T, kind, target string, spec Object) {
 	t.Helper()
 	name := filepath.Base(target)
-	output(t, c.Kubectl("admin", "patch", kind, name, "--namespace", c.Namespace, "--type=merge", "-p", toJSON(t, Object{"spec": spec})))
+	Output(t, c.Kubectl("admin", "patch", kind, name, "--namespace", c.Namespace, "--type=merge", "-p", toJSON(t, Object{"spec": spec})))
 	pending := c.Await(t, kind, name, func(object Object) error {
 		if object.Condition("GovernancePending")["status"] != "True" {
 			return fmt.Errorf("it waits for no approval: %v", object["status"])
 		}
 		return nil
 	})
-	output(t, c.plugin("platform", "approve", target, "--yes", "--digest", fmt.Sprint(pending.At("status", "governance", "digest"))))
+	Output(t, c.plugin("platform", "approve", target, "--yes", "--digest", fmt.Sprint(pending.At("status", "governance", "digest"))))
 	c.Await(t, kind, name, Ready)
 }
 
@@ -392,7 +392,7 @@ func (c *cluster) plugin(person string, arguments ...string) *exec.Cmd {
 func (c *cluster) edit(t *testing.T, timeout string) {
 	t.Helper()
 	patch := toJSON(t, Object{"spec": Object{"values": values{"timeout": timeout}}})
-	output(t, c.Kubectl("dan", "patch", "ConfigSet", "checkout", "--namespace", c.Namespace, "--type=merge", "-p", patch))
+	Output(t, c.Kubectl("dan", "patch", "ConfigSet", "checkout", "--namespace", c.Namespace, "--type=merge", "-p", patch))
 }
 
 func (c *cluster) checkLive(expected values) error {
@@ -478,7 +478,7 @@ func (f *fleet) approveAndMerge(t *testing.T) *pullRequest {
 func (f *fleet) restore(t *testing.T, commit string) {
 	t.Helper()
 	f.gitea.checkOutMain(t)
-	git(t, f.gitea.clone, "checkout", commit, "--", ".")
+	Git(t, f.gitea.clone, "checkout", commit, "--", ".")
 	f.gitea.commit(t)
 	f.gitea.push(t, "ada", "main")
 }
@@ -538,7 +538,7 @@ func (f *fleet) expectPublished(t *testing.T, expected values, pulls ...*pullReq
 				Check(t, contains(listed[index], pull.url(), pull.head, "approvers:[user:bob]"))
 			}
 		}
-		Check(t, contains(output(t, c.plugin("bob", "review", name)), links...))
+		Check(t, contains(Output(t, c.plugin("bob", "review", name)), links...))
 	}
 }
 

@@ -90,11 +90,11 @@ func startWaves(t *testing.T, kubernetes Kubernetes, namespace string, files map
 	served := t.TempDir()
 	source := &flux{kubernetes: kubernetes, name: "waves", repository: filepath.Join(served, "config")}
 	Check(t, os.MkdirAll(source.repository, 0o755))
-	git(t, source.repository, "init", "--quiet", "--initial-branch=main")
+	Git(t, source.repository, "init", "--quiet", "--initial-branch=main")
 	source.commit(t, files)
-	startControllers(t, kubernetes)
+	StartFluxControllers(t, kubernetes)
 
-	kubeconfig := output(t, kubernetes.Kubectl("admin", "config", "view", "--flatten", "--minify"))
+	kubeconfig := Output(t, kubernetes.Kubectl("admin", "config", "view", "--flatten", "--minify"))
 	for _, wave := range []string{"staging", "production"} {
 		kubernetes.Apply(t, fmt.Sprintf(`
 apiVersion: v1
@@ -105,7 +105,7 @@ stringData: {value: %q}
 	}
 	example, err := os.ReadFile("../../../manifests/gitops/flux/waves.yaml")
 	Check(t, err)
-	fitted := strings.Replace(string(example), "https://git.example/platform/config.git", serve(t, served)+"/config/.git", 1)
+	fitted := strings.Replace(string(example), "https://git.example/platform/config.git", ServeGit(t, served)+"/config/.git", 1)
 	for _, target := range []string{Home, namespace} {
 		fitted = strings.Replace(fitted, "targetNamespace: config\n", "targetNamespace: "+target+"\n", 1)
 	}

@@ -4,6 +4,7 @@ mod charts;
 mod documents;
 mod examples;
 mod gitops;
+mod go_tests;
 mod helm_values;
 mod incident;
 mod kube;

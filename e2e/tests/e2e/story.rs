@@ -5,6 +5,8 @@ use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::processes::{MemoryUsage, find_memory_usage};
 use confman_e2e::story;
 
+use crate::go_tests;
+
 const LATENCY_SAMPLES: usize = 11;
 
 #[test]
@@ -39,6 +41,8 @@ fn run_demo_and_checks(console: &Console, kubernetes: &Kubernetes) -> anyhow::Re
                 ));
             }
         }
+        // `make gitops` runs the same scenario under the other deployers.
+        go_tests::run(kubernetes, &["./pods"], "AdoptionSurvivesDeploys/helm4")?;
     }
     Ok(())
 }

@@ -1,0 +1,155 @@
+// Argo CD's own application controller and repository server as a deployer, with self-heal and pruning.
+
+package pods
+
+import (
+	"crypto/rand"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"confman.io/e2e/gitops/live"
+)
+
+type argoCD struct {
+	repository
+	application string
+	// When the sync of the last deploy began. Any later one is self-healing.
+	lastSync string
+}
+
+func newArgoCD(t *team) deployer {
+	a := &argoCD{application: "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/" + t.name}
+	a.repository = newRepository(t, func() { a.lastSync = syncStart(a.refresh()) })
+	configureArgoCD(t)
+	startArgoCD(t)
+	t.Apply(t.T, fmt.Sprintf(`
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: %[1]s, namespace: argocd}
+spec:
+  project: default
+  source: {repoURL: %[2]q, targetRevision: main, path: .}
+  destination: {server: "https://kubernetes.default.svc", namespace: %[1]s}
+  syncPolicy:
+    automated: {prune: true, selfHeal: true}
+`, t.name, a.serve()))
+	t.Cleanup(func() { t.check(t.write(http.MethodDelete, a.application, nil)) })
+	return a
+}
+
+// installCRDs applies those of an Argo project from its sources.
+func installCRDs(t *testing.T, c cluster, sources string) {
+	folder := filepath.Join(sources, "manifests/crds")
+	live.Output(t, c.Kubectl("admin", "apply", "--server-side", "-k", folder))
+	live.Output(t, c.Kubectl("admin", "wait", "--for=condition=Established", "crd", "--all", "--timeout=2m"))
+}
+
+func configureArgoCD(t *team) {
+	installCRDs(t.T, t.cluster, live.Module(t.T, "..", "github.com/argoproj/argo-cd/v3"))
+	t.Apply(t.T, fmt.Sprintf(`
+apiVersion: v1
+kind: Namespace
+metadata: {name: argocd}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: argocd-cm, namespace: argocd, labels: {app.kubernetes.io/part-of: argocd}}
+---
+apiVersion: v1
+kind: Secret
+metadata: {name: argocd-secret, namespace: argocd, labels: {app.kubernetes.io/part-of: argocd}}
+stringData: {server.secretkey: %q}
+---
+apiVersion: argoproj.io/v1alpha1
+kind: AppProject
+metadata: {name: default, namespace: argocd}
+spec:
+  sourceRepos: ["*"]
+  destinations: [{server: "*", namespace: "*"}]
+`, rand.Text()))
+	t.run(t.command("kubectl", "apply", "--server-side", "--field-manager=confman", "-f", "../../../manifests/gitops/argocd/health.yaml"))
+}
+
+func startArgoCD(t *team) {
+	redis, repositories, scratch := live.ReserveAddress(t.T), live.ReserveAddress(t.T), t.TempDir()
+	start := func(component string, arguments ...string) {
+		command := t.command(controller("argocd"), append(arguments, "--redis", redis, "--metrics-port=0", "--logformat=text")...)
+		command.Env = append(command.Env, "ARGOCD_BINARY_NAME="+component, "ARGOCD_FAKE_IN_CLUSTER=true",
+			"ARGOCD_GPG_ENABLED=false", "ARGOCD_ASK_PASS_SOCK="+filepath.Join(scratch, "ask"), "TMPDIR="+scratch)
+		live.Start(t.T, command)
+	}
+	host, port, _ := net.SplitHostPort(redis)
+	live.Start(t.T, t.command(tool(t.T, "redis"), "--bind", host, "--port", port, "--save", "", "--dir", scratch))
+	awaitListener(t, redis)
+	host, port, _ = net.SplitHostPort(repositories)
+	start("argocd-repo-server", "--address", host, "--port", port, "--metrics-address", host, "--disable-tls")
+	awaitListener(t, repositories)
+	start("argocd-application-controller", "--namespace=argocd", "--repo-server", repositories, "--repo-server-plaintext",
+		"--app-resync=20", "--app-resync-jitter=0", "--self-heal-timeout-seconds=1")
+}
+
+// controller is the path of a program that the Makefile has built.
+func controller(name string) string { return filepath.Join(os.Getenv("CONFMAN_GITOPS_PROGRAMS"), name) }
+
+func awaitListener(t *team, address string) {
+	eventually(t.T, "a server listens on "+address, func() error {
+		connection, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
+		}
+		return connection.Close()
+	})
+}
+
+func syncStart(application live.Object) string {
+	return textAt(application, "status", "operationState", "startedAt")
+}
+
+// refresh has Argo CD compare again, and returns the Application once it is synced to the newest commit.
+func (a *argoCD) refresh() live.Object {
+	const request = "argocd.argoproj.io/refresh"
+	t, commit := a.team, a.git("rev-parse", "HEAD")
+	t.check(t.write(http.MethodPatch, a.application, annotation(request, "normal")))
+	return t.await("the Application is synced", a.application, func(object live.Object) error {
+		isIdle := object.At("metadata", "annotations", request) == nil && object["operation"] == nil
+		isSynced := object.At("status", "sync", "status") == "Synced" && object.At("status", "sync", "revision") == commit
+		hasSucceeded := object.At("status", "operationState", "phase") == "Succeeded"
+		return ensure(isIdle && isSynced && hasSucceeded, "its status is %s", toJSON(object["status"]))
+	})
+}
+
+func (a *argoCD) expectWarning(string) {}
+
+func (a *argoCD) expectInSync() {
+	t := a.team
+	a.refresh()
+	t.await("the Application is healthy", a.application, func(object live.Object) error {
+		return ensure(object.At("status", "health", "status") == "Healthy", "its status is %s", toJSON(object["status"]))
+	})
+	consistently(t.T, "Argo CD syncs only for a commit", 3*time.Second, func() error {
+		object := t.get(a.application)
+		return ensure(syncStart(object) == a.lastSync, "it synced after %s: %s", a.lastSync, toJSON(object["status"]))
+	})
+}
+
+func (a *argoCD) followAdvice(printed string) {
+	const option = "RespectIgnoreDifferences=true"
+	a.team.check(contains(printed, option))
+	var ignored []fields
+	for _, name := range webConfigMaps {
+		ignored = append(ignored, fields{"kind": "ConfigMap", "name": name, "jsonPointers": []string{"/data", "/binaryData"}})
+	}
+	a.ignore(ignored, []string{option})
+}
+
+func (a *argoCD) dropAdvice() { a.ignore(nil, nil) }
+
+func (a *argoCD) ignore(differences []fields, options []string) {
+	spec := fields{"ignoreDifferences": differences, "syncPolicy": fields{"syncOptions": options}}
+	a.team.check(a.team.write(http.MethodPatch, a.application, fields{"spec": spec}))
+}

@@ -1,0 +1,171 @@
+// The tools with which teams deploy. Helm installs a chart from testdata, and the others apply its rendered manifests.
+
+package pods
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"confman.io/e2e/gitops/live"
+)
+
+type deployer interface {
+	// deploy returns once the chart is applied with these values.
+	deploy(values fields)
+	// rollBack applies what was deployed before the last deploy.
+	rollBack()
+	// expectWarning checks what the last deploy showed, if the tool shows warnings.
+	expectWarning(text string)
+	// expectInSync has a controller reconcile again, and checks its verdict.
+	expectInSync()
+	// followAdvice makes the settings that `onboard` has printed, and dropAdvice removes them.
+	followAdvice(printed string)
+	dropAdvice()
+}
+
+type needsNoAdvice struct{}
+
+func (needsNoAdvice) followAdvice(string) {}
+func (needsNoAdvice) dropAdvice()         {}
+
+// commandLine is what the deployers that run as a command have in common.
+type commandLine struct {
+	needsNoAdvice
+	t       *team
+	printed string
+}
+
+func (c *commandLine) expectWarning(text string) { c.t.check(contains(c.printed, text)) }
+func (c *commandLine) expectInSync()             {}
+
+type helm struct {
+	commandLine
+	program, chart string
+}
+
+func newHelm(t *team, version, chart string) deployer {
+	return &helm{commandLine{t: t}, tool(t.T, version), "testdata/" + chart}
+}
+
+func (h *helm) deploy(values fields) {
+	command := h.t.command(h.program, "upgrade", "--install", "web", h.chart, "-n", h.t.name, "--values=-")
+	// `onboard` has created the ConfigSet, and Helm refuses an object that it did not create.
+	if strings.Contains(textAt(values, "extra"), "kind: ConfigSet") {
+		command.Args = append(command.Args, "--take-ownership")
+	}
+	command.Stdin = strings.NewReader(toJSON(values))
+	h.printed = h.t.run(command)
+}
+
+func (h *helm) rollBack() {
+	h.printed = h.t.run(h.t.command(h.program, "rollback", "web", "-n", h.t.name))
+}
+
+// repository keeps the rendered manifests in Git, and calls `apply` after each commit.
+type repository struct {
+	team   *team
+	folder string
+	apply  func()
+}
+
+func newRepository(t *team, apply func()) repository {
+	folder := t.TempDir()
+	live.Git(t.T, folder, "init", "--quiet", "--initial-branch=main")
+	return repository{t, folder, apply}
+}
+
+func (r repository) git(arguments ...string) string {
+	return live.Git(r.team.T, r.folder, arguments...)
+}
+
+func (r repository) serve() string { return live.ServeGit(r.team.T, r.folder) + "/.git" }
+
+func (r repository) add(name, content string) {
+	r.team.check(os.WriteFile(filepath.Join(r.folder, name), []byte(content+"\n"), 0o644))
+	r.git("add", name)
+}
+
+func (r repository) deploy(values fields) {
+	render := r.team.command(tool(r.team.T, "helm4"), "template", "web", "testdata/web", "--values=-")
+	render.Stdin = strings.NewReader(toJSON(values))
+	r.add("web.yaml", live.Output(r.team.T, render))
+	r.git("commit", "--quiet", "--message=Deploy")
+	r.apply()
+}
+
+func (r repository) rollBack() {
+	r.git("revert", "--no-edit", "HEAD")
+	r.apply()
+}
+
+type kustomize struct {
+	commandLine
+	repository
+}
+
+func newKustomize(t *team) deployer {
+	k := &kustomize{commandLine: commandLine{t: t}}
+	k.repository = newRepository(t, func() {
+		k.printed = t.kubectl("apply", "-k", k.folder, "--prune", "--selector=release=web",
+			"--prune-allowlist=core/v1/ConfigMap", "--prune-allowlist=confman.io/v1alpha1/ConfigSet")
+	})
+	k.add("kustomization.yaml", "resources: [web.yaml]\nlabels: [{pairs: {release: web}}]")
+	return k
+}
+
+type flux struct {
+	needsNoAdvice
+	repository
+}
+
+func newFlux(t *team) deployer {
+	f := &flux{}
+	f.repository = newRepository(t, f.expectInSync)
+	live.StartFluxControllers(t.T, t.Kubernetes)
+	t.Apply(t.T, fmt.Sprintf(`
+apiVersion: source.toolkit.fluxcd.io/v1
+kind: GitRepository
+metadata: {name: web, namespace: %[1]s}
+spec: {interval: 1m, url: %[2]q, ref: {branch: main}}
+---
+apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: web, namespace: %[1]s}
+spec:
+  interval: 20s
+  sourceRef: {kind: GitRepository, name: web}
+  targetNamespace: %[1]s
+  prune: true
+  deletionPolicy: Orphan
+`, t.name, f.serve()))
+	// This runs before the controllers stop, so they can remove their finalizers.
+	t.Cleanup(func() { t.kubectl("delete", "kustomization,gitrepository", "web", "--timeout=2m") })
+	return f
+}
+
+func (f *flux) expectWarning(string) {}
+
+func (f *flux) expectInSync() {
+	f.reconcile("source", "gitrepositories", "status", "artifact", "revision")
+	f.reconcile("kustomize", "kustomizations", "status", "lastAppliedRevision")
+}
+
+// reconcile does what `flux reconcile` does, and waits for the newest commit in `revisionField`.
+func (f *flux) reconcile(group, resource string, revisionField ...string) {
+	t, commit, now := f.team, f.git("rev-parse", "HEAD"), time.Now().Format(time.RFC3339Nano)
+	path := fmt.Sprintf("/apis/%s.toolkit.fluxcd.io/v1/namespaces/%s/%s/web", group, t.name, resource)
+	t.check(t.write(http.MethodPatch, path, annotation("reconcile.fluxcd.io/requestedAt", now)))
+	t.await("Flux has reconciled its "+resource, path, func(object live.Object) error {
+		return errors.Join(live.Ready(object), contains(textAt(object, revisionField...), commit),
+			ensure(object.At("status", "lastHandledReconcileAt") == now, "it has not handled the request"))
+	})
+}
+
+func annotation(name, value string) fields {
+	return fields{"metadata": fields{"annotations": fields{name: value}}}
+}
