@@ -192,6 +192,13 @@ gitops: prepare build ## Test Argo CD, Flux, adoption under each deployer, and a
 	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
 
+.PHONY: canaries
+canaries: prepare build ## Test canaries for mounted files with nginx, Traefik, Redis, Argo Rollouts and lost nodes (CASES=BadFile/redis selects; as root)
+	@$(STEP) "the controller of Argo Rollouts" e2e/scripts/go -C e2e/gitops/argo-rollouts $(BUILD_CONTROLLER) tool
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "canaries on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \
+	cargo test --workspace --locked --test e2e -- canaries:: --ignored --nocapture
+
 .PHONY: newest-kube
 newest-kube: prepare build ## Run the API server tests on the newest Kubernetes that k8s-openapi supports (builds it: minutes)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build newest
