@@ -80,7 +80,7 @@ pub use publish_request::{
     ConfigSetRef, DraftRef, KeyChange, NamespaceRef, PublishRequest, PublishRequestSpec, PublishRequestStatus,
     RecordedStep, RefusedReview, RequestedBy, Review, ReviewStamp, Undone, Violation, Warning,
 };
-pub use reader_rollout::{PendingChange, PromoteMode, ReaderProgress, ReaderRollout, ReaderStage};
+pub use reader_rollout::{PendingChange, PromoteMode, ReaderProgress, ReaderRollout, ReaderStage, UnusedKeys};
 pub use requests::Requests;
 pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
@@ -117,6 +117,12 @@ pub const PROJECTION_DIGEST_ANNOTATION: &str = "confman.io/digest";
 
 /// Annotation of a projected `ConfigMap`: the log index that its files reflect.
 pub const PROJECTION_REVISION_ANNOTATION: &str = "confman.io/revision";
+
+/// Annotation by which an existing `ConfigMap` consents to being adopted: name of the `ConfigNamespace` that may do so.
+pub const ADOPT_ANNOTATION: &str = "confman.io/adopt";
+
+/// Annotation of an adopted `ConfigMap`: while it is `true`, the `ConfigMap` can be edited, and gets no published values.
+pub const PAUSED_ANNOTATION: &str = "confman.io/paused";
 
 /// Annotation of a workload: name of the `ConfigNamespace` whose rollouts may restart it.
 pub const ROLLOUT_OPT_IN_ANNOTATION: &str = "confman.io/rollout";

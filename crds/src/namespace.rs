@@ -213,6 +213,10 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub projections: Vec<Projection>,
+    /// The `ConfigMap`s that the projections have adopted. They stay adopted even if a deploy removes their annotations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub adopted_config_maps: Vec<String>,
     /// The progress of each projection that has a `rollout`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]

@@ -16,7 +16,8 @@ use crate::rollout::Rollout;
     {"rule": "!has(self.fileName) || self.format != 'keys'", "message": "format keys has a file for each key, and no fileName"}
 ]))]
 pub struct Projection {
-    /// Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
+    /// Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
+    /// `ConfigNamespace`, and once its content is published.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$"))]
     #[garde(length(chars, min = 1, max = 253))]
     pub config_map_name: String,
@@ -25,6 +26,16 @@ pub struct Projection {
     /// Whether to include inherited values. Default: false.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
+    /// Projects only the nested keys in this folder, without its name: `web/nginx.conf` becomes `nginx.conf`. Immutable.
+    /// Default: all keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(regex(pattern = r"^[-._a-zA-Z0-9]+$"))]
+    #[garde(length(chars, min = 1, max = 250))]
+    pub folder: Option<String>,
+    /// Names of the only files that the `ConfigMap` gets. Default: all files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[garde(length(max = 2000), inner(length(chars, min = 1, max = 253)))]
+    pub files: Vec<String>,
     /// Name of the file, for all formats but `keys`. Default: `config.json`, `config.yaml`, `config.env` or
     /// `config.properties`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

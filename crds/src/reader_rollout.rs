@@ -143,6 +143,9 @@ pub struct ReaderProgress {
     /// Whether the missing workloads block ordinary changes, because the namespace has readers.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub missing_blocks: bool,
+    /// The workloads that neither use a projection nor read over HTTP, and so get no change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub disconnected: Vec<String>,
     /// Whether pods were already failing when the running urgent change began.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub began_in_outage: bool,
@@ -168,6 +171,26 @@ pub struct ReaderProgress {
     /// Log indexes of the most recent changes that altered nothing that the workloads read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unprojected: Vec<i64>,
+    /// The most recent changes with keys that do not reach every workload.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unused: Vec<UnusedKeys>,
+}
+
+/// The parts of a change that workloads leave out, as through `items` or `subPath`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UnusedKeys {
+    /// Log index of the publish.
+    pub revision: i64,
+    /// The first few keys that no workload gets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<String>,
+    /// Whether that is true of all its keys.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all: bool,
+    /// The workloads that get none of its keys.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub workloads: Vec<String>,
 }
 
 /// A change that has not finished its bake.

@@ -260,6 +260,12 @@ pub struct WorkloadStatus {
     /// Which values its pods have started with, if it reads only at start-up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<RestartStatus>,
+    /// Digest of the last pod template whose pods were seen to read over HTTP.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reading_template: Option<String>,
+    /// Time since which the operator has looked for such a read in vain.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unread_since: Option<String>,
 }
 
 /// Which values the pods of a workload have started with, and which pods must still be replaced.
@@ -269,6 +275,12 @@ pub struct RestartStatus {
     /// The `ConfigMap`s that hold the values; none if they come over HTTP.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub config_maps: Vec<String>,
+    /// Identifies the files that the pods use, unless they use all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub files: Option<String>,
+    /// Time of the last repair of one of these `ConfigMap`s whose pods have been listed for replacement.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repaired_at: Option<String>,
     /// Identifies the values that all pods have, or are being restarted for.
     pub values: String,
     /// Identifies the values that a stage tries on some of the pods.

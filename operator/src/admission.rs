@@ -10,6 +10,7 @@
 pub mod args;
 mod certificate;
 mod clock;
+mod config_map;
 mod config_namespace;
 mod config_set;
 mod confman_cluster;

@@ -12,7 +12,7 @@ pub(crate) use self::legacy::{
     has_passed, held_failures, is_baking, last_good_revision, phase, rollout_blockers, rollout_failures,
 };
 pub(crate) use self::workloads::{
-    describe_workload, describe_workloads_in_state, is_restarting, is_returning, is_watched,
+    describe_workload, describe_workloads_in_state, is_among, is_restarting, is_returning, is_watched,
 };
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
@@ -90,9 +90,8 @@ pub(crate) fn named_blockers(watch: &WatchProgress, name: &str) -> Vec<String> {
     // In a first install, the configuration comes before the workload.
     let installing = watch.rollout.as_ref().filter(|rollout| !rollout.missing_blocks);
     let is_blocked = |workload: &&WorkloadStatus| {
-        let reference = format!("{:?} {}", workload.kind, workload.name);
         workload.state == DeliveryState::Waiting
-            && !installing.is_some_and(|rollout| rollout.missing.contains(&reference))
+            && !installing.is_some_and(|rollout| is_among(workload, &rollout.missing))
     };
     let check = watch.blocked.as_ref().map(|why| format!("{name}: {why}"));
     let workloads = watch.workloads.iter().filter(is_blocked);

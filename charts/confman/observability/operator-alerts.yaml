@@ -60,6 +60,13 @@ groups:
         annotations:
           summary: A rollout or watch lists a workload that does not exist, so it cannot test changes. The ConfigNamespace's Ready condition names it.
           description: See docs/operations/monitoring.md#confmanworkloadmissing for the runbook.
+      - alert: ConfmanWorkloadDisconnected
+        expr: sum(confman_operator_disconnected_workloads) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A workload neither uses a projection nor reads over HTTP, so no change or activation reaches it. The ConfigNamespace's Ready condition names it.
+          description: See docs/operations/monitoring.md#confmanworkloaddisconnected for the runbook.
       - alert: ConfmanAdmissionCertificateEnds
         expr: min(confman_admission_certificate_end_timestamp_seconds) - time() < 30 * 86400
         for: 1h

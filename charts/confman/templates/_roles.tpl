@@ -7,3 +7,16 @@
   resources: [confmanlogins/status]
   verbs: [patch]
 {{- end }}
+
+{{- define "confman.listWorkloads" -}}
+# A ConfigMap that a workload uses is not deleted with its projection.
+- apiGroups: [apps]
+  resources: [deployments, statefulsets, daemonsets]
+  verbs: [list]
+- apiGroups: [batch]
+  resources: [jobs, cronjobs]
+  verbs: [list]
+- apiGroups: [""]
+  resources: [pods]
+  verbs: [list]
+{{- end }}

@@ -32,6 +32,10 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-admission]
     verbs: [patch]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [confman-workloads]
+    verbs: [get, patch]
   # It signs nothing while these are not as installed.
   {{- include "confman.readGuards" . | nindent 2 }}
 ---

@@ -92,6 +92,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch, create, update, patch, delete]
+  {{- include "confman.listWorkloads" . | nindent 2 }}
   # What a cluster with spec.tls.mode certManager asks for.
   - apiGroups: [cert-manager.io]
     resources: [certificates]
@@ -139,6 +140,7 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch, create, update, patch, delete]
+  {{- include "confman.listWorkloads" . | nindent 2 }}
 ---
 # What a team binds to the operator where rollouts restart or watch its workloads. The policy confman-rollout limits the writes.
 #   kubectl -n NAMESPACE create rolebinding confman-rollout --clusterrole=confman-rollout \

@@ -5,7 +5,7 @@ use confman_api::cluster_version::COMPOSABLE_SETTINGS_VERSION;
 use confman_crds::ConfigNamespace;
 
 use super::governance::{self, ClusterSource, GovernanceWrite, ReviewUpdate};
-use super::review::{AdmissionRequest, AdmissionResult, parse, require_object, validate};
+use super::review::{AdmissionRequest, AdmissionResult, Denial, parse, require_object, validate};
 use super::state::Admission;
 use confman_translate as translate;
 
@@ -16,6 +16,7 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
     let path = translate::namespace_path(&new.spec)?;
     let digest = translate::governance_digest(&new.spec)?;
     validate("spec", &new.spec)?;
+    old.iter().try_for_each(|old| check_selections_kept(old, &new))?;
     let cluster_ref = &new.spec.cluster_ref;
     let cluster = admission.lookup.resolve_cluster(&request.namespace, cluster_ref).await;
     let status = old.as_ref().and_then(|old| old.status.as_ref());
@@ -48,6 +49,23 @@ pub(super) async fn on_write(admission: &Admission, request: &AdmissionRequest<'
         digest,
     };
     governance::stamp_governance(admission, request, write).await
+}
+
+/// Denies an update that would give a `ConfigMap` other keys without a review. Clients of earlier releases drop `folder`
+/// and `files` when they write the projections back.
+fn check_selections_kept(old: &ConfigNamespace, new: &ConfigNamespace) -> Result<(), Denial> {
+    for (index, projection) in new.spec.projections.iter().enumerate() {
+        let mut stored = old.spec.projections.iter();
+        if let Some(stored) = stored.find(|stored| stored.config_map_name == projection.config_map_name)
+            && (stored.folder != projection.folder || (projection.files.is_empty() && !stored.files.is_empty()))
+        {
+            return Err(Denial::invalid(format!(
+                "spec.projections[{index}]: folder cannot change, and files cannot be left out. Upgrade a client that \
+                 drops them, or remove the projection and add it again"
+            )));
+        }
+    }
+    Ok(())
 }
 
 /// Returns a warning if a newly set freeze has already expired. The write is not denied, because applying an old

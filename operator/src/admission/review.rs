@@ -211,6 +211,13 @@ impl PatchOp {
 /// The patch to apply to an allowed object (possibly empty), or the denial.
 pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
+/// What admission does to an object of a team, which it never denies.
+#[derive(Default)]
+pub(super) struct Mutation {
+    pub(super) patch: Vec<PatchOp>,
+    pub(super) warning: Option<String>,
+}
+
 /// Builds the `AdmissionReview` response for `result`. `kubectl` prints `warnings` to the user.
 pub(super) fn response_json(uid: &str, result: &AdmissionResult, warnings: &[&str]) -> Value {
     let response = match result {

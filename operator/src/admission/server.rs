@@ -1,5 +1,5 @@
-//! The HTTPS server of the admission service: `/review` for the API server and `/sign` for the operator. Body sizes,
-//! connection counts and durations are all bounded.
+//! The HTTPS server of the admission service: `/review` and `/workloads` for the API server, and `/sign` for the
+//! operator. Body sizes, connection counts and durations are all bounded.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -21,9 +21,11 @@ use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, watch};
 use tokio_util::sync::CancellationToken;
 
-use super::review::{AdmissionRequest, AdmissionResult, AdmissionReview, Denial, response_json};
+use super::review::{AdmissionRequest, AdmissionResult, AdmissionReview, Denial, Mutation, response_json};
 use super::state::Admission;
-use super::{ServingCertificate, config_namespace, config_set, confman_cluster, login, publish_request, stored};
+use super::{
+    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, login, publish_request, stored,
+};
 use crate::signing_api::{self, SignRequest};
 
 /// Size limit for `/review`. A review contains the old and the new object, each up to about 3 MiB with `managedFields`.
@@ -77,6 +79,8 @@ async fn serve_and_drain(
 ) {
     let router = Router::new()
         .route("/review", post(handle_review))
+        // Replicas of earlier releases deny an unknown resource at `/review`. For this path they fail, which is ignored.
+        .route("/workloads", post(handle_review))
         .layer(DefaultBodyLimit::max(MAX_REVIEW_BODY_BYTES))
         .route(
             signing_api::PATH,
@@ -259,6 +263,9 @@ async fn handle_review(
         Err(error) => return (StatusCode::BAD_REQUEST, format!("not an AdmissionReview: {error}")).into_response(),
     };
     let (request, started) = (review.request, Instant::now());
+    if let Some(Mutation { patch, warning }) = Box::pin(mutate_workload(&admission, &request)).await {
+        return json_response(&response_json(&request.uid, &Ok(patch), warning.as_deref().as_slice()));
+    }
     let timed_result = tokio::time::timeout(HANDLER_TIMEOUT, dispatch(&admission, &request)).await;
     let result = timed_result.unwrap_or_else(|_| Err(timeout_denial()));
     admission.metrics.record_review(&result, started.elapsed());
@@ -273,6 +280,25 @@ async fn handle_review(
     let mut warnings: Vec<&str> = publish_request::rounding_warnings(&request);
     warnings.extend(extra_warnings.iter().map(String::as_str));
     json_response(&response_json(&request.uid, &result, &warnings))
+}
+
+/// Handles the objects of teams, which pass unchanged if admission fails. Returns `None` for Confman's own kinds.
+async fn mutate_workload(admission: &Admission, request: &AdmissionRequest<'_>) -> Option<Mutation> {
+    let result = match request.resource.resource.as_str() {
+        "configmaps" => config_map::on_update(admission, request).await,
+        _ => return None,
+    };
+    if let Err(denial) = &result {
+        // Other messages can quote a value from the object.
+        let error = denial.is_internal().then(|| denial.message());
+        tracing::warn!(
+            error,
+            request.namespace,
+            request.name,
+            "an object is admitted unchanged"
+        );
+    }
+    Some(result.unwrap_or_default())
 }
 
 async fn dispatch(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {

@@ -8,7 +8,17 @@ use kube::api::{Patch, PatchParams};
 use kube::{Api, Client};
 use serde_json::json;
 
+use crate::runtime::guards::WORKLOAD_WEBHOOK_CONFIGURATION;
+
 pub(super) async fn inject_ca_bundle(client: &Client, name: &str, ca_pem: String) -> anyhow::Result<()> {
+    // Requests and reviews do not depend on these webhooks, so an admin may delete them.
+    if let Err(error) = inject_into(client, WORKLOAD_WEBHOOK_CONFIGURATION, &ca_pem).await {
+        tracing::warn!(error = format!("{error:#}"), "the webhooks for workloads may not work");
+    }
+    inject_into(client, name, &ca_pem).await
+}
+
+async fn inject_into(client: &Client, name: &str, ca_pem: &str) -> anyhow::Result<()> {
     let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
     let configuration = api
         .get_opt(name)

@@ -1,16 +1,20 @@
 //! Reads, writes and names projected `ConfigMap`s, for the namespace and rollout controllers.
 
+pub(super) mod adopted;
+mod content;
 pub(super) mod plan;
 pub(super) mod source;
 pub(super) mod sync;
+mod users;
 
 use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
 use self::plan::ConfigMapWrite;
-use crate::error::Error;
+use crate::error::{Error, is_forbidden};
 use crate::names::FIELD_MANAGER;
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
@@ -97,21 +101,27 @@ pub(super) async fn write(
     context: &Context,
 ) -> Result<Option<ConfigMap>, Error> {
     let api = &context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
-    let params = PostParams {
-        field_manager: Some(FIELD_MANAGER.to_owned()),
-        ..PostParams::default()
-    };
+    let params = write_params();
     let (stored, was_edited) = match write {
         ConfigMapWrite::UpToDate => return Ok(None),
         ConfigMapWrite::Create(map) => (api.create(&params, &map).await, false),
         // Replace rather than apply, which would keep entries that others have added.
-        ConfigMapWrite::Replace(map, was_edited) => (api.replace(&map.name_any(), &params, &map).await, was_edited),
-        ConfigMapWrite::Recreate(map) => {
+        ConfigMapWrite::Replace(mut map, was_edited) => {
+            adopted::date_repair(&mut map, jiff::Timestamp::now());
+            (api.replace(&map.name_any(), &params, &map).await, was_edited)
+        }
+        ConfigMapWrite::Recreate(mut map) => {
+            adopted::date_repair(&mut map, jiff::Timestamp::now());
             delete(api, &map.name_any(), None).await?;
             (api.create(&params, &map).await, true)
         }
     };
-    let stored = stored.map_err(Error::kubernetes("write a ConfigMap"))?;
+    let mut stored = stored.map_err(Error::kubernetes("write a ConfigMap"))?;
+    // The API server makes a writer the manager of what it has changed, so giving that up takes a second write.
+    if adoption::is_adopted(&stored.metadata) && adoption::disown_content(&mut stored.metadata) {
+        let replaced = api.replace(&stored.name_any(), &params, &stored).await;
+        stored = replaced.map_err(Error::kubernetes("write a ConfigMap"))?;
+    }
     if was_edited {
         context
             .publish_event(object, edit_reverted_event(&stored.name_any()))
@@ -120,13 +130,21 @@ pub(super) async fn write(
     Ok(Some(stored))
 }
 
+fn write_params() -> PostParams {
+    PostParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PostParams::default()
+    }
+}
+
 fn edit_reverted_event(name: &str) -> EventSpec {
     let note =
         format!("ConfigMap {name} was changed by hand and holds the published values again: ask for a change instead");
     EventSpec::warning("EditUndone", format!("Restore {name}"), note)
 }
 
-/// Deletes the projected `ConfigMap`s of `object` whose names satisfy `is_unused`.
+/// Deletes the projected `ConfigMap`s of `object` whose names satisfy `is_unused`. It hands an adopted one back
+/// instead, and keeps one that a workload uses.
 pub(super) async fn delete_unused(
     object: &ConfigNamespace,
     is_unused: impl Fn(&str) -> bool,
@@ -134,13 +152,47 @@ pub(super) async fn delete_unused(
 ) -> Result<(), Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let found = api.list_metadata(&ListParams::default().labels(PROJECTION_LABEL)).await;
-    for map in found.map_err(Error::kubernetes("list ConfigMaps"))?.items {
-        let is_own = map.annotations().get(PROJECTION_OWNER_ANNOTATION) == Some(&object.name_any());
-        if is_own && is_unused(&map.name_any()) {
-            delete(&api, &map.name_any(), map.uid()).await?;
-        }
+    let mut maps = found.map_err(Error::kubernetes("list ConfigMaps"))?.items;
+    maps.retain(|map| map.annotations().get(PROJECTION_OWNER_ANNOTATION) == Some(&object.name_any()));
+    maps.retain(|map| is_unused(&map.name_any()));
+    if maps.is_empty() {
+        return Ok(());
+    }
+    let users = match users::find(&object.namespace().unwrap_or_default(), context).await {
+        Err(Error::Kubernetes { source, .. }) if is_forbidden(&source) => None,
+        found => Some(found?),
+    };
+    for map in maps {
+        let name = map.name_any();
+        let reason = match users.as_ref().map(|users| users.get(&name)) {
+            _ if adoption::is_adopted(&map.metadata) => "it was adopted".to_owned(),
+            Some(Some(user)) => format!("{user} uses it"),
+            None => "the operator may not list the workloads that could use it".to_owned(),
+            Some(None) => {
+                delete(&api, &name, map.uid()).await?;
+                continue;
+            }
+        };
+        Box::pin(keep(&api, &name))
+            .await
+            .map_err(Error::kubernetes("keep a ConfigMap"))?;
+        let note = format!("ConfigMap {name} gets no further values, and is not deleted because {reason}");
+        let event = EventSpec::warning("ConfigMapKept", format!("Keep {name}"), note);
+        context.publish_event(object, event).await;
     }
     Ok(())
+}
+
+/// Lets the `ConfigMap` `name` outlive its projection. Unless it was adopted, it keeps its annotations, so that the
+/// projection can be restored.
+async fn keep(api: &Api<ConfigMap>, name: &str) -> kube::Result<()> {
+    let mut map = api.get(name).await?;
+    if adoption::is_adopted(&map.metadata) {
+        adoption::release(&mut map.metadata);
+    } else if map.metadata.owner_references.take().is_none() {
+        return Ok(());
+    }
+    api.replace(name, &write_params(), &map).await.map(drop)
 }
 
 /// Deletes the `ConfigMap` `name`, with `uid` as a precondition if given. Succeeds if the `ConfigMap` does not exist.

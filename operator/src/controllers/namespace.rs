@@ -6,6 +6,7 @@
 //! 4. `sync` relays reviews, and writes the projected `ConfigMap`s, the webhook secrets and the cluster's CA.
 //! 5. `status` writes the conditions and counts.
 
+mod adoption;
 mod connection;
 mod execute;
 mod freeze;

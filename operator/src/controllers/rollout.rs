@@ -12,6 +12,7 @@ mod baseline;
 mod blame;
 mod checks;
 mod config_maps;
+mod connection;
 mod diagnostics;
 mod events;
 mod execute;
@@ -34,6 +35,7 @@ mod restarts;
 mod selection;
 #[cfg(test)]
 mod tests;
+mod unused;
 mod workload;
 
 use std::collections::BTreeSet;
@@ -123,6 +125,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     let mut progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
     (object.spec.rollout, object.spec.deletion_policy) = (status.rollout, status.deletion_policy);
+    object.status.get_or_insert_default().adopted_config_maps = status.adopted_config_maps;
 
     let names = ClusterNames::referred_to_by(&object);
     let Ok(connected) = connect::to_cluster(context, &names).await? else {

@@ -36,3 +36,8 @@ pub(crate) fn is_restarting(workload: &WorkloadStatus) -> bool {
         restart.annotation.is_some() || !restart.evicting.is_empty() || workload.updated < workload.desired;
     restart.returning || (workload.state == DeliveryState::RollingOut && has_old_pods)
 }
+
+/// Whether `names`, such as `Deployment shop`, include `workload`.
+pub(crate) fn is_among(workload: &WorkloadStatus, names: &[String]) -> bool {
+    names.contains(&format!("{:?} {}", workload.kind, workload.name))
+}

@@ -28,6 +28,8 @@ const GUARDED_CRDS: [&str; 3] = [
 const MANIFEST_NAMESPACE: &str = "confman-system";
 
 pub(crate) const WEBHOOK_CONFIGURATION: &str = "confman-admission";
+/// The webhooks for the objects of teams. They are no guard, since no stamp depends on them.
+pub(crate) const WORKLOAD_WEBHOOK_CONFIGURATION: &str = "confman-workloads";
 
 /// Condition reason: nothing is relayed, because an admission policy, the webhook or a CRD is missing or altered.
 pub const NOT_ENFORCED: &str = "AdmissionNotEnforced";
@@ -57,7 +59,8 @@ impl AdmissionGuards {
         let mut installed = Vec::new();
         for document in serde_yaml::Deserializer::from_str(&MANIFEST.replace(MANIFEST_NAMESPACE, namespace)) {
             let guard = GuardObject::from_manifest(Value::deserialize(document)?)?;
-            let is_guard = guard.kind.group == ADMISSION_GROUP || guard.is_guarded_crd();
+            let is_guard = (guard.kind.group == ADMISSION_GROUP && guard.name != WORKLOAD_WEBHOOK_CONFIGURATION)
+                || guard.is_guarded_crd();
             installed.extend(is_guard.then_some(guard));
         }
         Ok(Self {

@@ -19,7 +19,7 @@ use super::{expiry, port_forward};
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, has_recorded_id};
 use crate::node_client::command_result::{CommandResult, classify_response};
-use crate::rollout_phase::{missing_workloads, worst_phase};
+use crate::rollout_phase::{ledger_progress, missing_workloads, worst_phase};
 use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions;
 use crate::runtime::context::{Context, SharedContext};
@@ -66,6 +66,8 @@ fn update_metrics(context: &Context) {
     let phases = all.iter().filter_map(|it| worst_phase(it.status.as_ref()?));
     metrics.set_rollout_phases(&phases.collect::<Vec<_>>());
     let statuses = all.iter().filter_map(|namespace| namespace.status.as_ref());
+    let ledgers = statuses.clone().filter_map(ledger_progress);
+    metrics.set_disconnected_workloads(ledgers.map(|ledger| ledger.disconnected.len()).sum());
     metrics.set_missing_workloads(statuses.flat_map(missing_workloads).count());
 }
 

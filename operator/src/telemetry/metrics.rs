@@ -107,6 +107,7 @@ pub struct Metrics {
     objects: Family<ObjectLabels, Gauge>,
     rollouts: Family<PhaseLabel, Gauge>,
     missing_workloads: Gauge,
+    disconnected_workloads: Gauge,
     admission_intact: Gauge,
 }
 
@@ -145,6 +146,12 @@ impl Default for Metrics {
             "Config namespaces with rollouts or a watch",
             rollouts.clone(),
         );
+        let disconnected_workloads = Gauge::default();
+        registry.register(
+            "disconnected_workloads",
+            "Workloads of a rollout that neither use a projection nor read over HTTP",
+            disconnected_workloads.clone(),
+        );
         let missing_workloads = Gauge::default();
         registry.register(
             "missing_workloads",
@@ -154,6 +161,7 @@ impl Default for Metrics {
         Self {
             rollouts,
             missing_workloads,
+            disconnected_workloads,
             exposition: MetricsRegistry::new(registry),
             reconciles,
             durations,
@@ -207,6 +215,11 @@ impl Metrics {
 
     pub(crate) fn set_missing_workloads(&self, count: usize) {
         self.missing_workloads.set(i64::try_from(count).unwrap_or(i64::MAX));
+    }
+
+    pub(crate) fn set_disconnected_workloads(&self, count: usize) {
+        self.disconnected_workloads
+            .set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
     pub fn set_leader(&self, is_leader: bool) {

@@ -126,9 +126,13 @@ pub fn listener() -> StdListener {
 fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
     let webhooks = configuration["webhooks"].as_array_mut().expect("it has webhooks");
     for (webhook, url) in webhooks.iter_mut().zip(urls.iter().cycle()) {
-        assert!(webhook.get("namespaceSelector").is_none() && webhook.get("objectSelector").is_none());
-        webhook["clientConfig"] = json!({"url": url});
-        webhook["namespaceSelector"] = selector_without_label(WITHOUT_WEBHOOK);
+        let path = webhook["clientConfig"]["service"]["path"].as_str().expect("a path");
+        let has_selector = webhook.get("namespaceSelector").is_some() || webhook.get("objectSelector").is_some();
+        assert!(path != "/review" || !has_selector, "every object is stamped");
+        webhook["clientConfig"] = json!({"url": url.replace("/review", path)});
+        if webhook.get("namespaceSelector").is_none() {
+            webhook["namespaceSelector"] = selector_without_label(WITHOUT_WEBHOOK);
+        }
     }
 }
 

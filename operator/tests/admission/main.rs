@@ -2,6 +2,7 @@
 //! stored.
 
 mod access_review;
+mod adopted;
 mod attacks;
 mod bad_input;
 mod bench_fanout;

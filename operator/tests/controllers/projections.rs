@@ -6,6 +6,7 @@ use confman_api::internal::Decision;
 use confman_crds::ConfigNamespace;
 use confman_operator_testing::api::{ApiExt as _, assert_contains};
 use confman_operator_testing::wait::{ensure, eventually};
+use k8s_openapi::api::batch::v1::CronJob;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::json;
@@ -127,6 +128,45 @@ async fn foreign_config_map_is_never_adopted() {
     assert_eq!((left.data, left.metadata.annotations), (own.data, None));
     maps.must_delete("files").await;
     wait_projected(&world, "Projected").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn removing_projections_keeps_used_and_adopted_config_maps() {
+    let world = World::bootstrapped(1, json!({})).await;
+    let maps = world.api::<ConfigMap>();
+    let consent = json!({"confman.io/adopt": "payments"});
+    maps.must_create(json!({"metadata": {"name": "adopted", "annotations": consent}, "data": {"api-version": "v1"}}))
+        .await;
+    let pod = json!({"restartPolicy": "Never", "containers": [{"name": "a", "image": "a", "envFrom": [{"configMapRef": {"name": "nightly"}}]}]});
+    let spec = json!({"schedule": "@daily", "suspend": true, "jobTemplate": {"spec": {"template": {"spec": pod}}}});
+    world
+        .api::<CronJob>()
+        .must_create(json!({"metadata": {"name": "report"}, "spec": spec}))
+        .await;
+    let projections = ["adopted", "nightly", "unused"].map(|name| json!({"configMapName": name, "format": "keys"}));
+    world.create_payments(json!({"projections": projections})).await;
+    wait_projected(&world, "AdoptionPending").await;
+    world.publish("first", "v1").await;
+    wait_projected(&world, "Projected").await;
+    world.publish("second", "v2").await;
+    wait_data(&world, "nightly", "api-version", "v2").await;
+
+    // No admission runs here, so the operator repairs the edit and reports it.
+    let edited = maps.merge("adopted", &json!({"data": {"api-version": "v3"}})).await;
+    edited.expect("a deploy passes");
+    let message = world.wait_namespace_reason("payments", "Drifted", "EditIgnored").await;
+    assert_contains(&message, "import payments --from-configmap adopted");
+
+    world
+        .change_namespace("payments", "platform", json!({"projections": []}))
+        .await;
+    maps.wait_gone("unused").await;
+    wait_data(&world, "nightly", "api-version", "v2").await;
+    let released = wait_data(&world, "adopted", "api-version", "v2").await;
+    assert!(
+        released.annotations().is_empty() && released.labels().is_empty(),
+        "{released:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

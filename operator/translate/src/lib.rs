@@ -3,6 +3,7 @@
 //! Admission, the controllers and the kubectl plugin all use this crate, so what admission signs is exactly what a node
 //! verifies. It also holds the text that reviewers read (`changes`, `inheritance`). It does no I/O.
 
+pub mod adoption;
 pub mod changes;
 mod cluster;
 pub mod cluster_roles;
@@ -15,6 +16,7 @@ pub mod kubectl;
 pub mod mac;
 mod namespace;
 pub mod pending;
+pub mod pod_template;
 pub mod projection;
 pub mod pull_requests;
 pub mod reader_rollout;

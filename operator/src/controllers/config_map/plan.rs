@@ -4,17 +4,19 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use confman_api::digest::Digest;
 use confman_api::projection::Projection;
 use confman_crds::{
-    ConfigNamespace, DeletionPolicy, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION,
-    PROJECTION_REVISION_ANNOTATION,
+    ADOPT_ANNOTATION, ConfigNamespace, DeletionPolicy, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL,
+    PROJECTION_OWNER_ANNOTATION, PROJECTION_REVISION_ANNOTATION,
 };
+use confman_translate::adoption;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
+use super::adopted;
+pub(in crate::controllers) use super::content::{content_digest, to_projection};
 use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
 use crate::reason::{Cause, Reason};
 
@@ -51,12 +53,17 @@ pub(in crate::controllers) fn plan_write(
         return Ok(ConfigMapWrite::Create(Box::new(desired)));
     };
     check_ownership(owner, existing)?;
+    if adoption::is_adopted(&desired.metadata) {
+        adopted::check_writable(owner, existing, &desired)?;
+        adopted::complete(&mut desired, existing);
+    }
     // Compare before adding the revision annotation. Otherwise every unrelated publish would rewrite the `ConfigMap`
     // and trigger its watchers.
     let has_same_files = (&desired.data, &desired.binary_data) == (&existing.data, &existing.binary_data);
     let is_same = desired.metadata.annotations == existing.metadata.annotations
         && desired.metadata.labels == existing.metadata.labels
         && desired.metadata.owner_references == existing.metadata.owner_references
+        && desired.metadata.managed_fields.is_none()
         && has_same_files
         && existing.immutable != Some(true);
     if is_same {
@@ -79,21 +86,6 @@ pub(in crate::controllers) fn plan_write(
     Ok(ConfigMapWrite::Replace(Box::new(desired), was_edited))
 }
 
-pub(in crate::controllers) fn content_digest(files: &Projection) -> String {
-    Digest::of_canonical(&(&files.data, &files.binary_data)).to_string()
-}
-
-pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
-    let binary = map.binary_data.iter().flatten();
-    Projection {
-        data: map.data.clone().unwrap_or_default(),
-        binary_data: binary
-            .map(|(name, bytes)| (name.clone(), STANDARD.encode(&bytes.0)))
-            .collect(),
-        ..Projection::default()
-    }
-}
-
 /// Builds a `ConfigMap` with exactly the published files. Labels and annotations that other tools put on `existing` are
 /// kept.
 fn desired_config_map(
@@ -112,12 +104,16 @@ fn desired_config_map(
     map.metadata.managed_fields = None;
     map.metadata.name = Some(name.to_owned());
     map.metadata.namespace = owner.namespace();
+    let is_adopted = adopted::has_consented(owner, &map.metadata) || adopted::is_adopted_by(owner, &map.metadata);
+    if is_adopted {
+        adoption::adopt(&mut map, &owner.name_any());
+    }
     map.labels_mut().insert(PROJECTION_LABEL.to_owned(), "true".to_owned());
     map.annotations_mut().extend([
         (PROJECTION_OWNER_ANNOTATION.to_owned(), owner.name_any()),
         (PROJECTION_DIGEST_ANNOTATION.to_owned(), content_digest(files)),
     ]);
-    let is_owned = owner.spec.deletion_policy == Some(DeletionPolicy::Delete);
+    let is_owned = owner.spec.deletion_policy == Some(DeletionPolicy::Delete) && !is_adopted;
     map.metadata.owner_references = owner.owner_ref(&()).filter(|_| is_owned).map(|owner| vec![owner]);
     map.data = Some(files.data.clone()).filter(|data| !data.is_empty());
     map.binary_data = Some(binary_data).filter(|data| !data.is_empty());
@@ -128,8 +124,8 @@ fn desired_config_map(
 /// Fails unless `owner` may overwrite `existing`:
 ///
 /// - A `ConfigMap` with a controller owner reference belongs to that controller.
-/// - Otherwise it belongs to the `ConfigNamespace` that its owner annotation names.
-/// - With neither, it must have been written by the operator and have the projection label. The label is required
+/// - Otherwise it belongs to the `ConfigNamespace` that its owner annotation names, or to which it has consented.
+/// - With none of these, it must have been written by the operator and have the projection label. The label is required
 ///   because the operator also writes `ConfigMap`s that are not projections.
 fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), Cause> {
     let name = existing.name_any();
@@ -143,14 +139,20 @@ fn check_ownership(owner: &ConfigNamespace, existing: &ConfigMap) -> Result<(), 
     }
     let mut managers = existing.managed_fields().iter().map(|entry| entry.manager.as_deref());
     let is_written_by_us = managers.any(|manager| manager == Some(FIELD_MANAGER));
-    match existing.annotations().get(PROJECTION_OWNER_ANNOTATION) {
+    let annotations = existing.annotations();
+    match annotations
+        .get(PROJECTION_OWNER_ANNOTATION)
+        .or(annotations.get(ADOPT_ANNOTATION))
+    {
         Some(owner_name) if *owner_name == owner.name_any() => Ok(()),
         Some(other) => name_taken(format!(
             "ConfigMap {name} is a projection of ConfigNamespace {other}: choose another configMapName"
         )),
+        None if adopted::is_adopted_by(owner, &existing.metadata) => Ok(()),
         None if is_written_by_us && existing.labels().contains_key(PROJECTION_LABEL) => Ok(()),
         None => name_taken(format!(
-            "somebody else has made ConfigMap {name}: delete it, or choose another configMapName"
+            "somebody else has made ConfigMap {name}: delete it, or choose another configMapName, or take it over with \
+             kubectl confman onboard --adopt"
         )),
     }
 }
@@ -279,6 +281,49 @@ mod tests {
             replan(&files(7, "blue"), &stripped),
             Ok(ConfigMapWrite::Replace(..))
         ));
+    }
+
+    fn deployed(annotations: &serde_json::Value) -> ConfigMap {
+        let map = json!({"metadata": {"name": "shop", "annotations": annotations},
+            "data": {"colour": "blue"}, "binaryData": {"logo": "AP8="}});
+        serde_json::from_value(map).expect("a ConfigMap")
+    }
+
+    #[test]
+    fn adoption_needs_consent_and_the_same_bytes() {
+        let refusal = |value, map: &ConfigMap| replan(&files(7, value), map).err().map(|cause| cause.reason);
+        for foreign in [json!({}), json!({ADOPT_ANNOTATION: "orders"})] {
+            assert_eq!(refusal("blue", &deployed(&foreign)), Some(Reason::NameTaken));
+        }
+        let mut map = deployed(&json!({ADOPT_ANNOTATION: "payments"}));
+        assert_eq!(refusal("red", &map), Some(Reason::AdoptionPending));
+        let Ok(ConfigMapWrite::Replace(mut adopted, false)) = replan(&files(7, "blue"), &map) else {
+            unreachable!("it has consented")
+        };
+        assert_eq!(replan(&files(7, "blue"), &adopted), Ok(ConfigMapWrite::UpToDate));
+        assert_eq!(refusal("red", &adopted), None);
+        adopted
+            .annotations_mut()
+            .insert(confman_crds::PAUSED_ANNOTATION.to_owned(), "true".to_owned());
+        assert_eq!(refusal("red", &adopted), Some(Reason::Paused));
+        map.immutable = Some(true);
+        assert_eq!(refusal("blue", &map), Some(Reason::NameTaken));
+    }
+
+    #[test]
+    fn adopted_config_map_is_repaired_after_losing_its_marks() {
+        let mut owner = owner("payments");
+        owner.metadata.uid = Some("u".to_owned());
+        owner.spec.deletion_policy = Some(DeletionPolicy::Delete);
+        owner.status.get_or_insert_default().adopted_config_maps = vec!["shop".to_owned()];
+        let planned = plan_write(&owner, "shop", &files(7, "red"), Some(&deployed(&json!({}))));
+        let Ok(ConfigMapWrite::Replace(mut map, _)) = planned else {
+            unreachable!("it stays adopted")
+        };
+        adopted::date_repair(&mut map, jiff::Timestamp::MAX);
+        assert!(adoption::is_adopted(&map.metadata) && adopted::last_repair(&map).is_some());
+        assert!(map.owner_references().is_empty(), "it outlives its ConfigNamespace");
+        assert_eq!(map.data.expect("text")["colour"], "red");
     }
 
     /// Sets `managedFields` as the API server does after a write by the operator.

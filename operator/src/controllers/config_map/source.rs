@@ -66,10 +66,11 @@ fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<Projection
         namespace: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
         format: translate::projection::projection_format(projection),
         effective: projection.effective.unwrap_or(false),
+        folder: projection.folder.clone(),
     })
 }
 
-/// Applies the `fileName` of `projection` to a node's `response`, or classifies its error.
+/// Applies the `fileName` and `files` of `projection` to a node's `response`, or classifies its error.
 fn to_files(projection: &Spec, response: Result<Projection, ClientError>) -> Result<Result<Projection, Cause>, Error> {
     match response {
         Ok(mut files) => {
@@ -77,6 +78,10 @@ fn to_files(projection: &Spec, response: Result<Projection, ClientError>) -> Res
                 && translate::projection::projection_format(projection) != ProjectionFormat::Keys
             {
                 files.data = files.data.into_values().map(|text| (name.clone(), text)).collect();
+            }
+            if !projection.files.is_empty() {
+                files.data.retain(|name, _| projection.files.contains(name));
+                files.binary_data.retain(|name, _| projection.files.contains(name));
             }
             Ok(Ok(files))
         }

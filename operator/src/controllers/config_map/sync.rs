@@ -110,7 +110,9 @@ async fn write_and_cache(
         Ok(write) => Box::pin(super::write(owner, write, context)).await?,
         Err(cause) => return Ok(Some(cause)),
     };
-    if let Some(ConfigMap { mut metadata, .. }) = stored {
+    // The plan for an adopted `ConfigMap` depends on its content, which is never cached.
+    let cacheable = stored.filter(|map| !confman_translate::adoption::is_adopted(&map.metadata));
+    if let Some(ConfigMap { mut metadata, .. }) = cacheable {
         metadata.managed_fields = None;
         let entry = SyncedConfigMap {
             metadata,

@@ -237,8 +237,12 @@ fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Cause> {
 }
 
 fn projected_condition(count: usize, secret_key_count: usize, problems: &[Cause]) -> ConditionSpec {
-    if let Some(cause) = Cause::combine(problems) {
+    // An adoption waits for the approval of its values, which is no failure.
+    if let Some(cause) = Cause::combine(problems.iter().filter(|cause| cause.reason != Reason::AdoptionPending)) {
         return cause.condition(PROJECTED, "False");
+    }
+    if let Some(cause) = Cause::combine(problems) {
+        return cause.condition(PROJECTED, "Unknown");
     }
     let secrets_note = match secret_key_count {
         0 => String::new(),

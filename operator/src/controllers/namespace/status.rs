@@ -120,6 +120,7 @@ fn apply_sync_result(
         return;
     }
     status.keys = i64::try_from(live.keys).ok();
+    status.adopted_config_maps.clone_from(&synced.adoptions.config_maps);
     status.connection.clone_from(&synced.connection);
     status.pending_requests = i64::try_from(live.pending_requests).ok();
     status.deletion_policy = object.spec.deletion_policy.filter(|_| synced.is_spec_in_effect);

@@ -11,6 +11,7 @@ use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
+use super::adoption::{self, Adoptions, DRIFTED};
 use super::connection::{self, CA_PUBLISHED};
 use super::freeze;
 use super::model::{ClusterView, DeclareResult, Observed};
@@ -25,7 +26,8 @@ use crate::runtime::signing::StampSigner;
 use crate::uid_map::Forget as _;
 
 /// The condition types that the sync step computes.
-pub(super) const SYNC_CONDITIONS: [&str; 8] = [
+pub(super) const SYNC_CONDITIONS: [&str; 9] = [
+    DRIFTED,
     CA_PUBLISHED,
     PROJECTED,
     DELIVERED,
@@ -54,6 +56,7 @@ pub(super) struct SyncResult {
     pub is_spec_in_effect: bool,
     /// The `Projected` condition; `None` if there are no projections.
     pub projected: Option<ConditionSpec>,
+    pub adoptions: Adoptions,
     /// The `Delivered` condition; `None` if there are no rollouts and no watch.
     pub delivered: Option<ConditionSpec>,
     /// The `WebhooksReady` condition; `None` without webhooks.
@@ -148,6 +151,7 @@ pub(super) async fn sync_namespace(
     Ok(SyncResult {
         is_spec_in_effect,
         projected,
+        adoptions: Box::pin(adoption::observe(object, is_spec_in_effect, context)).await?,
         delivered: delivery_report.map(|report| report.condition()),
         webhooks,
         connection,
@@ -256,7 +260,14 @@ impl SyncResult {
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
-        let synced = [&self.projected, &self.delivered, &self.webhooks, &self.ca_failure].map(Option::clone);
+        let synced = [
+            &self.projected,
+            &self.delivered,
+            &self.webhooks,
+            &self.ca_failure,
+            &self.adoptions.drifted,
+        ]
+        .map(Option::clone);
         let observed = [schema, rotation, undelegated, freeze::frozen_condition(live)];
         synced.into_iter().chain(observed).flatten().collect()
     }

@@ -3,13 +3,15 @@
 use confman_api::safeguards::DEFAULT_SOAK;
 use confman_crds::{DeliveryState, ProjectionProblem, RolloutStatus, StageStatus};
 use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::facts::{Actions, Facts, STALLED_POLL_INTERVAL, Step, parse_time, to_duration};
 use super::groups::Group;
 use super::health::SOAK_POLL_INTERVAL;
-use super::observed::{Observed, StagedProjection};
+use super::observed::{Content, Observed, StagedProjection};
 use crate::controllers::config_map::DENIAL_REASONS;
-use crate::controllers::config_map::plan::{ConfigMapWrite, content_digest, plan_write, to_projection};
+use crate::controllers::config_map::adopted::{Repair, last_repair};
+use crate::controllers::config_map::plan::{ConfigMapWrite, plan_write, to_projection};
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::saturating_i64;
 
@@ -19,8 +21,9 @@ pub(super) struct StagedMap<'a> {
     pub(super) projection: &'a StagedProjection,
     /// Position of the stage whose view it holds.
     pub(super) position: usize,
-    /// Digest of the files that it has now; `None` if it does not exist.
-    pub(super) current: Option<String>,
+    /// The files that it has now; `None` if it does not exist.
+    pub(super) current: Option<Content>,
+    pub(super) last_repair: Option<Repair>,
     /// Whether the `ConfigMap` has the view of its stage. Until then, no pod is restarted for it.
     pub(super) is_written: bool,
     /// Whether it keeps its files for now, while an earlier stage tries a new setting.
@@ -46,17 +49,24 @@ pub(super) fn plan<'a>(
     let mut problems = Vec::new();
     let mut are_earlier_settled = true;
     for (name, existing) in &projection.config_maps {
+        let present = existing.as_ref().ok().and_then(Option::as_ref);
+        if observed.awaits_adoption(name) {
+            // It joins the rollout only with the last good values, since taking its keys back would empty it.
+            match observed.content(projection, observed.unreached()) {
+                Some(Ok(content)) => problems.extend(write(observed, name, content, present, actions).err()),
+                Some(Err(cause)) => problems.push(cause.clone()),
+                None => {}
+            }
+            continue;
+        }
         let group = first_user(observed, facts, name);
         let position = group.map_or(observed.bake(), |group| group.position);
         let stored = stored_stages.iter().find(|stage| stage.config_map_name == *name);
         let mut stage = stored.cloned().unwrap_or_default();
         stage.config_map_name.clone_from(name);
         group.map_or("all", |group| &group.name).clone_into(&mut stage.name);
-        let current = existing
-            .iter()
-            .flatten()
-            .next()
-            .map(|map| content_digest(&to_projection(map)));
+        let files = present.map(|map| Content::from(to_projection(map)));
+        let current = files.as_ref().map(|content| content.digest.clone());
         // A `ConfigMap` that joins the rollout may lack a change that was published just before. That follows the stages too.
         if let Some(current) = current.as_ref().filter(|_| stored.is_none()) {
             stage.digest.clone_from(current);
@@ -75,12 +85,8 @@ pub(super) fn plan<'a>(
                 stage.deferred = true;
                 actions.requeue_within(SOAK_POLL_INTERVAL);
             }
-            (Some(Ok(content)), Ok(existing)) => {
-                match plan_write(observed.owner, name, &content.files, existing.as_ref()) {
-                    Ok(ConfigMapWrite::UpToDate) => {}
-                    Ok(write) => actions.steps.push(Step::Write(write)),
-                    Err(cause) => problems.push(cause),
-                }
+            (Some(Ok(content)), Ok(_)) => {
+                problems.extend(write(observed, name, content, present, actions).err());
                 is_written = current.as_ref() == Some(&content.digest);
                 if stage.digest != content.digest {
                     stage.digest.clone_from(&content.digest);
@@ -100,7 +106,8 @@ pub(super) fn plan<'a>(
             name,
             projection,
             position,
-            current,
+            current: files,
+            last_repair: present.and_then(last_repair),
             is_written,
             is_deferred: stage.deferred,
             written_at,
@@ -111,13 +118,29 @@ pub(super) fn plan<'a>(
     let is_denial = |problem: &ProjectionProblem| DENIAL_REASONS.contains(&Reason::from(problem.reason.as_str()));
     if !status.problem.as_ref().is_some_and(is_denial) || actions.steps.len() == steps_before {
         problems.dedup();
-        status.blocked = problems.first().map(|cause| cause.message.clone());
+        let blocker = problems.iter().find(|cause| cause.reason != Reason::AdoptionPending);
+        status.blocked = blocker.map(|cause| cause.message.clone());
         status.problem = Cause::combine(&problems).map(to_problem);
     }
     if status.problem.is_some() {
         actions.requeue_within(STALLED_POLL_INTERVAL);
     }
     status
+}
+
+/// Plans the write that gives `content` to the `ConfigMap` `name`, unless it has that.
+fn write(
+    observed: &Observed<'_>,
+    name: &str,
+    content: &Content,
+    existing: Option<&ConfigMap>,
+    actions: &mut Actions,
+) -> Result<(), Cause> {
+    let write = plan_write(observed.owner, name, &content.files, existing)?;
+    if write != ConfigMapWrite::UpToDate {
+        actions.steps.push(Step::Write(write));
+    }
+    Ok(())
 }
 
 /// Finds the stage that owns the `ConfigMap` `name`, or else the first that restarts a workload which uses it.

@@ -42,6 +42,10 @@ pub(super) struct Workload {
     pub(super) config_maps: BTreeSet<String>,
     /// Those of `config_maps` that are volumes, which the kubelet updates in running pods.
     pub(super) mounted: BTreeSet<String>,
+    /// The keys that reach a container, for each of `config_maps` that is used only in part.
+    pub(super) visible_keys: BTreeMap<String, BTreeSet<String>>,
+    /// Whether the pod template has the variables that `onboard --reader` sets.
+    pub(super) has_reader_variables: bool,
     /// The restart annotation (`confman.io/config-revision`) of the pod template. Changing it restarts the pods.
     pub(super) restart_annotation: Option<String>,
     /// Digest of the pod template, excluding annotations and variables that only force a restart.
@@ -74,6 +78,11 @@ pub(super) struct Workload {
 impl Workload {
     pub(super) fn replicas(&self) -> usize {
         usize::try_from(self.desired).unwrap_or(0)
+    }
+
+    /// Whether a container gets `file` of the `ConfigMap` `name`.
+    pub(super) fn uses_file(&self, name: &str, file: &str) -> bool {
+        self.config_maps.contains(name) && self.visible_keys.get(name).is_none_or(|keys| keys.contains(file))
     }
 
     /// The pods that are not terminating.

@@ -125,6 +125,8 @@ pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         denial: None,
         stage: None,
         restart: None,
+        reading_template: None,
+        unread_since: None,
     })
 }
 

@@ -12,6 +12,7 @@ use super::facts::{Facts, Pod, PodState, Workload};
 use super::groups::{Group, GroupKind};
 use super::health;
 use super::observed::Observed;
+use crate::controllers::config_map::adopted::Repair;
 use crate::controllers::config_map::short_digest;
 
 /// Which pods of a workload get the running changes.
@@ -20,6 +21,18 @@ pub(super) enum Exposure {
     None,
     Selected,
     All,
+}
+
+/// What is known of whether a workload gets values.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Connection {
+    Connected,
+    /// No read has been seen, but none is overdue.
+    Unproven,
+    /// The nodes have not seen it read. They may only be unable to recognise its pods.
+    Unseen,
+    /// It has used a projection, and its pod template no longer does.
+    Lost,
 }
 
 pub(super) struct Member<'a> {
@@ -32,6 +45,7 @@ pub(super) struct Member<'a> {
     /// Whether a stage selects some of its running pods, so that the nodes must be able to tell them apart.
     pub(super) is_polling: bool,
     pub(super) is_watched: bool,
+    pub(super) connection: Connection,
     /// Which pods get the changes without a restart.
     pub(super) live: Exposure,
     /// What its pods should start with, if it reads only at start-up.
@@ -44,6 +58,9 @@ pub(super) struct Member<'a> {
 pub(super) struct Values {
     /// The `ConfigMap`s that hold them; none if they come over HTTP.
     pub(super) config_maps: Vec<String>,
+    /// Identifies the files that the pods use, unless they use all.
+    pub(super) files: Option<String>,
+    pub(super) repairs: Vec<Repair>,
     /// The values for all pods.
     pub(super) all: String,
     /// The values for chosen pods, if those differ.
@@ -139,6 +156,9 @@ pub(super) fn describe<'a>(
         let mut values = None;
         let workload = match (facts.workloads.get(&name), restarting) {
             (Some(Ok(workload)), Some(group)) => find_maps(observed, (&name, workload), group, maps).map(|used| {
+                if used.is_empty() && workload.config_maps.iter().any(|name| observed.awaits_adoption(name)) {
+                    return health::NOT_INSTALLED_WORKLOAD.clone();
+                }
                 values = Some(identify_values(observed, (workload, &status), group, &used, facts.now));
                 workload.clone()
             }),
@@ -172,6 +192,7 @@ pub(super) fn describe<'a>(
                 .max()
                 .unwrap_or(Exposure::None),
             quota: 0,
+            connection: Connection::Connected,
             name,
             status,
             values,
@@ -259,17 +280,23 @@ fn identify_values(
     maps: &[&StagedMap<'_>],
     now: Timestamp,
 ) -> Values {
-    let join = |digests: Vec<Option<&String>>| short_digest(&Digest::of_canonical(&digests).to_string());
+    let join = |digests: Vec<Option<String>>| short_digest(&Digest::of_canonical(&digests).to_string());
+    let visible = |map: &StagedMap<'_>| workload.visible_keys.get(map.name);
     let at = |position: usize| {
         if maps.is_empty() {
             return join(vec![
-                observed.state.stage_views.get(position).map(|view| &view.fingerprint),
+                observed
+                    .state
+                    .stage_views
+                    .get(position)
+                    .map(|view| view.fingerprint.clone()),
             ]);
         }
-        let contents = maps
-            .iter()
-            .map(|map| observed.content(map.projection, position.max(map.position)));
-        let digests: Vec<_> = contents.map(|content| Some(&content?.as_ref().ok()?.digest)).collect();
+        let digests = maps.iter().map(|map| {
+            let content = observed.content(map.projection, position.max(map.position))?;
+            Some(content.as_ref().ok()?.digest_of(visible(map)))
+        });
+        let digests: Vec<_> = digests.collect();
         // Where the nodes cannot render a view, the pods keep what they have.
         let kept = status.restart.as_ref().filter(|_| digests.contains(&None));
         kept.map_or_else(|| join(digests), |restart| restart.values.clone())
@@ -286,10 +313,17 @@ fn identify_values(
         (Some(_) | None, _) => Exposure::None,
     };
     let has_files = !maps.is_empty() && maps.iter().all(|map| map.current.is_some());
-    let current = join(maps.iter().map(|map| map.current.as_ref()).collect());
+    let current = join(
+        maps.iter()
+            .map(|map| Some(map.current.as_ref()?.digest_of(visible(map))))
+            .collect(),
+    );
+    let files: Vec<_> = maps.iter().filter_map(|map| Some((map.name, visible(map)?))).collect();
     let written_at = maps.iter().filter_map(|map| map.written_at).max();
     Values {
         config_maps: maps.iter().map(|map| map.name.clone()).collect(),
+        files: (!files.is_empty()).then(|| short_digest(&Digest::of_canonical(&files).to_string())),
+        repairs: maps.iter().filter_map(|map| map.last_repair).collect(),
         initial: if has_files && canary.is_none() && exposure == Exposure::None {
             current
         } else {

@@ -13,7 +13,7 @@ use super::blame::{self, HealthFailure};
 use super::facts::{Actions, Pod, PodState, Step, Workload, elapsed_or_start, parse_time, to_time};
 use super::groups::Group;
 use super::health::{self, ChangeScope, HealthSignal};
-use super::members::{Exposure, Member};
+use super::members::{Connection, Exposure, Member};
 use super::observed::{Canary, Observed};
 use super::pass::{Pass, set_listed};
 use super::restarts::Shortfall;
@@ -383,7 +383,7 @@ impl<'a> Pass<'a> {
             ));
         } else if attempt.stage.is_some() {
             self.propose(RolloutStep::Advance);
-        } else if !self.members.iter().any(Member::is_restarting) {
+        } else if self.members.iter().all(has_its_values) {
             self.finish();
         }
         Soak { ends_at, is_over }
@@ -403,7 +403,12 @@ impl<'a> Pass<'a> {
                 index,
                 is_unprojected && !self.observed.is_urgent(),
             );
-            if self.own.secret.contains(&index) {
+            let is_unused = self
+                .own
+                .unused
+                .iter()
+                .any(|unused| unused.revision == index && unused.all);
+            if self.own.secret.contains(&index) || is_unused {
                 results.push((index.unsigned_abs(), RolloutResult::Skipped));
             } else if self.progress.replaced.contains(&index) {
                 results.push((index.unsigned_abs(), RolloutResult::Replaced));
@@ -413,6 +418,11 @@ impl<'a> Pass<'a> {
         }
         self.propose(RolloutStep::Finish { results });
     }
+}
+
+/// Whether there is evidence that the pods of `member` have what they should.
+fn has_its_values(member: &Member<'_>) -> bool {
+    !member.is_restarting() && (member.connection == Connection::Connected || member.exposure() == Exposure::None)
 }
 
 /// Updates the status of `member` from its pods that have the changes, and returns the signal for the timer.

@@ -12,6 +12,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::facts::{Pod, parse_time, to_duration, to_time};
 use super::groups::Group;
+use crate::controllers::config_map::adopted::awaits_adoption;
 use crate::controllers::config_map::plan::content_digest;
 use crate::controllers::delivery::InheritedReport;
 use crate::reason::Cause;
@@ -57,6 +58,19 @@ impl From<Files> for Content {
             digest: content_digest(&files),
             files,
         }
+    }
+}
+
+impl Content {
+    /// Identifies the files among `visible`, or all files. A change of any other file needs no restart.
+    pub(super) fn digest_of(&self, visible: Option<&BTreeSet<String>>) -> String {
+        let Some(visible) = visible else {
+            return self.digest.clone();
+        };
+        let mut files = self.files.clone();
+        files.data.retain(|name, _| visible.contains(name));
+        files.binary_data.retain(|name, _| visible.contains(name));
+        content_digest(&files)
     }
 }
 
@@ -121,6 +135,12 @@ impl Observed<'_> {
         position: usize,
     ) -> Option<&'p Result<Content, Cause>> {
         projection.contents.get(&self.state.stage_views.get(position)?.changes)
+    }
+
+    /// Whether the `ConfigMap` `name` has consented to its adoption, and still has its deployer's content.
+    pub(super) fn awaits_adoption(&self, name: &String) -> bool {
+        let mut maps = self.projections.iter().flat_map(|projection| &projection.config_maps);
+        maps.any(|(found, map)| found == name && matches!(map, Ok(Some(map)) if awaits_adoption(self.owner, map)))
     }
 
     pub(super) fn running(&self) -> impl DoubleEndedIterator<Item = &RolloutChangeView> + Clone {

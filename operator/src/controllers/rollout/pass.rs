@@ -10,7 +10,7 @@ use super::blame::Source;
 use super::facts::{Actions, Facts, Step, parse_time, to_time};
 use super::members::Member;
 use super::observed::{Observed, is_running};
-use super::{baseline, health};
+use super::{baseline, health, unused};
 use crate::rollout_phase::saturating_i64;
 
 /// The nodes accept at most 2 KiB.
@@ -149,7 +149,8 @@ impl Pass<'_> {
         }
     }
 
-    /// Notes the changes that pods will not get as they were published: replaced ones, and secrets for `ConfigMap`s.
+    /// Notes the changes that pods will not get as they were published: replaced ones, secrets for `ConfigMap`s, and
+    /// files that they leave out.
     fn classify_changes(&mut self) {
         let observed = self.observed;
         let reads_only_files = |member: &Member<'_>| member.reads_config_map() && member.group.has_restart();
@@ -166,7 +167,16 @@ impl Pass<'_> {
                 set_listed(&mut self.own.secret, index, found.projected_keys == 0);
                 set_listed(&mut self.own.partly_secret, index, found.projected_keys > 0);
             }
+            if let Some(found) = publication.filter(|_| is_running(change)) {
+                self.own.unused.retain(|unused| unused.revision != index);
+                self.own
+                    .unused
+                    .extend(unused::find(observed, &self.members, found, has_only_files));
+            }
         }
+        self.own
+            .unused
+            .drain(..self.own.unused.len().saturating_sub(MAX_INDEXES));
     }
 
     /// Returns when the attempt began, if the planner sees it for the first time and none of its changes was running

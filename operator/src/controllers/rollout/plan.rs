@@ -9,20 +9,18 @@ use confman_translate::text::truncate;
 use jiff::SignedDuration;
 use kube::ResourceExt as _;
 
-use super::facts::{Actions, Facts, Pod, PodState, STALLED_POLL_INTERVAL, Step, parse_time};
+use super::facts::{Actions, Facts, PodState, STALLED_POLL_INTERVAL, Step, parse_time};
 use super::health::{self, HealthSignal, RECOVERY_PERIOD};
-use super::members::{self, Exposure, Member};
+use super::members::{self, Connection, Exposure, Member};
 use super::monitor::{Soak, assess_member};
 use super::observed::Observed;
 use super::pass::{MAX_MESSAGE_BYTES, Pass};
-use super::selection::{self, UNKNOWN_POD_HINT};
-use super::{baseline, checks, config_maps, mirror, restarts};
+use super::selection;
+use super::{baseline, checks, config_maps, connection, mirror, restarts};
 use crate::rollout_phase::watch_blockers;
 
 /// After a failure, the next attempt waits at most this long for pods and checks to recover.
 const MAX_COOL_DOWN: SignedDuration = SignedDuration::from_mins(7);
-/// A pod that has been ready for this long is expected to have read its values from the nodes.
-const FIRST_READ_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 
 /// What a plan stores and reports. It is empty while pods have yet to be listed.
 #[derive(Default)]
@@ -50,7 +48,8 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     }
     let mut progress = observed.stored_progress.clone();
     let mut own = progress.rollout.take().unwrap_or_default();
-    let members = members::describe(observed, facts, &maps, &mut own);
+    let mut members = members::describe(observed, facts, &maps, &mut own);
+    connection::update(observed, &mut members, &mut own, facts.now);
     let mut pass = Pass {
         observed,
         facts,
@@ -109,7 +108,7 @@ impl Pass<'_> {
         Soak::default()
     }
 
-    /// Sets the status while no attempt is running, and reports pods that would block the next one.
+    /// Sets the status while no attempt is running.
     fn rest(&mut self) {
         let (observed, now) = (self.observed, self.facts.now);
         for member in self
@@ -122,19 +121,6 @@ impl Pass<'_> {
                 continue;
             }
             health::set_resting_status(&mut member.status, member.workload.as_ref());
-            let is_settled = |pod: &Pod| {
-                pod.state == PodState::Ready && now.duration_since(pod.changed_at) > FIRST_READ_GRACE_PERIOD
-            };
-            let mut pods = member.pods().iter();
-            if member.is_polling
-                && pods.clone().any(is_settled)
-                && pods.all(|pod| observed.reads_of(pod).next().is_none())
-            {
-                self.progress.blocked = Some(format!(
-                    "the nodes have seen no read by a pod of {}. {UNKNOWN_POD_HINT}",
-                    member.name
-                ));
-            }
         }
         self.own.untested &= self
             .members
@@ -274,6 +260,13 @@ impl Pass<'_> {
     /// Completes the status, and tells the nodes what the rollout waits for if they do not know it yet.
     fn report(&mut self, soak: &Soak, write_blocker: Option<String>) {
         let view = &self.observed.state.view;
+        if let Some(member) = self
+            .members
+            .iter()
+            .find(|member| member.connection == Connection::Unseen)
+        {
+            self.progress.blocked = Some(connection::describe(self.observed, member));
+        }
         self.progress.blocked = self.progress.blocked.take().or_else(|| self.own.refusal.clone());
         self.progress.workloads = self.members.iter().map(|member| member.status.clone()).collect();
         self.progress.rollout = Some(self.own.clone());

@@ -37,7 +37,8 @@ pub(super) fn would_spread_canary(member: &Member<'_>) -> bool {
         .as_ref()
         .zip(member.status.restart.as_ref())
         .is_some_and(|(values, status)| {
-            let is_outdated = values.config_maps == status.config_maps && values.all != status.values;
+            let is_outdated =
+                values.config_maps == status.config_maps && values.files == status.files && values.all != status.values;
             is_outdated && member.reads_config_map() && values.exposure == Exposure::Selected
         })
 }
@@ -62,6 +63,11 @@ pub(super) fn plan(
         good_annotation: workload.restart_annotation.clone(),
         ..RestartStatus::default()
     });
+    // Values cannot be compared across a change of the files that the pods use.
+    if status.files != values.files {
+        status.files.clone_from(&values.files);
+        status.values.clone_from(&values.initial);
+    }
     let mut restarts = Restarts {
         observed,
         workload,
@@ -99,6 +105,7 @@ pub(super) fn plan(
         return None;
     };
     restarts.follow_values(since);
+    restarts.follow_repairs();
     let shortfall = (values.exposure == Exposure::Selected)
         .then(|| restarts.fill(member.quota))
         .flatten();
@@ -198,15 +205,43 @@ impl Restarts<'_> {
             if !self.status.returning {
                 self.status.evicting.clear();
             }
-            self.status.returning |= !stale.is_empty();
-            if !stale.is_empty() && (stale.len() >= self.workload.replicas() || self.status.annotation.is_some()) {
-                self.restart_all(values.canary.as_ref().unwrap_or(&values.all));
-            } else {
-                self.status.evicting.extend(stale);
-            }
+            self.replace(stale);
             self.status.canary_values.clone_from(&values.canary);
             self.status.since = Some(since.to_string());
             self.status.tries = 0;
+        }
+    }
+
+    /// Replaces the pods that may have started while a deploy had overwritten one of their `ConfigMap`s.
+    fn follow_repairs(&mut self) {
+        let known = parse_time(self.status.repaired_at.as_ref());
+        let repairs = self.values.repairs.iter().filter(|repair| Some(repair.until) > known);
+        let Some(latest) = repairs.clone().map(|repair| repair.until).max() else {
+            return;
+        };
+        let is_stale = |pod: &&Pod| {
+            let started_at = pod.started_at.unwrap_or(self.now).max(pod.created_at);
+            repairs
+                .clone()
+                .any(|repair| pod.created_at.duration_since(repair.until) < REPORT_DELAY && started_at >= repair.from)
+        };
+        let stale = self
+            .workload
+            .active_pods()
+            .filter(is_stale)
+            .map(Pod::short_uid)
+            .collect();
+        self.status.repaired_at = Some(latest.to_string());
+        self.replace(stale);
+    }
+
+    /// Begins to replace the `stale` pods, which have values that they should not have.
+    fn replace(&mut self, stale: Vec<String>) {
+        self.status.returning |= !stale.is_empty();
+        if !stale.is_empty() && (stale.len() >= self.workload.replicas() || self.status.annotation.is_some()) {
+            self.restart_all(self.values.canary.as_ref().unwrap_or(&self.values.all));
+        } else {
+            self.status.evicting.extend(stale);
         }
     }
 
@@ -214,7 +249,7 @@ impl Restarts<'_> {
     /// may have read other values in the meantime.
     fn restart_all(&mut self, values: &str) {
         let revision = self.observed.state.view.revision;
-        self.status.annotation = Some(format!("{revision}-{values}-{}", self.status.tries));
+        self.status.annotation = Some(format!("{revision}-{values}-{}", self.now.as_second()));
         self.status.evicting.clear();
     }
 

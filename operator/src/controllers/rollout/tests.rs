@@ -1,6 +1,7 @@
 //! Tests of the planner against the nodes' real ledger, with simulated pods and Prometheus.
 
 mod canaries;
+mod deploys;
 mod health;
 mod incidents;
 mod nodes;

@@ -1,9 +1,10 @@
 //! Converts `Deployment`s, `StatefulSet`s and `DaemonSet`s to the `Workload` that the planners use.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::digest::Digest;
 use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
+use confman_translate::pod_template::{self, Reference};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec, Probe};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
@@ -83,11 +84,15 @@ fn common_fields(
     template: &PodTemplateSpec,
 ) -> Workload {
     let annotation = |metadata: &ObjectMeta, name: &str| metadata.annotations.as_ref()?.get(name).cloned();
+    let references = template.spec.as_ref().map(references).unwrap_or_default();
+    let mounted = references.iter().filter(|reference| reference.is_mounted());
     Workload {
         uid: metadata.uid.clone().unwrap_or_default(),
         opted_in_to: annotation(metadata, ROLLOUT_OPT_IN_ANNOTATION),
-        config_maps: template.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
-        mounted: template.spec.as_ref().map(mounted_config_maps).unwrap_or_default(),
+        config_maps: references.iter().map(|reference| reference.name.clone()).collect(),
+        mounted: mounted.map(|reference| reference.name.clone()).collect(),
+        visible_keys: visible_keys(&references),
+        has_reader_variables: template.spec.as_ref().is_some_and(has_reader_variables),
         restart_annotation: template
             .metadata
             .as_ref()
@@ -139,25 +144,30 @@ fn seconds_for_two_liveness_kills(spec: &PodSpec) -> u32 {
     })
 }
 
-pub(super) fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
-    let mut names = mounted_config_maps(spec);
-    for container in spec.containers.iter().chain(spec.init_containers.iter().flatten()) {
-        let env_sources = container.env_from.iter().flatten();
-        names.extend(env_sources.filter_map(|from| Some(from.config_map_ref.as_ref()?.name.clone())));
-        let value_sources = container.env.iter().flatten().filter_map(|env| env.value_from.as_ref());
-        names.extend(value_sources.filter_map(|from| Some(from.config_map_key_ref.as_ref()?.name.clone())));
-    }
-    names
+fn references(spec: &PodSpec) -> Vec<Reference> {
+    pod_template::config_maps(&serde_json::json!({"spec": spec}))
 }
 
-fn mounted_config_maps(spec: &PodSpec) -> BTreeSet<String> {
-    let mut names = BTreeSet::new();
-    for volume in spec.volumes.iter().flatten() {
-        names.extend(volume.config_map.iter().map(|source| source.name.clone()));
-        let sources = volume.projected.iter().flat_map(|it| it.sources.iter().flatten());
-        names.extend(sources.filter_map(|source| Some(source.config_map.as_ref()?.name.clone())));
+pub(super) fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
+    references(spec).into_iter().map(|reference| reference.name).collect()
+}
+
+fn visible_keys(references: &[Reference]) -> BTreeMap<String, BTreeSet<String>> {
+    let mut visible = BTreeMap::<_, BTreeSet<_>>::new();
+    for reference in references {
+        let keys = reference.visible_keys.iter().flatten().cloned();
+        visible.entry(reference.name.clone()).or_default().extend(keys);
     }
-    names
+    for whole in references.iter().filter(|reference| reference.visible_keys.is_none()) {
+        visible.remove(&whole.name);
+    }
+    visible
+}
+
+fn has_reader_variables(spec: &PodSpec) -> bool {
+    let containers = spec.containers.iter().chain(spec.init_containers.iter().flatten());
+    let mut variables = containers.flat_map(|container| container.env.iter().flatten());
+    variables.any(|variable| variable.name == "CONFMAN_URL")
 }
 
 #[cfg(test)]

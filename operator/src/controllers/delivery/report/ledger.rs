@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use confman_crds::{
-    ConfigNamespaceStatus, DeliveryState as State, PendingChange, ReaderProgress, WatchProgress, WorkloadStatus,
+    ConfigNamespaceStatus, DeliveryState as State, PendingChange, ReaderProgress, UnusedKeys, WatchProgress,
+    WorkloadStatus,
 };
 
 use super::{
@@ -11,8 +12,8 @@ use super::{
     ReportBuilder, SOME_SECRETS_MESSAGE, ValueOrigin, as_delivered, as_waiting, to_delivery, with_state,
 };
 use crate::rollout_phase::{
-    covers_all, describe_missing, describe_workload, describe_workloads_in_state, is_only_watched, is_restarting,
-    is_returning, is_watched, named_blockers, watch_name,
+    covers_all, describe_missing, describe_workload, describe_workloads_in_state, is_among, is_only_watched,
+    is_restarting, is_returning, is_watched, named_blockers, watch_name,
 };
 use crate::runtime::conditions::DeliveryReason;
 
@@ -54,9 +55,16 @@ impl ReportBuilder {
             None if change.is_some_and(|change| change.revision > watch.revision) => Progress::Unseen,
             None => Progress::Finished,
         };
+        let unused = change.and_then(|change| rollout.unused.iter().find(|unused| unused.revision == change.revision));
         if let Some(change) = change {
             if pending.is_empty() && change.revision <= watch.first_revision && change.origin == ValueOrigin::Own {
                 return;
+            }
+            if let Some(unused) = unused.filter(|unused| !unused.keys.is_empty() && progress == Progress::Finished) {
+                if unused.all {
+                    return self.add_message(DeliveryReason::NotProjected, &describe_unused(unused));
+                }
+                self.add_message(DeliveryReason::PartlyProjected, &describe_unused(unused));
             }
             if let Some((reason, message)) = ledger.outcome_without_pods(change, progress) {
                 return self.add_message(reason, message);
@@ -66,7 +74,8 @@ impl ReportBuilder {
             }
         }
         let mut workloads = Vec::new();
-        for workload in &watch.workloads {
+        let left_out = unused.map_or(&[][..], |unused| &unused.workloads);
+        for workload in watch.workloads.iter().filter(|workload| !is_among(workload, left_out)) {
             let is_shown_live = change.is_none() && pending.is_empty() && is_restarting(workload);
             workloads.push(if is_shown_live {
                 workload.clone()
@@ -75,7 +84,9 @@ impl ReportBuilder {
             });
         }
         self.entries.extend(pending.iter().map(|entry| ledger.describe(entry)));
-        if change.is_none() || pending.iter().any(|entry| !entry.failed) {
+        // A disconnected workload has also lost the changes that it once had.
+        let is_lost = pending.is_empty() && !rollout.disconnected.is_empty();
+        if change.is_none() || is_lost || pending.iter().any(|entry| !entry.failed) {
             self.add(
                 DeliveryReason::RolloutBlocked,
                 "",
@@ -87,7 +98,7 @@ impl ReportBuilder {
         }
         if progress == Progress::Unseen {
             self.add_message(DeliveryReason::Queued, "waiting for the operator to start its rollout");
-        } else if progress == Progress::Finished {
+        } else if progress == Progress::Finished && !is_lost {
             // The details of the stages and pods describe only the changes that ran last.
             let is_latest = change.is_none_or(|change| rollout.latest.contains(&change.revision));
             self.add_finished(&ledger, &workloads, is_latest);
@@ -241,6 +252,7 @@ impl Ledger<'_> {
     /// Returns the state of `workload` with respect to a change with this `progress`.
     fn workload_state(&self, workload: &WorkloadStatus, progress: Progress) -> WorkloadStatus {
         match progress {
+            _ if is_among(workload, &self.rollout.disconnected) => as_waiting(workload),
             Progress::Finished => as_delivered(workload),
             Progress::Running if self.is_unreached(workload) => as_waiting(workload),
             Progress::Running if self.rollout.stage.is_none() && workload.state == State::Delivered => {
@@ -310,6 +322,14 @@ impl Ledger<'_> {
         }
         (reason, format!("{place}: {}", details.join("; ")))
     }
+}
+
+fn describe_unused(unused: &UnusedKeys) -> String {
+    format!(
+        "no workload gets {}. A key must be in the folder or the files of a projection, and the pod template's items, \
+         subPath or valueFrom must not leave it out",
+        unused.keys.join(", ")
+    )
 }
 
 /// Names the stages that ran no pod, as far as their workloads still have none.

@@ -414,6 +414,7 @@ impl Nodes {
             waits_for_ancestor: false,
             auto_undo: self.automatic_undo(change).is_some(),
             time: self.published.get(&change.index).map(|(_, time)| *time),
+            keys: Vec::from_iter((key.as_str() != SECRET_KEY).then(|| key.clone())),
             projected_keys: usize::from(key.as_str() != SECRET_KEY),
             withheld_keys: usize::from(key.as_str() == SECRET_KEY),
         }

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 use super::nodes::{Nodes, OWN_PATH, Publish, Values};
 use super::workloads::{FakePod, FakeWorkload, Fault, at};
+use crate::controllers::config_map::adopted::date_repair;
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::facts::{Actions, Facts, Step};
@@ -283,8 +284,11 @@ impl World {
         match step {
             Step::Write(ConfigMapWrite::UpToDate) => return false,
             Step::Write(
-                ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map),
+                ConfigMapWrite::Create(mut map)
+                | ConfigMapWrite::Replace(mut map, _)
+                | ConfigMapWrite::Recreate(mut map),
             ) => {
+                date_repair(&mut map, at(now));
                 self.note(&format!("> write {} {:?}", map.name_any(), map.data));
                 self.config_maps.insert(map.name_any(), *map);
             }

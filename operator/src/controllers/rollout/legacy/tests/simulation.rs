@@ -140,6 +140,7 @@ impl World {
     pub(super) fn publish(&mut self, namespace: &str, key: &'static str, value: &'static str) -> u64 {
         let index = self.live().index + 1;
         let publication = Publication {
+            keys: Vec::new(),
             index,
             namespace: NamespacePath::parse(namespace).expect("a path"),
             request_id: RequestId::parse(&format!("pr-{index}")).ok(),

@@ -1,0 +1,128 @@
+//! Decides whether a projection may take an existing `ConfigMap` over, and plans what an adopted one needs beyond its files.
+
+use confman_crds::{ConfigNamespace, PAUSED_ANNOTATION, PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use kube::api::ObjectMeta;
+
+use super::content::{content_digest, to_projection};
+use crate::names::FIELD_MANAGER;
+use crate::reason::{Cause, Reason};
+
+/// Whether `owner` has adopted the `ConfigMap`. Its status remembers that, since a deploy can remove all marks while
+/// admission is down.
+pub(in crate::controllers) fn is_adopted_by(owner: &ConfigNamespace, map: &ObjectMeta) -> bool {
+    let mut listed = owner.status.iter().flat_map(|status| &status.adopted_config_maps);
+    listed.any(|name| Some(name) == map.name.as_ref()) || (has_consented(owner, map) && adoption::is_adopted(map))
+}
+
+pub(super) fn has_consented(owner: &ConfigNamespace, map: &ObjectMeta) -> bool {
+    adoption::consents_to(map) == Some(owner.name_any().as_str())
+}
+
+/// Whether `map` has consented, and is still its deployer's.
+pub(in crate::controllers) fn awaits_adoption(owner: &ConfigNamespace, map: &ConfigMap) -> bool {
+    has_consented(owner, &map.metadata)
+        && !is_adopted_by(owner, &map.metadata)
+        && !map.annotations().contains_key(PROJECTION_OWNER_ANNOTATION)
+}
+
+/// Fails while `existing` must keep its content rather than get that of `desired`.
+pub(super) fn check_writable(owner: &ConfigNamespace, existing: &ConfigMap, desired: &ConfigMap) -> Result<(), Cause> {
+    let name = existing.name_any();
+    let namespace = owner.namespace().unwrap_or_default();
+    if adoption::is_paused(&existing.metadata) {
+        return Err(Reason::Paused.with(format!(
+            "ConfigMap {name} is paused, and gets no published values. Submit its edits with `{}`. Once they are \
+             delivered, or to discard them: kubectl -n {namespace} annotate configmap {name} {PAUSED_ANNOTATION}-",
+            adoption::import_command(&namespace, &owner.name_any(), &name)
+        )));
+    }
+    if !awaits_adoption(owner, existing) {
+        return Ok(());
+    }
+    if existing.immutable == Some(true) {
+        let message =
+            format!("ConfigMap {name} is immutable, and cannot be adopted: create it again without `immutable`");
+        return Err(Reason::NameTaken.with(message));
+    }
+    let present = adoption::entries(existing);
+    let published = adoption::entries(desired);
+    let mut keys = present.keys().chain(published.keys());
+    match keys.find(|key| present.get(*key) != published.get(*key)) {
+        None => Ok(()),
+        Some(key) => Err(Reason::AdoptionPending.with(format!(
+            "ConfigMap {name} is adopted once exactly its content is published, and {key} differs. Approve its values, or \
+             edit either side to match"
+        ))),
+    }
+}
+
+/// Completes `desired`, which is to replace `existing`.
+pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap) {
+    if is_overwritten(existing) && adoption::entries(existing) != adoption::entries(desired) {
+        adoption::record_ignored_changes(desired, existing);
+        let period = format!("{}/", overwritten_at(existing));
+        desired.annotations_mut().insert(REPAIRED_ANNOTATION.to_owned(), period);
+    }
+    adoption::forget_published_changes(desired);
+    desired
+        .metadata
+        .owner_references
+        .clone_from(&existing.metadata.owner_references);
+    desired
+        .metadata
+        .managed_fields
+        .clone_from(&existing.metadata.managed_fields);
+    if !adoption::disown_content(&mut desired.metadata) {
+        desired.metadata.managed_fields = None;
+    }
+}
+
+/// Whether `map` has other content than the operator last gave it.
+fn is_overwritten(map: &ConfigMap) -> bool {
+    let files = to_projection(map);
+    map.annotations().get(PROJECTION_DIGEST_ANNOTATION) != Some(&content_digest(&files))
+}
+
+/// Returns the time of the first write by someone else after the operator's last one, or else an earlier time.
+fn overwritten_at(map: &ConfigMap) -> Timestamp {
+    let times = |is_own: bool| {
+        let entries = map.managed_fields().iter();
+        let entries = entries.filter(move |entry| (entry.manager.as_deref() == Some(FIELD_MANAGER)) == is_own);
+        entries.filter_map(|entry| Some(entry.time.as_ref()?.0))
+    };
+    match times(true).max() {
+        Some(written_at) => times(false)
+            .filter(|time| *time >= written_at)
+            .min()
+            .unwrap_or(written_at),
+        None => map.creation_timestamp().map(|time| time.0).unwrap_or_default(),
+    }
+}
+
+/// Gives a planned repair its time, which the plan does not know.
+pub(in crate::controllers) fn date_repair(map: &mut ConfigMap, now: Timestamp) {
+    if let Some(period) = map.annotations_mut().get_mut(REPAIRED_ANNOTATION)
+        && period.ends_with('/')
+    {
+        period.push_str(&now.to_string());
+    }
+}
+
+/// A period in which an adopted `ConfigMap` had content that was not published.
+#[derive(Clone, Copy)]
+pub(in crate::controllers) struct Repair {
+    pub from: Timestamp,
+    pub until: Timestamp,
+}
+
+pub(in crate::controllers) fn last_repair(map: &ConfigMap) -> Option<Repair> {
+    let (from, until) = map.annotations().get(REPAIRED_ANNOTATION)?.split_once('/')?;
+    Some(Repair {
+        from: from.parse().ok()?,
+        until: until.parse().ok()?,
+    })
+}

@@ -1,0 +1,73 @@
+//! Reports which `ConfigMap`s a namespace has adopted, and which edits of them were ignored.
+
+use confman_crds::ConfigNamespace;
+use confman_translate::adoption::{ignored_changes, import_command};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+use kube::api::ObjectMeta;
+
+use crate::controllers::config_map::adopted::is_adopted_by;
+use crate::error::{Error, is_forbidden};
+use crate::reason::{Cause, Reason};
+use crate::runtime::conditions::ConditionSpec;
+use crate::runtime::context::Context;
+
+/// Condition type: `True` while a deployer's manifest has content that is not published, and absent otherwise.
+pub(super) const DRIFTED: &str = "Drifted";
+const MAX_KEYS_IN_MESSAGE: usize = 5;
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Adoptions {
+    pub config_maps: Vec<String>,
+    pub drifted: Option<ConditionSpec>,
+}
+
+/// Reads the marks of the projections in effect: those of the spec, or else those of the status.
+pub(super) async fn observe(
+    object: &ConfigNamespace,
+    is_spec_in_effect: bool,
+    context: &Context,
+) -> Result<Adoptions, Error> {
+    let projections = match &object.status {
+        Some(status) if !is_spec_in_effect => &status.projections,
+        Some(_) | None => &object.spec.projections,
+    };
+    let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
+    let mut config_maps = Vec::new();
+    let mut edits = Vec::new();
+    for name in projections.iter().map(|projection| &projection.config_map_name) {
+        // An adopted `ConfigMap` is never cached.
+        if context.projections.lock(object).await.contains_key(name) {
+            continue;
+        }
+        let found = match api.get_metadata_opt(name).await {
+            Err(error) if is_forbidden(&error) => None,
+            found => found.map_err(Error::kubernetes("read a ConfigMap"))?,
+        };
+        let mut metadata = found.map(|found| found.metadata).unwrap_or_default();
+        metadata.name = Some(name.clone());
+        if is_adopted_by(object, &metadata) {
+            config_maps.push(name.clone());
+            edits.extend(describe_ignored_edit(object, name, &metadata));
+        }
+    }
+    let drifted = Cause::combine(&edits).map(|cause| cause.condition(DRIFTED, "True"));
+    Ok(Adoptions { config_maps, drifted })
+}
+
+fn describe_ignored_edit(object: &ConfigNamespace, name: &str, metadata: &ObjectMeta) -> Option<Cause> {
+    let changes = ignored_changes(metadata);
+    if changes.is_empty() {
+        return None;
+    }
+    let shown = changes.keys().take(MAX_KEYS_IN_MESSAGE);
+    let mut keys: Vec<_> = shown
+        .map(|key| format!("{:.253}", key.escape_default().to_string()))
+        .collect();
+    keys.extend((changes.len() > MAX_KEYS_IN_MESSAGE).then(|| "more".to_owned()));
+    let command = import_command(&object.namespace().unwrap_or_default(), &object.name_any(), name);
+    Some(Reason::EditIgnored.with(format!(
+        "a deploy or edit of ConfigMap {name} has changed {}, which was ignored. Submit it for review: {command}",
+        keys.join(", ")
+    )))
+}

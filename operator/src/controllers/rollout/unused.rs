@@ -1,0 +1,109 @@
+//! Works out which workloads the keys of a change reach, through folders, `items`, `subPath` and `valueFrom`.
+
+use confman_api::ids::ConfigKey;
+use confman_api::projection::Publication;
+use confman_crds::{Projection, ProjectionFormat, UnusedKeys};
+
+use super::members::Member;
+use super::observed::Observed;
+use crate::rollout_phase::saturating_i64;
+
+const MAX_NAMED_KEYS: usize = 3;
+
+/// How close a key comes to a workload's containers.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    /// It is in the folder of no projection.
+    Unprojected,
+    /// It is in a projection that the workload does not use. Something outside the rollout may, such as a `CronJob`.
+    Elsewhere,
+    /// The workload uses its projection, but not its file.
+    LeftOut,
+    Used,
+}
+
+/// Returns what `members` leave out of `change`, if anything. With `has_only_files`, they are all of its readers.
+pub(super) fn find(
+    observed: &Observed<'_>,
+    members: &[Member<'_>],
+    change: &Publication,
+    has_only_files: bool,
+) -> Option<UnusedKeys> {
+    let readers = || members.iter().filter(|member| member.reads_config_map());
+    // An ancestor's key is meant for other teams too.
+    let is_own = change.namespace == observed.state.view.namespace;
+    let is_unused = |key: &&ConfigKey| {
+        let closest = readers().map(|member| reach(observed, member, key)).max();
+        has_only_files && is_own && matches!(closest, Some(Reach::Unprojected | Reach::LeftOut))
+    };
+    let keys: Vec<_> = change.keys.iter().filter(is_unused).collect();
+    // Deletions are not listed, nor is any key by older nodes.
+    let is_listed = !change.keys.is_empty() && change.keys.len() == change.projected_keys;
+    let gets_nothing = |member: &&Member<'_>| {
+        is_listed
+            && change
+                .keys
+                .iter()
+                .all(|key| reach(observed, member, key) != Reach::Used)
+    };
+    let workloads: Vec<_> = readers()
+        .filter(gets_nothing)
+        .map(|member| member.name.to_string())
+        .collect();
+    (!keys.is_empty() || !workloads.is_empty()).then(|| UnusedKeys {
+        revision: saturating_i64(change.index),
+        all: keys.len() == change.projected_keys,
+        keys: keys
+            .iter()
+            .take(MAX_NAMED_KEYS)
+            .map(|key| key.shown().to_string())
+            .collect(),
+        workloads,
+    })
+}
+
+fn reach(observed: &Observed<'_>, member: &Member<'_>, key: &ConfigKey) -> Reach {
+    let projections = observed.owner.spec.projections.iter();
+    let reaches = projections.map(|projection| reach_through(observed, projection, member, key));
+    reaches.max().unwrap_or(Reach::Unprojected)
+}
+
+fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Member<'_>, key: &ConfigKey) -> Reach {
+    let prefix = projection
+        .folder
+        .as_ref()
+        .map(|folder| format!("{folder}/"))
+        .unwrap_or_default();
+    let shown = key.shown();
+    let Some(name) = shown.strip_prefix(&prefix) else {
+        return Reach::Unprojected;
+    };
+    let staged = observed
+        .projections
+        .iter()
+        .find(|staged| staged.name == projection.config_map_name);
+    let Some((staged, workload)) = staged.zip(member.workload.as_ref().ok()) else {
+        return Reach::Elsewhere;
+    };
+    let Some((config_map, _)) = staged
+        .config_maps
+        .iter()
+        .find(|(name, _)| workload.config_maps.contains(name))
+    else {
+        return Reach::Elsewhere;
+    };
+    let mut contents = staged.contents.values().flatten();
+    let file = match projection.format {
+        ProjectionFormat::Keys => contents.find_map(|content| content.files.renamed.get(key)),
+        ProjectionFormat::Json | ProjectionFormat::Yaml | ProjectionFormat::Dotenv | ProjectionFormat::Properties => {
+            contents.find_map(|content| content.files.data.keys().next())
+        }
+    };
+    let file = file.map_or(name, String::as_str);
+    let is_projected = projection.files.is_empty() || projection.files.iter().any(|listed| listed == file);
+    if is_projected && workload.uses_file(config_map, file) {
+        Reach::Used
+    } else {
+        Reach::LeftOut
+    }
+}

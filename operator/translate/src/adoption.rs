@@ -1,0 +1,171 @@
+//! The marks of an adopted `ConfigMap`, which a deployer has created and the operator now writes.
+//!
+//! Admission keeps deployers from changing its content, the operator repairs what admission has missed, and the plugin
+//! submits what was ignored. All that they need to know is kept in the metadata of the `ConfigMap`.
+
+mod edits;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use confman_crds::{
+    ADOPT_ANNOTATION, PAUSED_ANNOTATION, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION,
+    PROJECTION_REVISION_ANNOTATION,
+};
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
+use serde_json::Value;
+
+pub use self::edits::{IgnoredChange, entries, forget_published_changes, ignored_changes, record_ignored_changes};
+
+/// Selects the `ConfigMap`s whose updates admission sees.
+const ADOPTED_LABEL: &str = "confman.io/adopted";
+/// Lists the options of `PRUNE_PROTECTION` that the `ConfigMap` did not have by itself.
+const ADDED_ANNOTATION: &str = "confman.io/added-options";
+/// The period in which the `ConfigMap` last had content that was not published, as `FROM/UNTIL`.
+pub const REPAIRED_ANNOTATION: &str = "confman.io/repaired";
+/// `kubectl apply --prune` deletes only objects that have this annotation.
+const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
+const ARGO_CD_PREFIX: &str = "argocd.argoproj.io/";
+
+/// The annotations that keep each deployer from deleting an object. Those of Argo CD are comma-separated lists.
+const PRUNE_PROTECTION: [(&str, &str); 4] = [
+    ("helm.sh/resource-policy", "keep"),
+    ("kustomize.toolkit.fluxcd.io/prune", "disabled"),
+    ("argocd.argoproj.io/sync-options", "Prune=false"),
+    ("argocd.argoproj.io/compare-options", "IgnoreExtraneous"),
+];
+
+/// The annotations that a deploy must neither change nor remove.
+const OWN_ANNOTATIONS: [&str; 7] = [
+    ADOPT_ANNOTATION,
+    ADDED_ANNOTATION,
+    REPAIRED_ANNOTATION,
+    edits::BASELINE_ANNOTATION,
+    PROJECTION_OWNER_ANNOTATION,
+    PROJECTION_DIGEST_ANNOTATION,
+    PROJECTION_REVISION_ANNOTATION,
+];
+
+fn annotation<'a>(metadata: &'a ObjectMeta, name: &str) -> Option<&'a str> {
+    metadata.annotations.as_ref()?.get(name).map(String::as_str)
+}
+
+/// Returns the name of the `ConfigNamespace` that may adopt the `ConfigMap`, or has adopted it.
+pub fn consents_to(metadata: &ObjectMeta) -> Option<&str> {
+    annotation(metadata, ADOPT_ANNOTATION)
+}
+
+pub fn is_adopted(metadata: &ObjectMeta) -> bool {
+    consents_to(metadata).is_some() && annotation(metadata, edits::BASELINE_ANNOTATION).is_some()
+}
+
+pub fn is_paused(metadata: &ObjectMeta) -> bool {
+    annotation(metadata, PAUSED_ANNOTATION) == Some("true")
+}
+
+/// Returns the command that submits the ignored changes of `config_map` for review, or its content if it is paused.
+pub fn import_command(namespace: &str, owner: &str, config_map: &str) -> String {
+    format!("kubectl confman -n {namespace} import {owner} --from-configmap {config_map}")
+}
+
+/// Marks `map` as adopted by the `ConfigNamespace` `owner`. The first call takes its content for that of the deployer's
+/// manifest, and later calls only restore missing marks.
+pub fn adopt(map: &mut ConfigMap, owner: &str) {
+    edits::record_baseline(map);
+    let labels = map.metadata.labels.get_or_insert_default();
+    labels.extend([PROJECTION_LABEL, ADOPTED_LABEL].map(|name| (name.to_owned(), "true".to_owned())));
+    let annotations = map.metadata.annotations.get_or_insert_default();
+    annotations.extend([ADOPT_ANNOTATION, PROJECTION_OWNER_ANNOTATION].map(|name| (name.to_owned(), owner.to_owned())));
+    annotations.remove(LAST_APPLIED_ANNOTATION);
+    for (name, option) in PRUNE_PROTECTION {
+        if !has_option(annotations, name, option) {
+            if !name.starts_with(ARGO_CD_PREFIX) {
+                annotations.remove(name);
+            }
+            set_option(annotations, name, option, true);
+            set_option(annotations, ADDED_ANNOTATION, option, true);
+        }
+    }
+}
+
+/// Gives `updated` the content and the marks of the adopted `ConfigMap` `stored`, and keeps its other changes.
+pub fn restore(updated: &mut ConfigMap, stored: &ConfigMap) {
+    updated.data.clone_from(&stored.data);
+    updated.binary_data.clone_from(&stored.binary_data);
+    updated.immutable = stored.immutable;
+    let annotations = updated.metadata.annotations.get_or_insert_default();
+    for name in OWN_ANNOTATIONS {
+        annotations.remove(name);
+        annotations.extend(annotation(&stored.metadata, name).map(|value| (name.to_owned(), value.to_owned())));
+    }
+    adopt(updated, consents_to(&stored.metadata).unwrap_or_default());
+}
+
+/// Removes all marks of a projection, and leaves the content. If Argo CD has applied the `ConfigMap`, its prune protection
+/// stays: unlike Helm and Flux, it would at once delete an object that has left Git in the meantime.
+pub fn release(metadata: &mut ObjectMeta) {
+    let mut managers = metadata
+        .managed_fields
+        .iter()
+        .flatten()
+        .filter_map(|entry| entry.manager.as_ref());
+    let is_of_argo_cd = annotation(metadata, "argocd.argoproj.io/tracking-id").is_some()
+        || managers.any(|name| name.starts_with("argocd"));
+    let labels = metadata.labels.get_or_insert_default();
+    labels.retain(|name, _| name != PROJECTION_LABEL && name != ADOPTED_LABEL);
+    let annotations = metadata.annotations.get_or_insert_default();
+    for (name, option) in PRUNE_PROTECTION {
+        let stays = is_of_argo_cd && name.starts_with(ARGO_CD_PREFIX);
+        if has_option(annotations, ADDED_ANNOTATION, option) && !stays {
+            set_option(annotations, name, option, false);
+        }
+    }
+    for name in OWN_ANNOTATIONS
+        .into_iter()
+        .chain([PAUSED_ANNOTATION, edits::IGNORED_ANNOTATION])
+    {
+        annotations.remove(name);
+    }
+}
+
+/// Takes the content and the prune protection out of the `managedFields` of plain updates, and returns whether they were
+/// in. Otherwise a server-side apply without force, as by Helm 4, fails with a conflict before admission sees it.
+pub fn disown_content(metadata: &mut ObjectMeta) -> bool {
+    let mut has_changed = false;
+    let entries = metadata.managed_fields.iter_mut().flatten();
+    for entry in entries.filter(|entry| entry.operation.as_deref() == Some("Update")) {
+        let Some(fields) = entry.fields_v1.as_mut().map(|fields| &mut fields.0) else {
+            continue;
+        };
+        let content = ["data", "binaryData"].map(|name| ("", name));
+        let protection = PRUNE_PROTECTION.map(|(name, _)| ("/f:metadata/f:annotations", name));
+        for (parent, name) in content.into_iter().chain(protection) {
+            if let Some(Value::Object(members)) = fields.pointer_mut(parent) {
+                has_changed |= members.remove(&format!("f:{name}")).is_some();
+            }
+        }
+    }
+    has_changed
+}
+
+fn has_option(annotations: &BTreeMap<String, String>, name: &str, option: &str) -> bool {
+    let list = annotations.get(name);
+    list.is_some_and(|list| list.split(',').any(|listed| listed.trim() == option))
+}
+
+fn set_option(annotations: &mut BTreeMap<String, String>, name: &str, option: &str, is_listed: bool) {
+    if has_option(annotations, name, option) == is_listed {
+        return;
+    }
+    let list = annotations.remove(name).unwrap_or_default();
+    let mut options: Vec<_> = list
+        .split_terminator(',')
+        .filter(|listed| listed.trim() != option)
+        .collect();
+    options.extend(is_listed.then_some(option));
+    if !options.is_empty() {
+        annotations.insert(name.to_owned(), options.join(","));
+    }
+}
