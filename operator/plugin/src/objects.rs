@@ -5,3 +5,4 @@ pub(crate) mod conditions;
 pub(crate) mod delegation;
 pub(crate) mod installation;
 pub(crate) mod json_patch;
+pub(crate) mod workloads;

@@ -166,7 +166,12 @@ fn delivery_cell(item: &ActivityView) -> Cell {
     let style = match delivery.state {
         DeliveryState::Delivered => SUCCESS,
         DeliveryState::Failed => ERROR,
-        DeliveryState::Queued | DeliveryState::RollingOut | DeliveryState::Baking | DeliveryState::Unknown => WARNING,
+        DeliveryState::Queued
+        | DeliveryState::RollingOut
+        | DeliveryState::Baking
+        | DeliveryState::Skipped
+        | DeliveryState::Blocked
+        | DeliveryState::Unknown => WARNING,
         DeliveryState::Unpublished | DeliveryState::Replaced | DeliveryState::Ended => DIM,
     };
     Cell::styled(format!("{:?}", delivery.state), style)

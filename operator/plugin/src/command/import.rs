@@ -325,6 +325,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn one_value_may_have_a_mebibyte() {
+        let value = ConfigValue::from_text(&"x".repeat(1024 * 1024)).expect("text");
+        let changes = Changes::from([(ConfigKey::parse("big").expect("a key"), Some(value))]);
+        assert_eq!(check_sizes(&NamespacePath::root(), &changes), Ok(()));
+    }
+
+    #[test]
     fn oversized_import_error_suggests_draft_command() {
         let check = |size: usize| {
             let value = ConfigValue::from_text(&"x".repeat(size)).expect("text");

@@ -33,10 +33,12 @@ mod input;
 mod observe;
 mod plan;
 mod planner;
+mod pod_admission;
 mod print;
 mod progress;
 mod reader;
 mod reader_template;
+mod restarts;
 mod sources;
 mod switch;
 #[cfg(test)]
@@ -47,6 +49,7 @@ mod write;
 
 pub(super) use self::apply::{approve, write_all};
 pub(crate) use self::input::{Onboard, projection_name};
+pub(super) use self::pod_admission::label_command;
 pub(super) use self::progress::Approval;
 pub(super) use self::write::{Write, is_applied_by_gitops, manifest};
 use crate::client::connection::Connection;

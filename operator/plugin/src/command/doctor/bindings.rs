@@ -147,6 +147,7 @@ fn resource_of(workload: &WorkloadRef) -> &'static str {
         WorkloadKind::Deployment => "deployments.apps",
         WorkloadKind::StatefulSet => "statefulsets.apps",
         WorkloadKind::DaemonSet => "daemonsets.apps",
+        WorkloadKind::Rollout => "rollouts.argoproj.io",
     }
 }
 

@@ -4,13 +4,14 @@
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind, WorkloadRef};
 use confman_translate::pod_template;
 use confman_translate::rollout::resolve_stages;
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
-use kube::api::{ApiResource, DynamicObject};
+use kube::api::DynamicObject;
 use kube::{Api, ResourceExt as _};
 
 use super::finding::Finding;
 use crate::client::connection::Connection;
+use crate::command::onboard::label_command;
 use crate::failure::kube_failure;
+use crate::objects::workloads::{inline_template, is_uninstalled, referenced_deployment, resource};
 use crate::output::suggestion::shell_quote;
 
 const CHECK_NAME: &str = "workloads";
@@ -56,7 +57,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     for object in objects {
         for (workload, delivery) in &list_workloads(object) {
             has_workloads = true;
-            let result = get(connection, workload).await;
+            let result = Box::pin(get(connection, workload)).await;
             let readable = result.as_ref().ok().and_then(Option::as_ref);
             findings.extend(check_connection(object, workload, readable));
             match result {
@@ -81,13 +82,20 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
 }
 
 async fn get(connection: &Connection, workload: &WorkloadRef) -> kube::Result<Option<DynamicObject>> {
-    let resource = match workload.kind {
-        WorkloadKind::Deployment => ApiResource::erase::<Deployment>(&()),
-        WorkloadKind::StatefulSet => ApiResource::erase::<StatefulSet>(&()),
-        WorkloadKind::DaemonSet => ApiResource::erase::<DaemonSet>(&()),
+    if is_uninstalled(&connection.client, &resource(workload.kind)).await {
+        return Ok(None);
+    }
+    let api = |kind: WorkloadKind| {
+        Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource(kind))
     };
-    let api = Api::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
-    api.get_opt(&workload.name).await
+    let Some(mut found) = api(workload.kind).get_opt(&workload.name).await? else {
+        return Ok(None);
+    };
+    if let Some(name) = referenced_deployment(&found) {
+        let deployment = api(WorkloadKind::Deployment).get(name).await?;
+        inline_template(&mut found, &deployment);
+    }
+    Ok(Some(found))
 }
 
 /// The operator's verdict can be two minutes late, so the pod template is checked too, if it could be read.
@@ -167,12 +175,19 @@ fn check_workload(
     findings
 }
 
-/// The kubelet updates a mounted `ConfigMap` in all pods, so only a second workload with its own projection is a canary.
+/// The kubelet updates a mounted directory in all pods, so a canary needs a copy, or a workload and projection of its own.
 fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &DynamicObject) -> Option<Finding> {
+    let progress = object.status.as_ref().and_then(|status| status.watch_progress.as_ref());
+    if progress
+        .and_then(|it| it.rollout.as_ref())
+        .is_some_and(|it| it.uses_copies)
+    {
+        return None;
+    }
     let projections = &object.spec.projections;
     let references = pod_template::config_maps(&found.data);
     let mounted = references.iter().find(|reference| {
-        reference.is_mounted()
+        reference.is_refreshed
             && projections
                 .iter()
                 .any(|projection| projection.config_map_name == reference.name)
@@ -185,10 +200,13 @@ fn check_mount(object: &ConfigNamespace, workload: &WorkloadRef, found: &Dynamic
         return None;
     }
     let message = format!(
-        "{workload} mounts ConfigMap {}, so all its pods get each change at once",
+        "{workload} mounts ConfigMap {} as a directory, so without pod admission all its pods get each change at once",
         mounted.name
     );
-    let fix = "for a canary, list a second workload that mounts a second projection in an earlier stage";
+    let fix = format!(
+        "for a canary, keep admission.pods=true in Confman's chart, and run: {}",
+        label_command(&object.namespace()?)
+    );
     Some(Finding::warning("canary", message).with_fix(fix))
 }
 

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use confman_crds::ConfigNamespace;
+use confman_crds::{CANARY_LABEL, ConfigNamespace};
 use k8s_openapi::api::core::v1::Namespace;
 use kube::Api;
 use kube::api::{DynamicObject, Patch, PatchParams};
 use serde_json::json;
 
-use super::observe::{self, CANARY_LABEL, State, Team};
+use super::observe::{self, State, Team};
 use super::plan::{self, Deletion};
 use super::{checks, print};
 use crate::client::connection::Connection;

@@ -65,8 +65,8 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
             "Let the rollout finish, or take its changes back. To see where it stands:\n  {follow}"
         ));
     }
-    if rollout.is_some_and(is_returning) || status.is_some_and(is_replacing_pods) {
-        found.push(format!("Pods are still being replaced. To follow that:\n  {follow}"));
+    if rollout.is_some_and(is_returning) || status.is_some_and(is_updating_pods) {
+        found.push(format!("Pods are still being updated. To follow that:\n  {follow}"));
     }
     if !state.stored.temporary_keys.is_empty() {
         found.push(format!(
@@ -129,10 +129,15 @@ fn has_unfinished_projection(status: &ConfigNamespaceStatus) -> bool {
     find_true(&status.conditions, DELIVERED).is_none() && status.rollouts.iter().any(is_unfinished)
 }
 
-fn is_replacing_pods(status: &ConfigNamespaceStatus) -> bool {
+fn is_updating_pods(status: &ConfigNamespaceStatus) -> bool {
     let workloads = status.watch_progress.iter().flat_map(|progress| &progress.workloads);
     let mut restarts = workloads.filter_map(|workload| workload.restart.as_ref());
-    restarts.any(|restart| restart.returning || !restart.evicting.is_empty())
+    restarts.any(|restart| {
+        restart.returning
+            || !restart.evicting.is_empty()
+            || !restart.outdated.is_empty()
+            || restart.refreshed_by.is_some()
+    })
 }
 
 /// Finds a text that the operator has yet to write, such as after a temporary change that ended while it was down.

@@ -8,7 +8,8 @@ use confman_api::principal::Principal;
 use confman_api::readers::ReaderScope;
 use confman_api::rollout::RolloutView;
 use confman_crds::{
-    ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION,
+    CANARY_LABEL, ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, PROJECTION_OWNER_ANNOTATION,
+    ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind,
 };
 use confman_translate::{adoption, pod_template};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
@@ -24,10 +25,9 @@ use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, kube_failure};
 use crate::governance::Governed as _;
+use crate::objects::workloads;
 use crate::output::suggestion::shell_quote;
 
-/// The label of a Kubernetes namespace whose canary pods get copies of their `ConfigMap`s.
-pub(super) const CANARY_LABEL: &str = "confman.io/canary";
 const MIN_HASH_CHARS: usize = 6;
 
 /// The facts that stay the same during a run, also once the `ConfigNamespace` is gone.
@@ -202,10 +202,14 @@ async fn read_workloads(connection: &Connection, team: &Team, state: &mut State)
         ApiResource::erase::<Deployment>(&()),
         ApiResource::erase::<StatefulSet>(&()),
         ApiResource::erase::<DaemonSet>(&()),
+        workloads::resource(WorkloadKind::Rollout),
         ApiResource::erase::<CronJob>(&()),
         ApiResource::erase::<Job>(&()),
         ApiResource::erase::<Pod>(&()),
     ] {
+        if workloads::is_uninstalled(&connection.client, &resource).await {
+            continue;
+        }
         let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &team.namespace, &resource);
         let listed = api.list(&ListParams::default()).await;
         let listed = listed.map_err(|error| kube_failure(&format!("list {}", resource.plural), &error))?;

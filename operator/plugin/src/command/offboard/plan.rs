@@ -1,7 +1,9 @@
 //! Computes the changes that an offboarding still has to make. It does no I/O.
 
 use confman_api::ids::NamespacePath;
-use confman_crds::{ConfigNamespace, DeletionPolicy, Projection, ROLLOUT_OPT_IN_ANNOTATION, Workflow};
+use confman_crds::{
+    ConfigNamespace, DeletionPolicy, Projection, RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, Workflow,
+};
 use confman_translate::adoption;
 use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
 use confman_translate::rollout::resolve_stages;
@@ -182,7 +184,10 @@ pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
     }
     let mut patches: Vec<_> = state.config_maps.iter().filter_map(release).collect();
     for (resource, workload) in &state.workloads {
-        let operations = vec![remove_annotation(ROLLOUT_OPT_IN_ANNOTATION)];
+        let mut operations = vec![remove_annotation(ROLLOUT_OPT_IN_ANNOTATION)];
+        if workload.annotations().contains_key(RELOAD_ANNOTATION) {
+            operations.push(remove_annotation(RELOAD_ANNOTATION));
+        }
         patches.extend(JsonPatch::for_resource(resource.clone(), workload, operations));
     }
     if is_cluster_settled(state) {

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use confman_crds::CANARY_LABEL;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
-use super::observe::{CANARY_LABEL, State, Team};
+use super::observe::{State, Team};
 use super::plan::{self, Deletion};
 use crate::client::connection::Connection;
 use crate::command::onboard::{Write, manifest};

@@ -23,8 +23,8 @@ use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::workload::Workload;
-use super::write::{Write, manifest};
-use super::{config_namespace, config_set};
+use super::write::{HELM_RELEASE_ANNOTATION, Write, manifest};
+use super::{config_namespace, config_set, restarts};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, set_annotation};
 
@@ -41,6 +41,14 @@ pub(super) fn has_begun(input: &Input, state: &State) -> bool {
 pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, plan: &mut Plan) -> Result<(), Failure> {
     require_cluster_version(input, state)?;
     let selection = selection::select(input, state, workload, &mut plan.notes)?;
+    let chosen = selection.connected.iter().chain(&selection.new).chain(&selection.stale);
+    plan.is_owned_by_helm = chosen
+        .clone()
+        .any(|map| map.annotations().contains_key(HELM_RELEASE_ANNOTATION));
+    if input.args.reload {
+        let names: Vec<_> = chosen.copied().map(ConfigMap::name_any).collect();
+        plan.notes.extend(restarts::check_reload(input, workload, &names)?);
+    }
     for map in &selection.connected {
         if adoption::is_adopted(&map.metadata) {
             plan.adoptions.extend(state.projection(&map.name_any()).cloned());

@@ -7,7 +7,7 @@ use super::input::Input;
 use super::plan::Plan;
 use super::progress::{Approval, Step, next_step};
 use super::write::Write;
-use super::{checks, observe, planner};
+use super::{checks, observe, planner, pod_admission};
 use crate::client::connection::Connection;
 use crate::command::decide::{self, DecisionInput};
 use crate::failure::{Failure, FailureKind, kube_failure};
@@ -22,6 +22,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
     let (mut progress, mut waiting_since) = (Progress::default(), Instant::now());
     let (mut has_written, mut may_renew_stamp) = (false, input.args.apply);
     let (mut approved_digests, mut replaced) = (BTreeSet::new(), None::<BTreeSet<String>>);
+    let mut may_label = true;
     loop {
         let state = Box::pin(observe::state(connection, input)).await?;
         let plan = planner::plan(input, &state)?;
@@ -31,6 +32,11 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
         }
         if may_renew_stamp {
             writes.extend(checks::renew_stamp(input, &state, &plan)?.map(Write::Patch));
+        }
+        // The label follows the setup, so that a refused onboarding leaves none behind.
+        if may_label && plan.labels_namespace && writes.is_empty() {
+            may_label = false;
+            has_written |= Box::pin(pod_admission::label_namespace(connection)).await?;
         }
         let (mut kind, mut message) = (FailureKind::Timeout, "the objects keep changing".to_owned());
         if writes.is_empty() {
@@ -135,7 +141,7 @@ pub(crate) async fn approve(
     let result = with_namespace(approval.namespace.clone(), deciding).await;
     result.map_err(|Failure { kind, message }| {
         kind.with_message(format!(
-            "{message}\nThe onboarding is not finished. Continue it with:\n  {continue_command}"
+            "{message}\nSome steps are not finished. Continue with:\n  {continue_command}"
         ))
     })
 }
@@ -214,8 +220,13 @@ fn adoption_message(input: &Input, plan: &Plan) -> String {
             None => format!("ConfigMap {name} is adopted. Its keys have the same names in {path}"),
         });
     }
+    let helm_advice = if plan.is_owned_by_helm {
+        "Moving the ConfigSet into the chart takes `helm upgrade --take-ownership` once\n"
+    } else {
+        ""
+    };
     format!(
-        "{}\nDeploys no longer change these values. In Git, the ConfigSet can replace the ConfigMaps. This prints it:\n  {}\n",
+        "{}\nDeploys no longer change these values. In Git, the ConfigSet can replace the ConfigMaps. This prints it:\n  {}\n{helm_advice}",
         lines.join("\n"),
         input.command("").trim_end()
     )

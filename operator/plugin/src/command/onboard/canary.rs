@@ -12,6 +12,7 @@ use super::config_namespace::Undo;
 use super::config_namespace::turn_on_undo;
 use super::input::Input;
 use super::observe::State;
+use super::restarts::managed_references;
 use super::workload::Workload;
 use crate::failure::Failure;
 use crate::objects::json_patch::{JsonPatch, add, test};
@@ -66,15 +67,14 @@ pub(super) fn choose(input: &Input, state: &State, workload: &Workload, notes: &
     Canary::Unavailable
 }
 
-/// Whether a rollout of either form restarts `workload` already.
-pub(super) fn is_restarted(state: &State, workload: &Workload) -> bool {
-    let reference = workload.reference();
+/// Whether a rollout of either form restarts the workload already.
+pub(super) fn is_restarted(state: &State, reference: &WorkloadRef) -> bool {
     let rollout = state.config_namespace.as_ref().and_then(|it| it.spec.rollout.as_ref());
     let mut stages = rollout.into_iter().flat_map(|rollout| &rollout.stages);
     let legacy = state.projections().iter().filter_map(|it| it.rollout.as_ref());
     let mut legacy_stages = legacy.flat_map(|rollout| &rollout.stages);
-    stages.any(|stage| stage.restart && stage.workloads.contains(&reference))
-        || legacy_stages.any(|stage| stage.workloads.contains(&reference))
+    stages.any(|stage| stage.restart && stage.workloads.contains(reference))
+        || legacy_stages.any(|stage| stage.workloads.contains(reference))
 }
 
 fn is_switched(input: &Input, workload: &Workload) -> bool {
@@ -191,19 +191,19 @@ fn new_stage(input: &Input, earlier: &[ReaderStage], workload: WorkloadRef) -> R
 }
 
 /// Says what the new canary of `workload` depends on. `sources` are the `ConfigMap`s that move to Confman.
-pub(super) fn caveat(input: &Input, workload: &Workload, sources: &[String]) -> Option<String> {
+pub(super) fn caveat(input: &Input, state: &State, workload: &Workload, sources: &[String]) -> Option<String> {
     if !input.args.restarts() {
         return Some(format!(
             "each change waits until one pod of {workload} has fetched it. If it reads only at start-up, add --restart"
         ));
     }
     let target = input.projection_name();
-    let references = pod_template::config_maps(&workload.to_json());
-    let mut mounted = references.iter().filter(|reference| reference.is_mounted());
-    let mounted = mounted.find(|reference| reference.name == target || sources.contains(&reference.name))?;
+    let fix = state.pod_admission.fix(input)?;
+    let references = managed_references(input, workload, sources);
+    let mounted = references.iter().find(|reference| reference.is_refreshed)?;
     let target = if input.args.adopt { &mounted.name } else { &target };
     Some(format!(
-        "{workload} mounts ConfigMap {target}, so all its pods get each change at once. Only a second workload \
-         gives a canary, with a projection of its own and in an earlier stage"
+        "{workload} mounts ConfigMap {target} as a directory, so without pod admission all its pods get each change at \
+         once. For a canary, {fix}"
     ))
 }

@@ -9,15 +9,17 @@ use k8s_openapi::api::batch::v1::{CronJob, Job};
 use kube::api::{ApiResource, DynamicObject, ListParams};
 use kube::{Api, ResourceExt as _};
 
-use super::workload::{Workload, resource};
+use super::workload::Workload;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, kube_failure};
+use crate::objects::workloads::{inline_template, is_uninstalled, resource};
 use crate::text::comma_separated;
 
-const WORKLOAD_KINDS: [WorkloadKind; 3] = [
+pub(super) const WORKLOAD_KINDS: [WorkloadKind; 4] = [
     WorkloadKind::Deployment,
     WorkloadKind::StatefulSet,
     WorkloadKind::DaemonSet,
+    WorkloadKind::Rollout,
 ];
 
 /// The annotations by which Reloader restarts a workload when a `ConfigMap` changes.
@@ -76,6 +78,8 @@ impl Consumer {
 #[derive(Default)]
 pub(super) struct Consumers {
     pub(super) found: Vec<Consumer>,
+    /// The `Rollout`s that refer to a Deployment, each with its pod template.
+    rollouts: Vec<Workload>,
     /// The resources that the user may not list.
     forbidden: Vec<String>,
 }
@@ -85,6 +89,9 @@ impl Consumers {
         let mut consumers = Self::default();
         let jobs = [ApiResource::erase::<Job>(&()), ApiResource::erase::<CronJob>(&())];
         for resource in WORKLOAD_KINDS.map(resource).into_iter().chain(jobs) {
+            if is_uninstalled(&connection.client, &resource).await {
+                continue;
+            }
             let api =
                 Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
             match api.list(&ListParams::default()).await {
@@ -97,14 +104,41 @@ impl Consumers {
                 Err(error) => return Err(kube_failure(&format!("list {}", resource.plural), &error)),
             }
         }
+        consumers.resolve_rollouts();
         Ok(consumers)
     }
 
-    /// Returns the workloads other than `workload` that use one of `config_maps`.
+    pub(super) fn resolve_rollouts(&mut self) {
+        let workloads: Vec<_> = self.found.iter().filter_map(Consumer::to_workload).collect();
+        for workload in &workloads {
+            if let Some(owner) = workload.template_owner()
+                && let Some(deployment) = workloads.iter().find(|it| it.reference() == owner)
+            {
+                let mut rollout = workload.clone();
+                inline_template(&mut rollout.object, &deployment.object);
+                self.rollouts.push(rollout);
+            }
+        }
+    }
+
+    /// Returns the `Rollout` with its pod template, if `workload` is at either end of a `workloadRef`.
+    pub(super) fn rollout_for(&self, workload: &Workload) -> Option<&Workload> {
+        let reference = workload.reference();
+        self.rollouts
+            .iter()
+            .find(|it| it.reference() == reference || it.template_owner().as_ref() == Some(&reference))
+    }
+
+    /// Returns the workloads other than `workload` that use one of `config_maps`. A `Rollout` stands for its Deployment.
     pub(super) fn sharers(&self, workload: &Workload, config_maps: &[String]) -> Vec<Workload> {
-        let shares = |consumer: &&Consumer| config_maps.iter().any(|name| consumer.config_maps.contains(name));
-        let others = self.found.iter().filter(|consumer| !consumer.is(workload));
-        others.filter(shares).filter_map(Consumer::to_workload).collect()
+        let workloads = self.found.iter().filter_map(Consumer::to_workload);
+        let mut sharers: Vec<_> = workloads.filter(|it| self.rollout_for(it).is_none()).collect();
+        sharers.extend_from_slice(&self.rollouts);
+        sharers.retain(|other| {
+            let used = pod_template::config_maps(&other.object.data);
+            other.reference() != workload.reference() && used.iter().any(|it| config_maps.contains(&it.name))
+        });
+        sharers
     }
 
     /// Names all that use the `config_maps` that are about to be adopted.

@@ -26,9 +26,13 @@ pub(crate) struct Onboard {
     #[arg(value_parser = parse_workload, group = "target")]
     workload: Option<WorkloadName>,
     /// Take the `ConfigMap`s over under their own names, so that no pod template changes and deploys keep the published
-    /// values. Also accepts daemonset/NAME, and reconnects a workload that a deploy has pointed at its old `ConfigMap`.
+    /// values. Also accepts daemonset/NAME and rollout/NAME, labels the Kubernetes namespace for canaries, and
+    /// reconnects a workload that a deploy has pointed at its old `ConfigMap`.
     #[arg(long, requires = "target", conflicts_with = "reader")]
     pub(super) adopt: bool,
+    /// The program reloads a mounted directory, so a change replaces only its canary, and never a single replica.
+    #[arg(long, requires = "adopt", conflicts_with_all = ["reader", "restart"])]
+    pub(super) reload: bool,
     /// Let the workload read over HTTP instead: grant its ServiceAccount viewer, and give its pods a token, the CA and the
     /// address.
     #[arg(long, requires = "target", conflicts_with_all = ["config_maps", "allow_credentials"])]
@@ -87,9 +91,10 @@ pub(super) struct WorkloadName {
 }
 
 impl WorkloadName {
-    /// Only adoption works for a `DaemonSet`.
+    /// Only adoption works for a `DaemonSet` or a `Rollout`.
     pub(super) fn covers(&self, kind: WorkloadKind, adopts: bool) -> bool {
-        self.kind.is_none_or(|own| own == kind) && (adopts || kind != WorkloadKind::DaemonSet)
+        self.kind.is_none_or(|own| own == kind)
+            && (adopts || matches!(kind, WorkloadKind::Deployment | WorkloadKind::StatefulSet))
     }
 }
 
@@ -208,6 +213,7 @@ impl Input {
         words.extend(args.deployment.iter().map(|name| format!(" --deployment {name}")));
         words.extend(args.config_maps.iter().map(|name| format!(" --configmap {name}")));
         words.extend(args.adopt.then(|| " --adopt".to_owned()));
+        words.extend(args.reload.then(|| " --reload".to_owned()));
         words.extend(args.reader.then(|| " --reader".to_owned()));
         words.extend(args.containers.iter().map(|name| format!(" --container {name}")));
         words.extend(args.restart.then(|| " --restart".to_owned()));
@@ -252,7 +258,12 @@ fn parse_workload(text: &str) -> Result<WorkloadName, String> {
         "deployment" | "deployments" | "deploy" => Some(WorkloadKind::Deployment),
         "statefulset" | "statefulsets" | "sts" => Some(WorkloadKind::StatefulSet),
         "daemonset" | "daemonsets" | "ds" => Some(WorkloadKind::DaemonSet),
-        _ => return Err("a workload is deployment/NAME, statefulset/NAME, daemonset/NAME or NAME".to_owned()),
+        "rollout" | "rollouts" | "ro" | "rollout.argoproj.io" | "rollouts.argoproj.io" => Some(WorkloadKind::Rollout),
+        _ => {
+            return Err(
+                "a workload is deployment/NAME, statefulset/NAME, daemonset/NAME, rollout/NAME or NAME".to_owned(),
+            );
+        }
     };
     parse_name(name).map(|name| WorkloadName { kind, name })
 }

@@ -10,13 +10,14 @@ use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, Proje
 use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
 use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use kube::api::{DynamicObject, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
 use super::bindings;
-use super::consumers::Consumers;
+use super::consumers::{Consumers, WORKLOAD_KINDS};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};
+use super::pod_admission::PodAdmission;
 use super::workload::{self, Workload};
 use crate::change::view::EffectiveView;
 use crate::client::connection::Connection;
@@ -26,6 +27,7 @@ use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::objects::delegation::{self, is_within};
 use crate::objects::installation;
 use crate::objects::json_patch::JsonPatch;
+use crate::objects::workloads::{is_uninstalled, resource};
 use crate::output::print_notice;
 use crate::output::suggestion::shell_quote;
 
@@ -44,9 +46,10 @@ pub(super) struct State {
     /// With `--adopt`, the other `ConfigSet`s of the Kubernetes namespace. Those that it fills have their last request.
     pub(super) other_sets: Vec<(ConfigSet, Option<PublishRequest>)>,
     pub(super) consumers: Consumers,
+    pub(super) pod_admission: PodAdmission,
     /// The workloads of any kind that have the given name.
     pub(super) workloads: Vec<Workload>,
-    /// The `Rollout` of Argo Rollouts that runs the Deployment's pod template.
+    /// Without `--adopt`, the `Rollout` of Argo Rollouts that runs the Deployment's pod template.
     pub(super) argo_rollout: Option<String>,
     /// The workload's `ConfigMap`s and the projected one, or for a reader that of the CA, as far as they exist.
     /// If `--adopt` may have to reconnect the workload, all of the Kubernetes namespace.
@@ -55,10 +58,21 @@ pub(super) struct State {
 
 impl State {
     pub(super) fn workload(&self, input: &Input) -> Result<Option<&Workload>, Failure> {
-        let wanted = input.args.workload();
-        let selected =
-            wanted.map(|wanted| workload::select(&wanted, &self.workloads, &input.namespace, input.args.adopt));
-        selected.transpose()
+        let Some(wanted) = input.args.workload() else {
+            return Ok(None);
+        };
+        let named = workload::select(&wanted, &self.workloads, &input.namespace, input.args.adopt)?;
+        if input.args.adopt
+            && let Some(rollout) = self.consumers.rollout_for(named)
+        {
+            return Ok(Some(rollout));
+        }
+        if named.spec()["workloadRef"].is_object() {
+            return Err(FailureKind::NotFound.with_message(format!(
+"the workloadRef of {named} names no Deployment that you can list.\nCorrect it, or give the Rollout a template"
+)));
+        }
+        Ok(Some(named))
     }
 
     /// Returns each `ConfigSet` that was read, with the request for its last edit.
@@ -207,6 +221,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         request: None,
         other_sets: Vec::new(),
         consumers: Consumers::default(),
+        pod_admission: PodAdmission::default(),
         workloads: Vec::new(),
         argo_rollout: None,
         config_maps: BTreeMap::new(),
@@ -221,18 +236,21 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         return Ok(state);
     };
     state.workloads = Box::pin(find_workloads(connection, &wanted, input.args.adopt)).await?;
+    if !input.args.reader {
+        state.consumers = Box::pin(Consumers::list(connection)).await?;
+    }
     let mut names = BTreeSet::<String>::new();
     if input.args.reader {
         names.extend(state.connection().and_then(|it| it.ca_config_map.clone()));
     } else if let Some(workload) = state.workload(input)?.cloned() {
         if workload.kind == WorkloadKind::Deployment {
-            state.argo_rollout = Box::pin(find_argo_rollout(connection, &wanted.name)).await;
+            state.argo_rollout = state.consumers.rollout_for(&workload).map(|it| it.object.name_any());
         }
         state.config_set = connection.find(&input.name).await?;
         if let Some(set) = &state.config_set {
             state.request = Box::pin(find_request(connection, set)).await?;
         }
-        state.consumers = Box::pin(Consumers::list(connection)).await?;
+        state.pod_admission = Box::pin(PodAdmission::read(connection)).await;
         if input.args.adopt {
             Box::pin(read_for_adoption(connection, input, &mut state)).await?;
         }
@@ -274,34 +292,24 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
     Ok(())
 }
 
-/// Also returns `None` if Argo Rollouts is not installed, or its objects cannot be listed.
-async fn find_argo_rollout(connection: &Connection, deployment: &str) -> Option<String> {
-    let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
-    let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
-    let rollouts = api.list(&ListParams::default()).await.ok()?.items;
-    let found = rollouts.iter().find(|rollout| {
-        let workload = &rollout.data["spec"]["workloadRef"];
-        workload["kind"] == "Deployment" && workload["name"] == deployment
-    })?;
-    Some(found.name_any())
-}
-
 async fn find_workloads(
     connection: &Connection,
     wanted: &WorkloadName,
     adopts: bool,
 ) -> Result<Vec<Workload>, Failure> {
-    let mut found = Vec::new();
-    for kind in [
-        WorkloadKind::Deployment,
-        WorkloadKind::StatefulSet,
-        WorkloadKind::DaemonSet,
-    ] {
-        let resource = workload::resource(kind);
+    let mut found = Vec::<Workload>::new();
+    for kind in WORKLOAD_KINDS {
+        let resource = resource(kind);
+        if is_uninstalled(&connection.client, &resource).await {
+            continue;
+        }
+        // Not everyone may read Rollouts, which must not keep a bare name from meaning another kind.
+        let is_required =
+            wanted.covers(kind, adopts) && (kind != WorkloadKind::Rollout || wanted.kind.is_some() || found.is_empty());
         let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
         match api.get_opt(&wanted.name).await {
             Ok(object) => found.extend(object.map(|object| Workload { kind, object })),
-            Err(error) if wanted.covers(kind, adopts) => {
+            Err(error) if is_required => {
                 return Err(kube_failure(&format!("read {kind:?} {}", wanted.name), &error));
             }
             // Other kinds only improve an error message.

@@ -31,6 +31,10 @@ pub(super) struct Plan {
     pub(super) sources: Vec<String>,
     /// Whether the `ConfigNamespace` has settings that the arguments do not explain.
     pub(super) has_other_settings: bool,
+    /// Whether the Kubernetes namespace has yet to opt in to pod admission.
+    pub(super) labels_namespace: bool,
+    /// Whether Helm owns one of the adopted `ConfigMap`s.
+    pub(super) is_owned_by_helm: bool,
     pub(super) notes: Vec<String>,
 }
 

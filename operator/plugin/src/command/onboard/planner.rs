@@ -16,7 +16,7 @@ use super::sources::{self, Sources, is_own_projection};
 use super::undo;
 use super::workload::Workload;
 use super::write::{Write, manifest};
-use super::{adopt, bindings, config_namespace, config_set, extra_keys, reader, switch};
+use super::{adopt, bindings, config_namespace, config_set, extra_keys, reader, restarts, switch};
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 
@@ -103,6 +103,7 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
 fn plan_adoption(input: &Input, state: &State, workload: &Workload) -> Result<Plan, Failure> {
     let mut plan = Plan {
         workload: Some(workload.clone()),
+        labels_namespace: !state.pod_admission.is_labelled,
         ..Plan::default()
     };
     // The adoption itself notes why a workload gets no canary.
@@ -176,7 +177,7 @@ fn plan_rollout(
     let patch = match canary {
         Canary::Present => None,
         Canary::Planned => {
-            plan.notes.extend(canary::caveat(input, workload, &plan.sources));
+            plan.notes.extend(canary::caveat(input, state, workload, &plan.sources));
             canary::add_to_rollout(input, &mut object, workload.reference(), auto_undo)?
         }
         Canary::Unavailable => {
@@ -185,6 +186,8 @@ fn plan_rollout(
     };
     if let Some(patch) = patch {
         plan.switch.push(patch);
+        plan.notes
+            .extend(restarts::downtime_warning(input, workload, &plan.sources));
         plan.notes.extend(undo::unobservable_warning(input, state, workload));
     }
     Ok(object)

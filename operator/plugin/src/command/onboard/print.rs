@@ -1,13 +1,14 @@
 //! Prints an onboarding for Git. The YAML documents are safe to apply at once. Changes to objects that are defined
 //! elsewhere are comments, because applying a partial manifest would remove their other fields.
 
-use confman_crds::ROLLOUT_OPT_IN_ANNOTATION;
+use confman_crds::{CANARY_LABEL, ROLLOUT_OPT_IN_ANNOTATION};
 use confman_translate::text::escape_unprintable;
 use serde_json::{Value, json};
 
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
+use super::pod_admission::label_command;
 use super::reader;
 use super::workload::Workload;
 use super::write::Write;
@@ -49,7 +50,12 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
         .map(|patch| describe(patch, true));
     let repairs = plan.repairs.iter().map(|patch| describe(patch, plan.setup.is_empty()));
     let switch = remaining_switch(plan).map(|patch| describe(patch, plan.is_switch_due()));
-    json!({"manifests": plan.manifests, "patches": setup.chain(repairs).chain(switch).collect::<Vec<_>>()})
+    let mut printed =
+        json!({"manifests": plan.manifests, "patches": setup.chain(repairs).chain(switch).collect::<Vec<_>>()});
+    if plan.labels_namespace {
+        printed["namespaceLabels"] = json!({CANARY_LABEL: "true"});
+    }
+    printed
 }
 
 /// Returns the patches by which `ConfigMap`s consent to their adoption.
@@ -88,6 +94,10 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let approve = format!("kubectl confman -n {cluster_namespace} approve cluster/{cluster}");
         steps.push(("Another root admin approves the delegation:".to_owned(), vec![approve]));
     }
+    if plan.labels_namespace {
+        let text = "A cluster admin lets canary pods get copies of their ConfigMaps:".to_owned();
+        steps.push((text, vec![label_command(namespace)]));
+    }
     let consents: Vec<_> = consents(plan).map(JsonPatch::command).collect();
     if !consents.is_empty() {
         steps.push((
@@ -99,8 +109,7 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
     let applying = steps.len();
     steps.push((text, Vec::new()));
     if !plan.repairs.is_empty() {
-        let text =
-            format!("Once status.projections of ConfigNamespace {name} matches its spec, reconnect the workloads:");
+        let text = format!("Once status.projections of ConfigNamespace {name} matches its spec, update the workloads:");
         steps.push((text, plan.repairs.iter().map(JsonPatch::command).collect()));
     }
     if plan.awaits_values() {

@@ -13,11 +13,12 @@ use confman_crds::{ConfigSet, WorkloadKind};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::consumers::{Consumer, Consumers};
+use super::consumers::{Consumer, Consumers, WORKLOAD_KINDS};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer};
 use super::observe::State;
 use super::plan::Plan;
 use super::planner::plan;
+use super::pod_admission::PodAdmission;
 use super::progress::{Step, next_step};
 use super::workload::Workload;
 use super::write::Write;
@@ -113,20 +114,17 @@ impl Objects {
     fn state(&self) -> State {
         let maps = self.all("ConfigMap").into_iter();
         let mut workloads = Vec::new();
-        for kind in [
-            WorkloadKind::Deployment,
-            WorkloadKind::StatefulSet,
-            WorkloadKind::DaemonSet,
-        ] {
+        for kind in WORKLOAD_KINDS {
             let last = self.all(&format!("{kind:?}")).pop();
             workloads.extend(last.map(|object| Workload { kind, object }));
         }
         let mut consumers = Consumers::default();
-        for kind in ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"] {
+        for kind in ["Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "CronJob"] {
             for object in self.all(kind) {
                 consumers.found.extend(Consumer::new(kind, object));
             }
         }
+        consumers.resolve_rollouts();
         let mut sets = self.all::<ConfigSet>("ConfigSet").into_iter();
         State {
             cluster: self.all("ConfmanCluster").pop(),
@@ -135,6 +133,7 @@ impl Objects {
             config_set: sets.next(),
             other_sets: sets.map(|set| (set, None)).collect(),
             consumers,
+            pod_admission: PodAdmission::default(),
             request: self.all("PublishRequest").pop(),
             workloads,
             argo_rollout: self.all::<Value>("Rollout").pop().map(|_| "canary".to_owned()),
@@ -388,7 +387,9 @@ fn switch_keeps_the_workflow_of_the_team() {
 fn deployment_without_its_own_pods_gets_a_warning_and_no_undo() {
     let (mut idle, mut referenced) = (Objects::at_version_4(), Objects::after_setup());
     idle.get("Deployment", "web")["spec"]["replicas"] = json!(0);
-    referenced.0.push(json!({"kind": "Rollout"}));
+    referenced
+        .0
+        .push(json!({"kind": "Rollout", "metadata": {"name": "canary"}}));
     for (mut objects, fragment) in [(idle, "has no replicas"), (referenced, "workloadRef of Rollout canary")] {
         let notes = objects.switch();
         assert!(notes.contains(fragment), "{notes}");

@@ -91,11 +91,13 @@ pub(super) fn unobservable_warning(input: &Input, state: &State, workload: &Work
             "every rollout to {workload} blocks until its pods have the change, and none is undone: {why}"
         ));
     }
-    if let Some(rollout) = &state.argo_rollout {
+    if let Some(rollout) = &state.argo_rollout
+        && !input.args.adopt
+    {
         return Some(format!(
             "Argo Rollouts runs the pods of {workload}, through the workloadRef of Rollout {rollout}. The \
              operator does not see them, so no change is tested on them or undone. Each change starts that Rollout, \
-             but its stable pods share the ConfigMap"
+             but its stable pods share the ConfigMap. With --adopt, the Rollout gets a canary"
         ));
     }
     (workload.spec()["replicas"] == 0).then(|| {

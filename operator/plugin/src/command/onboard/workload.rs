@@ -3,15 +3,15 @@
 use std::fmt;
 
 use confman_crds::{WorkloadKind, WorkloadRef};
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use kube::ResourceExt as _;
-use kube::api::{ApiResource, DynamicObject};
+use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
 use super::input::WorkloadName;
 use super::write::{INSTANCE_LABEL, is_applied_by_gitops, is_applied_from_manifest};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::JsonPatch;
+use crate::objects::workloads::{referenced_deployment, resource};
 
 #[derive(Clone, Debug)]
 pub(super) struct Workload {
@@ -31,6 +31,14 @@ impl Workload {
             kind: self.kind,
             name: self.object.name_any(),
         }
+    }
+
+    /// Returns the Deployment that has the pod template of this `Rollout`.
+    pub(super) fn template_owner(&self) -> Option<WorkloadRef> {
+        Some(WorkloadRef {
+            kind: WorkloadKind::Deployment,
+            name: referenced_deployment(&self.object)?.to_owned(),
+        })
     }
 
     pub(super) fn spec(&self) -> &Value {
@@ -84,14 +92,6 @@ impl Workload {
     }
 }
 
-pub(super) fn resource(kind: WorkloadKind) -> ApiResource {
-    match kind {
-        WorkloadKind::Deployment => ApiResource::erase::<Deployment>(&()),
-        WorkloadKind::StatefulSet => ApiResource::erase::<StatefulSet>(&()),
-        WorkloadKind::DaemonSet => ApiResource::erase::<DaemonSet>(&()),
-    }
-}
-
 /// Returns the one that `wanted` means among `found`, the workloads of any kind with that name.
 pub(super) fn select<'w>(
     wanted: &WorkloadName,
@@ -103,13 +103,14 @@ pub(super) fn select<'w>(
     let mut matching = found.iter().filter(|it| wanted.covers(it.kind, adopts));
     let message = match (matching.next(), matching.next(), found.first().map(|it| it.kind)) {
         (Some(only), None, _) => return Ok(only),
+        (Some(first), Some(second), _) if second.template_owner() == Some(first.reference()) => return Ok(second),
         (Some(first), Some(second), _) => {
             let (first, second) = (first.kind, second.kind);
             let choices = format!("{first:?}/{name} or {second:?}/{name}").to_lowercase();
             format!("{name} is both a {first:?} and a {second:?}.\nChoose {choices}")
         }
-        (None, _, Some(WorkloadKind::DaemonSet)) if !adopts => format!(
-            "{name} is a DaemonSet, and onboard switches only Deployments and StatefulSets.\nAdd --adopt to take its \
+        (None, _, Some(kind @ (WorkloadKind::DaemonSet | WorkloadKind::Rollout))) if !adopts => format!(
+            "{name} is a {kind:?}, and onboard switches only Deployments and StatefulSets.\nAdd --adopt to take its \
              ConfigMaps over under their own names"
         ),
         (None, _, Some(kind)) => format!(

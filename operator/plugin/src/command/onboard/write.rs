@@ -11,12 +11,13 @@ use crate::objects::json_patch::{JsonPatch, add};
 pub(super) const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 const GENERATED_ANNOTATIONS: [&str; 2] = [GOVERNANCE_STAMP_ANNOTATION, LAST_APPLIED_ANNOTATION];
 
+pub(super) const HELM_RELEASE_ANNOTATION: &str = "meta.helm.sh/release-name";
 const ARGO_CD_TRACKING_ANNOTATION: &str = "argocd.argoproj.io/tracking-id";
 const ARGO_CD_INSTANCE_LABEL: &str = "argocd.argoproj.io/instance";
 
 /// Labels and annotations by which Helm, Argo CD and Flux mark the objects that they apply.
 const GITOPS_MARKERS: [&str; 4] = [
-    "meta.helm.sh/release-name",
+    HELM_RELEASE_ANNOTATION,
     ARGO_CD_TRACKING_ANNOTATION,
     ARGO_CD_INSTANCE_LABEL,
     "kustomize.toolkit.fluxcd.io/name",

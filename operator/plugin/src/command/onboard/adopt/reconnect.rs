@@ -37,7 +37,11 @@ pub(super) fn is_stale(input: &Input, state: &State, workload: &Workload, map: &
     let published = published_files(input, state);
     let keys = adoption::entries(map).into_keys();
     let (known, unknown): (Vec<_>, Vec<_>) = keys.partition(|key| published.contains_key(*key));
-    if has_folder || known.is_empty() || !canary::is_restarted(state, workload) {
+    let was_onboarded = canary::is_restarted(state, &workload.reference())
+        || workload
+            .template_owner()
+            .is_some_and(|owner| canary::is_restarted(state, &owner));
+    if has_folder || known.is_empty() || !was_onboarded {
         return Ok(false);
     }
     if unknown.is_empty() {
@@ -114,6 +118,12 @@ pub(super) fn point_back(
         [only] if !has_other_source(input, state, only) => adoption::entries(only).into_keys().collect(),
         _ => published.into_keys().collect(),
     };
+    if let Some(owner) = workload.template_owner() {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{workload} runs the pod template of {owner}.\nTo reconnect it, name ConfigMap {} there",
+            input.projection_name()
+        )));
+    }
     plan.repairs
         .extend(switch::patch(input, workload, &sources, &keys, &mut plan.notes)?);
     Ok(())

@@ -9,7 +9,7 @@ use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::plan::Plan;
 use crate::command::onboard::workload::Workload;
-use crate::command::onboard::{switch, undo};
+use crate::command::onboard::{restarts, switch, undo};
 use crate::failure::Failure;
 use crate::objects::json_patch::JsonPatch;
 
@@ -23,9 +23,14 @@ pub(super) fn join(
 ) -> Result<Undo, Failure> {
     let config_maps: Vec<_> = plan.adoptions.iter().map(|it| it.config_map_name.clone()).collect();
     let mut joining = Vec::new();
-    for member in members(input, state, workload, &config_maps, &mut plan.notes) {
-        let opt_in = member.patch(Vec::from_iter(switch::opt_in(input, &member)?));
-        if canary::is_restarted(state, &member) {
+    for mut member in members(input, state, workload, &config_maps, &mut plan.notes) {
+        let mut annotations = Vec::new();
+        if input.args.reload && member.reference() == workload.reference() {
+            annotations.extend(restarts::mark_as_reloading(&mut member));
+        }
+        annotations.extend(switch::opt_in(input, &member)?);
+        let opt_in = member.patch(annotations);
+        if canary::is_restarted(state, &member.reference()) {
             restore_opt_in(opt_in, &mut plan.repairs);
         } else if canary::choose(input, state, &member, &mut plan.notes) == Canary::Planned {
             plan.switch.extend(opt_in);
@@ -41,7 +46,14 @@ pub(super) fn join(
     let auto_undo = undo::choose(input, state, object, first, Canary::Planned, &mut plan.notes);
     let mut operations = Vec::new();
     for member in &joining {
-        plan.notes.extend(canary::caveat(input, member, &config_maps));
+        plan.notes.extend(canary::caveat(input, state, member, &config_maps));
+        plan.notes
+            .extend(restarts::downtime_warning(input, member, &config_maps));
+        if let Some(owner) = member.template_owner() {
+            plan.notes.push(format!(
+                "{member} runs the pod template of {owner}, and joins the stage in its place"
+            ));
+        }
         plan.notes.extend(if member.reference() == workload.reference() {
             undo::unobservable_warning(input, state, member)
         } else {

@@ -206,3 +206,101 @@ fn workload_of_a_projection_rollout_is_pointed_back() {
     assert_eq!(objects.pod()["volumes"][0]["configMap"]["name"], "shop-live");
     objects.assert_settled(ADOPT);
 }
+
+#[test]
+fn only_adoption_labels_the_namespace_also_for_an_existing_team() {
+    for objects in [Objects::new().at_version_6(), Objects::after_switch().at_version_6()] {
+        assert!(!objects.plan(ARGS).labels_namespace);
+        let mut state = objects.state();
+        let printed = print::to_yaml(&input(ADOPT), &state, &objects.plan(ADOPT)).expect("YAML");
+        assert!(
+            printed.contains("label namespace shop confman.io/canary=true"),
+            "{printed}"
+        );
+        state.pod_admission.is_labelled = true;
+        assert!(!super::plan(&input(ADOPT), &state).expect("a plan").labels_namespace);
+    }
+}
+
+#[test]
+fn only_a_directory_without_pod_admission_lacks_a_canary() {
+    for (is_disabled, sub_path, is_noted) in [(true, "", true), (true, "logo", false), (false, "", false)] {
+        let mut objects = Objects::new().at_version_6();
+        objects.pod()["containers"][0]["volumeMounts"] = json!([{"name": "etc", "subPath": sub_path}]);
+        let mut state = objects.state();
+        state.pod_admission.is_disabled = is_disabled;
+        let notes = super::plan(&input(ADOPT), &state).expect("a plan").notes.concat();
+        assert_eq!(notes.contains("admission.pods=true"), is_noted, "{notes}");
+    }
+}
+
+impl Objects {
+    fn finish_adoption(&mut self, line: &str) {
+        self.write(self.plan(line).setup);
+        self.adopt_as_operator();
+        self.onboard(line);
+    }
+}
+
+#[test]
+fn reload_marks_only_the_named_workload_and_needs_a_directory() {
+    let line = format!("{ADOPT} --reload");
+    assert!(input(&line).command("--approve").ends_with("--reload --approve"));
+    let mut objects = Objects::new().at_version_6();
+    objects.add_sharer("Deployment", &json!({"name": "api"}));
+    objects.assert_refused(&input(&format!("{line} --configmap env")), "mounts no directory");
+    objects.assert_noted(&line, "refuses a reload");
+    objects.finish_adoption(&line);
+    let expected = json!({"confman.io/reload": "true", "confman.io/rollout": "shop"});
+    assert_eq!(objects.get("Deployment", "web")["metadata"]["annotations"], expected);
+    assert!(objects.get("Deployment", "api")["metadata"]["annotations"]["confman.io/reload"].is_null());
+}
+
+#[test]
+fn restart_with_downtime_is_noted_unless_the_program_reloads() {
+    for (kind, replicas, strategy, is_noted) in [
+        ("Deployment", 3, json!({"type": "Recreate"}), true),
+        ("Deployment", 1, json!({"rollingUpdate": {"maxSurge": "0%"}}), true),
+        ("Deployment", 1, Value::Null, false),
+        ("StatefulSet", 1, Value::Null, true),
+        ("StatefulSet", 2, Value::Null, false),
+        ("Rollout", 1, Value::Null, true),
+    ] {
+        let mut objects = Objects::new().at_version_6();
+        let web = objects.get("Deployment", "web");
+        web["kind"] = json!(kind);
+        web["spec"]["replicas"] = json!(replicas);
+        web["spec"]["strategy"] = strategy;
+        assert_eq!(
+            objects.plan(ADOPT).notes.concat().contains("downtime"),
+            is_noted,
+            "{kind}"
+        );
+        let reloading = objects.plan(&format!("{ADOPT} --reload --configmap files"));
+        assert!(!reloading.notes.concat().contains("downtime"), "{kind}");
+    }
+}
+
+#[test]
+fn argo_rollout_joins_the_stage_instead_of_its_deployment() {
+    for target in ["rollout/web", "deployment/web", "web", "ds/agent"] {
+        let mut objects = Objects::new().at_version_6();
+        objects.get("Deployment", "web")["spec"]["replicas"] = json!(0);
+        objects.0.push(
+            json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "web"},
+            "spec": {"workloadRef": {"kind": "Deployment", "name": "web"}}}),
+        );
+        let mut expected = vec![json!({"kind": "Rollout", "name": "web"})];
+        if target == "ds/agent" {
+            objects.add_sharer("DaemonSet", &json!({"name": "agent"}));
+            expected.insert(0, json!({"kind": "DaemonSet", "name": "agent"}));
+        }
+        objects.finish_adoption(&format!("/teams/shop {target} --editors devs --adopt"));
+        assert_eq!(objects.spec()["rollout"]["stages"][0]["workloads"], json!(expected));
+        assert_eq!(objects.spec()["workflow"]["autoUndo"], true);
+        assert_eq!(
+            objects.get("Rollout", "web")["metadata"]["annotations"]["confman.io/rollout"],
+            "shop"
+        );
+    }
+}

@@ -13,7 +13,7 @@ impl Objects {
     }
 
     /// Runs the setup and the switch, checks that nothing is left, and returns the notes.
-    fn onboard(&mut self, line: &str) -> String {
+    pub(super) fn onboard(&mut self, line: &str) -> String {
         self.write(self.plan(line).setup);
         let plan = self.plan(line);
         self.write(plan.switch.into_iter().map(Write::Patch));
@@ -48,7 +48,7 @@ fn config_map_workload_gets_its_canary_after_the_switch() {
         before.contains("patch deployment web") && after.contains("perWorkload"),
         "{printed}"
     );
-    assert!(objects.onboard(&line).contains("Only a second workload gives a canary"));
+    assert!(objects.onboard(&line).contains("kubectl label namespace shop"));
     let stage = json!({"name": "canary", "workloads": [{"kind": "Deployment", "name": "web"}], "pods": 1,
         "perWorkload": true, "restart": true, "soak": "30s"});
     assert_eq!(objects.spec()["rollout"], json!({"stages": [stage], "bake": "5m"}));

@@ -1,0 +1,88 @@
+//! Warns when a restart means downtime, and plans `--reload` for a program that needs no restart.
+
+use confman_crds::{RELOAD_ANNOTATION, WorkloadKind};
+use confman_translate::pod_template::{self, Reference};
+use kube::ResourceExt as _;
+use serde_json::Value;
+
+use super::input::Input;
+use super::workload::Workload;
+use crate::failure::{Failure, FailureKind};
+use crate::objects::json_patch::set_annotation;
+
+/// Returns where `workload` uses one of `config_maps`, or the team's projection.
+pub(super) fn managed_references(input: &Input, workload: &Workload, config_maps: &[String]) -> Vec<Reference> {
+    let mut references = pod_template::config_maps(&workload.to_json());
+    references.retain(|it| it.name == input.projection_name() || config_maps.contains(&it.name));
+    references
+}
+
+/// Refuses `--reload` unless `workload` mounts a directory, and returns notes on its limits.
+pub(super) fn check_reload(input: &Input, workload: &Workload, config_maps: &[String]) -> Result<Vec<String>, Failure> {
+    let references = managed_references(input, workload, config_maps);
+    if !references.iter().any(|it| it.is_refreshed) {
+        return Err(FailureKind::Usage.with_message(format!(
+            "{workload} mounts no directory from these ConfigMaps, and variables and subPath files change only with a \
+             restart.\nLeave out --reload, or mount a ConfigMap without subPath"
+        )));
+    }
+    Ok(vec![
+        format!("a change of a variable or a subPath file still restarts {workload}"),
+        format!(
+            "if {workload} refuses a reload, it stays ready and the change passes. To catch that, add a check of its \
+             reload metric to its stage in spec.rollout"
+        ),
+    ])
+}
+
+/// Annotates `workload`, and returns the same change as an operation; `None` if it has the annotation.
+pub(super) fn mark_as_reloading(workload: &mut Workload) -> Option<Value> {
+    if reloads(workload) {
+        return None;
+    }
+    let operation = set_annotation(&workload.object, RELOAD_ANNOTATION, "true");
+    workload
+        .object
+        .annotations_mut()
+        .insert(RELOAD_ANNOTATION.to_owned(), "true".to_owned());
+    Some(operation)
+}
+
+fn reloads(workload: &Workload) -> bool {
+    workload
+        .object
+        .annotations()
+        .get(RELOAD_ANNOTATION)
+        .is_some_and(|value| value == "true")
+}
+
+pub(super) fn downtime_warning(input: &Input, workload: &Workload, config_maps: &[String]) -> Option<String> {
+    let references = managed_references(input, workload, config_maps);
+    let mounts_directory = references.iter().any(|it| it.is_refreshed);
+    let reloads_all = reloads(workload) && mounts_directory && references.iter().all(|it| it.is_refreshed);
+    if !input.args.restarts() || reloads_all {
+        return None;
+    }
+    let cause = downtime_cause(workload)?;
+    let advice = if mounts_directory && !reloads(workload) {
+        ". If its program reloads its files, onboard it with --adopt --reload"
+    } else {
+        ""
+    };
+    Some(format!(
+        "each change that restarts {workload} means downtime, because {cause}{advice}"
+    ))
+}
+
+fn downtime_cause(workload: &Workload) -> Option<&'static str> {
+    let replicas = workload.spec()["replicas"].as_i64().unwrap_or(1);
+    let strategy = &workload.spec()["strategy"];
+    let surge = &strategy["rollingUpdate"]["maxSurge"];
+    let lacks_surge = surge.as_i64() == Some(0) || surge.as_str() == Some("0%");
+    match workload.kind {
+        WorkloadKind::Deployment if replicas > 0 && strategy["type"] == "Recreate" => Some("its strategy is Recreate"),
+        WorkloadKind::Deployment => (replicas == 1 && lacks_surge).then_some("it has one replica and maxSurge is 0"),
+        WorkloadKind::StatefulSet | WorkloadKind::Rollout => (replicas == 1).then_some("it has one replica"),
+        WorkloadKind::DaemonSet => None,
+    }
+}
