@@ -14,6 +14,16 @@ use serde::Serialize;
 use self::table::BOLD;
 use crate::failure::{Failure, FailureKind};
 
+tokio::task_local! {
+    /// Set while a command keeps standard output for a result that it prints later.
+    static WRITES_TO_STDERR: ();
+}
+
+/// Runs `work` with the text that it would write to standard output on standard error.
+pub(crate) async fn on_stderr<T>(work: impl Future<Output = T>) -> T {
+    WRITES_TO_STDERR.scope((), work).await
+}
+
 /// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Format {
@@ -79,6 +89,10 @@ fn serialize_error(error: &dyn std::error::Error) -> Failure {
 
 /// Writes text to standard output, stripping colours unless it is a terminal that supports them.
 pub(crate) fn write(text: &str) -> Result<(), Failure> {
+    if WRITES_TO_STDERR.try_with(|()| ()).is_ok() {
+        anstream::eprint!("{text}");
+        return Ok(());
+    }
     let mut out = anstream::AutoStream::auto(io::stdout().lock());
     map_write_error(out.write_all(text.as_bytes()).and_then(|()| out.flush()))
 }

@@ -12,10 +12,14 @@ use crate::cluster::Cluster;
 use crate::reviews::{assert_shows, screen_and_code};
 use crate::terminal::Terminal;
 
-fn run_suggestion_as_bob(terminal: &Terminal, screen: &str) -> (String, Option<i32>) {
+fn run_suggestion_as_bob(terminal: &Terminal, screen: &str, redirection: &str) -> (String, Option<i32>) {
     let command = screen.lines().find(|line| line.ends_with("--approve")).expect(screen);
-    let line = format!("{command} --context bob");
-    tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&line, "y\ny")))
+    let line = format!("{command} --context bob {redirection}");
+    tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&line, "y\ny\ny")))
+}
+
+fn saved_config_map(terminal: &Terminal) -> Value {
+    serde_yaml::from_str(&terminal.capture("cat maps.yaml").0).expect("one document")
 }
 
 async fn onboard_and_offboard(flags: &str, config_map: &str) {
@@ -49,7 +53,7 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
     let applied = run(&format!(
         "onboard /teams/shop web --editors devs --reviewers leads {flags} --apply"
     ));
-    assert_shows(&run_suggestion_as_bob(&terminal, &applied.0), 0, &["is onboarded"]);
+    assert_shows(&run_suggestion_as_bob(&terminal, &applied.0, ""), 0, &["is onboarded"]);
     eventually("the rollout is in effect", async || {
         let stages = get("confignamespace shop -o jsonpath='{.status.rollout.stages}'");
         ensure(stages.contains("canary"), stages)
@@ -62,7 +66,7 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
         0,
         &["commit the printed ConfigMaps"],
     );
-    let printed: Value = serde_yaml::from_str(&terminal.capture("cat maps.yaml").0).expect("one document");
+    let printed = saved_config_map(&terminal);
     assert_eq!(printed["data"], data);
     assert_eq!(
         printed["metadata"],
@@ -70,14 +74,13 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
     );
 
     assert_shows(&run("offboard /teams/shop --approve"), 3, &["nothing is submitted yet"]);
-    let applied = run("offboard /teams/shop --apply");
-    assert_shows(&applied, 0, &["Waiting for approval", "LEVEL"]);
+    let applied = run("offboard /teams/shop --apply > maps.yaml");
+    assert_shows(&applied, 0, &["Waiting for approval", "patched"]);
+    assert_eq!(saved_config_map(&terminal), printed);
     assert_shows(&run("offboard /teams/shop --approve"), 3, &["you submitted this"]);
-    assert_shows(
-        &run_suggestion_as_bob(&terminal, &applied.0),
-        0,
-        &["is offboarded", "LEVEL"],
-    );
+    let approved = run_suggestion_as_bob(&terminal, &applied.0, "> maps.yaml");
+    assert_shows(&approved, 0, &["[y/N]", "is offboarded"]);
+    assert_eq!(saved_config_map(&terminal), printed);
 
     assert_eq!(json!(maps.must_get(config_map).await.data), data);
     assert_eq!(deployments.must_get("web").await.spec, spec);
@@ -95,6 +98,9 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
     assert_shows(&run("offboard /teams/shop --apply"), 0, &["nothing was changed"]);
     // It fails only because the operator and admission run without pods here.
     assert_shows(&run("doctor"), 1, &["no rollout that has lost its ConfigNamespace"]);
+
+    let again = run("onboard /teams/shop web --editors devs --reviewers leads --adopt --apply");
+    assert_shows(&run_suggestion_as_bob(&terminal, &again.0, ""), 0, &["is onboarded"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

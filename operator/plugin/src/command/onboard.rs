@@ -51,7 +51,7 @@ pub(super) use self::apply::{approve, write_all};
 pub(crate) use self::input::{Onboard, projection_name};
 pub(super) use self::pod_admission::label_command;
 pub(super) use self::progress::Approval;
-pub(super) use self::write::{Write, is_applied_by_gitops, manifest};
+pub(super) use self::write::{Write, is_applied_by_argo_cd, is_applied_by_gitops, manifest};
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;

@@ -1,4 +1,5 @@
 //! `offboard --apply` and `--approve`: writes, approves and waits until the offboarding is done or needs another person.
+//! Standard output gets only the `ConfigMap`s, so that it can be saved and applied.
 
 use std::time::{Duration, Instant};
 
@@ -118,7 +119,7 @@ impl Run<'_> {
                     )));
                 }
                 Step::Submit(write) | Step::RevokeRoles(write) => {
-                    let written = Box::pin(write_all(connection, &[write])).await;
+                    let written = output::on_stderr(Box::pin(write_all(connection, &[write]))).await;
                     written.map_err(|failure| self.unfinished(failure.kind, &failure.message))?;
                 }
                 Step::Approve(approval) if may_approve && approval.is_own => {
@@ -128,7 +129,8 @@ impl Run<'_> {
                     ));
                 }
                 Step::Approve(approval) if may_approve => {
-                    Box::pin(approve(connection, &approval, self.timeout, &team.command("--approve"))).await?;
+                    let command = team.command("--approve");
+                    output::on_stderr(Box::pin(approve(connection, &approval, self.timeout, &command))).await?;
                     (may_approve, waiting_since) = (false, Instant::now());
                 }
                 Step::Approve(approval) => {
@@ -214,7 +216,7 @@ impl Run<'_> {
                 Box::pin(self.remove_canary_label()).await?;
             }
             Box::pin(self.delete_all(&cleanup.deletions)).await?;
-            Box::pin(write_all(self.connection, &cleanup.patches)).await?;
+            output::on_stderr(Box::pin(write_all(self.connection, &cleanup.patches))).await?;
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         Err(FailureKind::Timeout.with_message("the objects keep changing; suspend any tool that applies them"))
@@ -230,7 +232,7 @@ impl Run<'_> {
                 params.dry_run = dry_run;
                 match api.delete(&deletion.name, &params).await {
                     Ok(_) if dry_run => {}
-                    Ok(_) => output::write(&format!("{} deleted\n", deletion.target()))?,
+                    Ok(_) => print_notice(&format!("{} deleted", deletion.target())),
                     Err(kube::Error::Api(status)) if status.code == 404 => {}
                     Err(error) => return Err(kube_failure(&format!("delete {}", deletion.target()), &error)),
                 }
@@ -245,6 +247,7 @@ impl Run<'_> {
         let patch = Patch::Merge(json!({"metadata": {"labels": {CANARY_LABEL: null}}}));
         let result = api.patch(name, &PatchParams::default(), &patch).await;
         result.map_err(|error| kube_failure(&format!("patch namespace/{name}"), &error))?;
-        output::write(&format!("namespace/{name} patched\n"))
+        print_notice(&format!("namespace/{name} patched"));
+        Ok(())
     }
 }

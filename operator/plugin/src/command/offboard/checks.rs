@@ -15,7 +15,7 @@ use kube::ResourceExt as _;
 use super::observe::{State, Team};
 use super::plan;
 use crate::client::nodes::parse_value;
-use crate::command::onboard::is_applied_by_gitops;
+use crate::command::onboard::{is_applied_by_argo_cd, is_applied_by_gitops};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions::find_true;
 use crate::objects::delegation::is_within;
@@ -223,6 +223,13 @@ fn config_map_warnings(team: &Team, map: &ConfigMap) -> Vec<String> {
         found.push(format!(
             "ConfigMap {name} is handed back without the ignored edit of {}",
             comma_separated(ignored.keys())
+        ));
+    }
+    if is_applied_by_argo_cd(map) {
+        found.push(format!(
+            "Argo CD applies ConfigMap {name}. Once the printed one is in Git, remove its entry from ignoreDifferences \
+             of the Application, and RespectIgnoreDifferences=true unless another entry needs it. Otherwise Argo CD \
+             keeps ignoring its edits in Git"
         ));
     }
     let mut released = map.clone();

@@ -1,5 +1,7 @@
 //! Tests of what `offboard` plans, refuses and prints.
 
+use std::collections::BTreeSet;
+
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
@@ -137,4 +139,16 @@ fn manifest_has_only_the_marks_of_the_team() {
     let mut map: ConfigMap = parse(deployed);
     adoption::adopt(&mut map, "shop");
     assert_eq!(print::to_manifest(&map), original);
+}
+
+#[test]
+fn config_map_of_argo_cd_gets_a_warning_about_ignored_differences() {
+    for (manager, is_warned) in [("argocd-controller", true), ("helm", false)] {
+        let (team, mut state) = shop();
+        state.add_config_map(parse(
+            json!({"metadata": {"name": "env", "managedFields": [{"manager": manager}]}}),
+        ));
+        let warnings = checks::warnings(&team, &state, &BTreeSet::new()).concat();
+        assert_eq!(warnings.contains("ignoreDifferences"), is_warned, "{warnings}");
+    }
 }

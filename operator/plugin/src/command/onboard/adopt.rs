@@ -1,9 +1,11 @@
 //! Plans `--adopt`, which takes `ConfigMap`s over under their own names.
 //!
 //! `selection` decides what happens to each. A new one gets a folder of keys (`values`), whereas one whose keys have moved
-//! earlier gets those again (`reconnect`). All workloads that use them join the `rollout`.
+//! earlier gets those again (`reconnect`, or `readopt` if they are in a folder). All workloads that use them join the
+//! `rollout`.
 
 mod capacity;
+mod readopt;
 mod reconnect;
 mod repository;
 mod rollout;
@@ -17,7 +19,6 @@ use confman_crds::{ADOPT_ANNOTATION, ConfigNamespace, Projection};
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
-use serde_json::json;
 
 use super::input::Input;
 use super::observe::State;
@@ -41,7 +42,12 @@ pub(super) fn has_begun(input: &Input, state: &State) -> bool {
 pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, plan: &mut Plan) -> Result<(), Failure> {
     require_cluster_version(input, state)?;
     let selection = selection::select(input, state, workload, &mut plan.notes)?;
-    let chosen = selection.connected.iter().chain(&selection.new).chain(&selection.stale);
+    let chosen = selection
+        .connected
+        .iter()
+        .chain(&selection.new)
+        .chain(&selection.stale)
+        .chain(&selection.released);
     plan.is_owned_by_helm = chosen
         .clone()
         .any(|map| map.annotations().contains_key(HELM_RELEASE_ANNOTATION));
@@ -56,8 +62,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
     }
     for map in &selection.new {
         let name = map.name_any();
-        let projection = json!({"configMapName": name, "format": "keys", "folder": name});
-        plan.adoptions.push(config_namespace::parse(projection)?);
+        plan.adoptions.push(values::folder_projection(&name)?);
         plan.awaited_maps.push(name);
     }
     let mut joining = selection.new.clone();
@@ -69,9 +74,13 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         }
         joining.extend_from_slice(&selection.stale);
     }
+    for map in &selection.released {
+        readopt::take_over(input, state, map, plan)?;
+    }
+    joining.extend_from_slice(&selection.released);
     // The consent comes first, since a projection stalls on a ConfigMap without it.
     plan_consent(input, state, &joining, plan);
-    let declared = plan_config_namespace(input, state, plan)?;
+    let declared = plan_config_namespace(input, state, selection.restores_projection, plan)?;
     let sets = values::desired(input, state, workload, &selection.new, &mut plan.notes)?;
 
     let mut with_rollout = declared.clone();
@@ -126,17 +135,19 @@ fn plan_consent(input: &Input, state: &State, maps: &[&ConfigMap], plan: &mut Pl
 }
 
 /// Returns the `ConfigNamespace` as the setup leaves it.
-fn plan_config_namespace(input: &Input, state: &State, plan: &mut Plan) -> Result<ConfigNamespace, Failure> {
+fn plan_config_namespace(
+    input: &Input,
+    state: &State,
+    restores_projection: bool,
+    plan: &mut Plan,
+) -> Result<ConfigNamespace, Failure> {
     let existing = state.config_namespace.as_ref();
-    let mut desired = config_namespace::desired(input, existing, None, false)?;
+    let mut desired = config_namespace::desired(input, existing, None, restores_projection)?;
     for projection in &plan.adoptions {
         add_projection(input, &mut desired.spec.projections, projection)?;
     }
-    if !plan.awaited_maps.is_empty() {
-        keep_folders_out(state, &mut desired.spec.projections, &mut plan.notes);
-    }
-    let mut fresh = config_namespace::desired(input, None, None, false)?;
-    fresh.spec.projections.clone_from(&plan.adoptions);
+    let mut fresh = config_namespace::desired(input, None, None, restores_projection)?;
+    fresh.spec.projections.extend_from_slice(&plan.adoptions);
     plan.has_other_settings = desired.spec != fresh.spec;
     plan.setup.extend(Write::between(existing, &desired));
     Ok(desired)
@@ -160,29 +171,4 @@ fn add_projection(input: &Input, projections: &mut Vec<Projection>, wanted: &Pro
         }
     };
     Err(FailureKind::Rejected.with_message(message))
-}
-
-/// A projection of all keys would gain those of the new folders. An adopted one is limited to its present files.
-fn keep_folders_out(state: &State, projections: &mut [Projection], notes: &mut Vec<String>) {
-    for projection in projections {
-        if projection.folder.is_some() || !projection.files.is_empty() {
-            continue;
-        }
-        let name = &projection.config_map_name;
-        if let Some(map) = state
-            .config_maps
-            .get(name)
-            .filter(|map| adoption::is_adopted(&map.metadata))
-        {
-            projection.files = adoption::entries(map).into_keys().map(str::to_owned).collect();
-            notes.push(format!(
-                "the projection {name} gets `files`, so that it keeps exactly its keys; list new ones there"
-            ));
-        } else {
-            notes.push(format!(
-                "the projection {name} has all keys, so it also gets the new ones. To avoid that, first give it `files`, \
-                 or remove it if nothing uses it"
-            ));
-        }
-    }
 }

@@ -6,10 +6,11 @@ use confman_api::principal::Principal;
 use confman_crds::{ConfmanCluster, GOVERNANCE_STAMP_ANNOTATION, RESTAMP_VALUE};
 use kube::ResourceExt as _;
 
+use super::config_namespace;
 use super::input::{ExistingPath, Input};
 use super::observe::State;
 use super::plan::Plan;
-use super::write::Write;
+use super::write::{Write, manifest};
 use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::governance::Governed as _;
@@ -17,7 +18,7 @@ use crate::governance::stamp;
 use crate::objects::conditions;
 use crate::objects::delegation::{self, delegated_paths, is_within};
 use crate::objects::json_patch::{JsonPatch, remove_annotation, set_annotation};
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 
 /// Checks the arguments against the cluster, and returns notes for the user.
 pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, Failure> {
@@ -51,6 +52,11 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
     if state.config_namespace.is_none() && !input.args.has_reviewers() {
         notes.push(format!(
             "without --reviewers or --admins, only the reviewers and admins above {path} can approve the team's changes"
+        ));
+    }
+    if state.config_namespace.is_none() && input.existing_paths.iter().any(|it| it.path == *path) {
+        notes.push(format!(
+            "{path} exists already, so the team also gets its values and history"
         ));
     }
     if input.namespace == input.cluster_namespace {
@@ -95,13 +101,22 @@ fn check_existing_path(input: &Input, state: &State, existing: &ExistingPath) ->
             "{path} belongs to ConfigNamespace {name} in Kubernetes namespace {namespace}.\nChoose another path, or delete that \
              object first"
         ),
-        None if state.config_namespace.is_some() => return Ok(()),
-        None => format!(
-            "{path} exists without a ConfigNamespace, and a new one would replace its settings.\nChoose another path, or \
-             first create a ConfigNamespace with the settings to keep"
-        ),
+        None if state.config_namespace.is_some() || (input.args.adopt && existing.is_offboarded) => return Ok(()),
+        None => undeclared_path_message(input)?,
     };
     Err(FailureKind::Rejected.with_message(message))
+}
+
+fn undeclared_path_message(input: &Input) -> Result<String, Failure> {
+    let path = &input.args.path;
+    let object = manifest(&config_namespace::desired(input, None, None, false)?).to_string();
+    Ok(format!(
+        "{path} exists without a ConfigNamespace, and a new one would replace its settings.\nChoose another path, or \
+         first create a ConfigNamespace with the settings to keep, which GET /api/v1/namespaces{path} shows. To \
+         onboard a team again, add those to this spec, and run:\n  printf %s {} | kubectl create -f -\n  {}",
+        shell_quote(&object),
+        input.first_command("--apply")
+    ))
 }
 
 fn check_delegations(input: &Input, cluster: &ConfmanCluster) -> Result<Vec<String>, Failure> {

@@ -172,6 +172,8 @@ pub(super) struct ExistingPath {
     pub(super) path: NamespacePath,
     /// Kubernetes namespace and name of its `ConfigNamespace`; `None` if it is managed over HTTP.
     pub(super) owner: Option<(String, String)>,
+    /// Whether its settings are only those that every offboarding leaves, so that a new `ConfigNamespace` loses none.
+    pub(super) is_offboarded: bool,
 }
 
 impl Input {
@@ -201,6 +203,28 @@ impl Input {
 
     pub(super) fn projection_name(&self) -> String {
         projection_name(&self.name)
+    }
+
+    /// Returns the command that begins this onboarding with `flag`, which also needs the team's name and groups.
+    pub(super) fn first_command(&self, flag: &str) -> String {
+        let args = &self.args;
+        let mut words = Vec::new();
+        for (option, groups) in [
+            ("editors", &args.editors),
+            ("reviewers", &args.reviewers),
+            ("admins", &args.admins),
+        ] {
+            words.extend(groups.iter().map(|group| format!("--{option} {}", shell_quote(group))));
+        }
+        words.extend(args.name.iter().map(|name| format!("--name {name}")));
+        words.extend(
+            args.operator_namespace
+                .iter()
+                .map(|name| format!("--operator-namespace {name}")),
+        );
+        words.extend(args.allow_credentials.then(|| "--allow-credentials".to_owned()));
+        words.push(flag.to_owned());
+        self.command(&words.join(" "))
     }
 
     /// Returns the command that continues this onboarding with `flag`, whatever the context of the user who runs it.

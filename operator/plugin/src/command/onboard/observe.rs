@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use confman_api::access::Role;
 use confman_api::digest::Digest;
 use confman_api::ids::{NamespacePath, Period};
+use confman_api::internal::{Governance, NamespaceSettings};
+use confman_api::principal::Principal;
+use confman_api::projection::formats_label;
 use confman_api::whoami::CredentialKind;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, Projection, PublishRequest, WorkloadKind};
 use confman_translate::pod_template;
@@ -128,6 +131,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         Some(ExistingPath {
             path: NamespacePath::parse(&object.spec.path).ok()?,
             owner: Some((object.namespace()?, object.name_any())),
+            is_offboarded: false,
         })
     });
     let mut existing_paths: Vec<_> = declared.collect();
@@ -369,6 +373,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     let existing = listed.into_iter().map(|view| ExistingPath {
         path: view.path,
         owner: view.managed_by.map(|claim| (claim.kubernetes_namespace, claim.name)),
+        is_offboarded: has_only_projection_settings(&view.settings),
     });
     // Objects are stamped with the Kubernetes user, so the roles of an API key do not count.
     let is_own = matches!(
@@ -382,6 +387,22 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         live_digests,
         undo_window,
     })
+}
+
+/// Projections give the operator a role and the namespace a label, and both outlive the `ConfigNamespace`.
+fn has_only_projection_settings(settings: &NamespaceSettings) -> bool {
+    let mut expected = Governance::inherited();
+    expected
+        .roles
+        .insert(Role::Viewer, BTreeSet::from([Principal::operator()]));
+    let mut governance = settings.governance.clone();
+    governance.roles.retain(|_, subjects| !subjects.is_empty());
+    let labels = [false, true].map(formats_label);
+    governance == expected
+        && settings.display_name.is_none()
+        && settings.description.is_none()
+        && settings.labels.keys().all(|name| labels.contains(&name.as_str()))
+        && settings.webhooks.is_empty()
 }
 
 async fn operator_namespace(

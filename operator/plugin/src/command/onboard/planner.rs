@@ -203,7 +203,9 @@ fn find_sources<'s>(
     let target = input.projection_name();
     if state.config_maps.contains_key(&target) && !is_own_projection(input, state, &target) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another name with --name"
+            "ConfigMap {target} exists, and the projection needs that name.\nRename the ConfigMap, or choose another name with --name. \
+             If `offboard` has handed it back, adopt it:\n  {}",
+            input.first_command("--adopt --apply")
         )));
     }
     let references = pod_template::config_maps(&workload.to_json());

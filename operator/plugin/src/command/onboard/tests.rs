@@ -779,7 +779,11 @@ fn path_of_others_and_ignored_groups_are_refused() {
         ("/teams/shop", None, "would replace its settings"),
     ] {
         let (mut input, path) = (input(ARGS), NamespacePath::parse(path).expect("a path"));
-        input.existing_paths.push(ExistingPath { path, owner });
+        input.existing_paths.push(ExistingPath {
+            path,
+            owner,
+            is_offboarded: false,
+        });
         objects.assert_refused(&input, fragment);
     }
     let mut objects = Objects::new();

@@ -118,7 +118,7 @@ pub(super) fn is_applied_from_manifest(object: &impl Resource) -> bool {
         || entries.any(|entry| entry.operation.as_deref() == Some("Apply"))
 }
 
-pub(super) fn is_applied_by_argo_cd(object: &impl Resource) -> bool {
+pub(crate) fn is_applied_by_argo_cd(object: &impl Resource) -> bool {
     let entries = object.meta().managed_fields.iter().flatten();
     let mut managers = entries.filter_map(|entry| entry.manager.as_deref());
     object.annotations().contains_key(ARGO_CD_TRACKING_ANNOTATION)

@@ -4,7 +4,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::setting_name::FOLDER_SEPARATOR;
 use confman_crds::Projection;
 use confman_translate::{adoption, pod_template};
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -33,24 +32,18 @@ pub(super) fn has_legacy_rollout(input: &Input, state: &State) -> bool {
 /// Whether the keys of `map` have moved to the team already. Fails if only some have, since the others would be lost.
 pub(super) fn is_stale(input: &Input, state: &State, workload: &Workload, map: &ConfigMap) -> Result<bool, Failure> {
     let (name, path) = (map.name_any(), &input.args.path);
-    let has_folder = state.projection(&name).is_some_and(|it| it.folder.is_some());
     let published = published_files(input, state);
     let keys = adoption::entries(map).into_keys();
     let (known, unknown): (Vec<_>, Vec<_>) = keys.partition(|key| published.contains_key(*key));
-    let was_onboarded = canary::is_restarted(state, &workload.reference())
-        || workload
-            .template_owner()
-            .is_some_and(|owner| canary::is_restarted(state, &owner));
-    if has_folder || known.is_empty() || !was_onboarded {
+    if has_folder(state, &name) || known.is_empty() || !is_in_rollout(state, workload) {
+        return Ok(false);
+    }
+    // A workload that is still connected has never given this ConfigMap up. Only the names of the keys are the same.
+    if state.projection(&name).is_none() && is_connected(input, state, workload, &known) {
         return Ok(false);
     }
     if unknown.is_empty() {
         return Ok(true);
-    }
-    // A workload that is still connected has never given this ConfigMap up.
-    let references = pod_template::config_maps(&workload.to_json());
-    if references.iter().any(|it| it.name == input.projection_name()) {
-        return Ok(false);
     }
     Err(FailureKind::Rejected.with_message(format!(
         "reconnecting {workload} would drop these keys of ConfigMap {name}, which {path} does not deliver: {}.\nPublish \
@@ -61,12 +54,58 @@ pub(super) fn is_stale(input: &Input, state: &State, workload: &Workload, map: &
     )))
 }
 
+pub(super) fn is_in_rollout(state: &State, workload: &Workload) -> bool {
+    canary::is_restarted(state, &workload.reference())
+        || workload
+            .template_owner()
+            .is_some_and(|owner| canary::is_restarted(state, &owner))
+}
+
+/// Whether `workload` uses the team's projection, or gets all of `keys` from a `ConfigMap` that was reconnected earlier.
+fn is_connected(input: &Input, state: &State, workload: &Workload, keys: &[&str]) -> bool {
+    let references = pod_template::config_maps(&workload.to_json());
+    references.iter().any(|reference| {
+        let delivered = flat_files(input, state, &reference.name);
+        reference.name == input.projection_name() || keys.iter().all(|key| delivered.contains_key(*key))
+    })
+}
+
+/// Fails if two of `maps` differ in a key that they share, since only one of them can have moved.
+pub(super) fn require_unambiguous(input: &Input, maps: &[&ConfigMap]) -> Result<(), Failure> {
+    let mut seen = BTreeMap::new();
+    for &map in maps {
+        for (key, bytes) in adoption::entries(map) {
+            let (first_bytes, first) = *seen.entry(key).or_insert((bytes, map));
+            if first_bytes != bytes {
+                return Err(FailureKind::Usage.with_message(format!(
+                    "{key} differs between ConfigMaps {} and {}, and reconnecting would give both the value in {}.\nName \
+                     only the ConfigMaps that moved to Confman with --configmap",
+                    first.name_any(),
+                    map.name_any(),
+                    input.args.path
+                )));
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn mark_as_adopted(input: &Input, map: &ConfigMap) -> Option<JsonPatch> {
+    let mut adopted = map.clone();
+    adoption::adopt(&mut adopted, &input.name);
+    let operations = vec![
+        add("/metadata/labels", adopted.labels()),
+        add("/metadata/annotations", adopted.annotations()),
+    ];
+    JsonPatch::new(map, operations)
+}
+
 /// Plans that `map` is marked as adopted, on which the operator overwrites it.
 pub(super) fn take_over(input: &Input, state: &State, map: &ConfigMap, plan: &mut Plan) -> Result<(), Failure> {
     let name = map.name_any();
     let projection = match state.projection(&name) {
         Some(existing) => existing.clone(),
-        None => new_projection(input, state, map, !plan.awaited_maps.is_empty())?,
+        None => new_projection(input, state, map)?,
     };
     let is_listed = |key: &str| projection.files.is_empty() || projection.files.iter().any(|file| file == key);
     let published = published_files(input, state).into_iter();
@@ -82,13 +121,7 @@ pub(super) fn take_over(input: &Input, state: &State, map: &ConfigMap, plan: &mu
             comma_separated(left_out.keys())
         ));
     }
-    let mut adopted = map.clone();
-    adoption::adopt(&mut adopted, &input.name);
-    let operations = vec![
-        add("/metadata/labels", adopted.labels()),
-        add("/metadata/annotations", adopted.annotations()),
-    ];
-    plan.repairs.extend(JsonPatch::new(map, operations));
+    plan.repairs.extend(mark_as_adopted(input, map));
     plan.adoptions.push(projection);
     Ok(())
 }
@@ -130,22 +163,25 @@ pub(super) fn point_back(
 }
 
 fn published_files<'s>(input: &Input, state: &'s State) -> Files<'s> {
-    let name = input.projection_name();
-    let projected = state
-        .config_maps
-        .get(&name)
-        .filter(|_| is_own_projection(input, state, &name));
+    flat_files(input, state, &input.projection_name())
+}
+
+/// Returns the entries of the `ConfigMap` `name`, if the operator fills it with keys that are in no folder.
+fn flat_files<'s>(input: &Input, state: &'s State, name: &str) -> Files<'s> {
+    let is_flat = is_own_projection(input, state, name) && !has_folder(state, name);
+    let projected = state.config_maps.get(name).filter(|_| is_flat);
     projected.map(adoption::entries).unwrap_or_default()
 }
 
-fn new_projection(input: &Input, state: &State, map: &ConfigMap, adds_folders: bool) -> Result<Projection, Failure> {
-    let has_folders = adds_folders
-        || state.projections().iter().any(|it| it.folder.is_some())
-        || input.live_digests.keys().any(|key| key.contains(FOLDER_SEPARATOR));
+fn has_folder(state: &State, config_map: &str) -> bool {
+    state.projection(config_map).is_some_and(|it| it.folder.is_some())
+}
+
+fn new_projection(input: &Input, state: &State, map: &ConfigMap) -> Result<Projection, Failure> {
     let mut projection: Projection =
         config_namespace::parse(json!({"configMapName": map.name_any(), "format": "keys"}))?;
     projection.effective = state.projection(&input.projection_name()).and_then(|it| it.effective);
-    if has_folders || has_other_source(input, state, map) {
+    if has_other_source(input, state, map) {
         projection.files = adoption::entries(map).into_keys().map(str::to_owned).collect();
     }
     Ok(projection)
@@ -158,7 +194,7 @@ fn has_other_source(input: &Input, state: &State, map: &ConfigMap) -> bool {
     state.config_maps.iter().any(|(name, other)| {
         let is_generated = is_own_projection(input, state, name) && !adoption::is_adopted(&other.metadata);
         let entries = adoption::entries(other);
-        let has_moved = entries.keys().all(|key| published.contains_key(*key));
+        let has_moved = !has_folder(state, name) && entries.keys().all(|key| published.contains_key(*key));
         !is_generated && has_moved && entries.keys().any(|key| !own.contains_key(*key))
     })
 }
@@ -168,6 +204,11 @@ fn describe_changes(map: &ConfigMap, delivered: &Files<'_>) -> String {
     let mut keys: BTreeSet<&str> = present.keys().copied().collect();
     keys.extend(delivered.keys().copied());
     keys.retain(|key| present.get(*key) != delivered.get(*key));
+    let changed: Vec<_> = keys.into_iter().collect();
+    describe_changed_keys(&changed)
+}
+
+pub(super) fn describe_changed_keys(keys: &[&str]) -> String {
     if keys.is_empty() {
         return "No key changes".to_owned();
     }

@@ -85,8 +85,8 @@ pub(super) fn argo_cd_setting(maps: &[&ConfigMap]) -> Option<String> {
     (!entries.is_empty()).then(|| {
         format!(
             "Argo CD would see published values as out of sync. While the ConfigMaps are in Git, add this to their \
-             Application:\n  spec:\n    ignoreDifferences:\n{}\n    syncPolicy:\n      \
-             syncOptions: [RespectIgnoreDifferences=true]",
+             Application:\n  spec:\n    ignoreDifferences:\n{}\nArgo CD then starts no sync for an edit of their \
+             content in Git, so Confman notices it only at the next sync",
             entries.join("\n")
         )
     })

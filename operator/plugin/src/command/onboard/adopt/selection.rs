@@ -1,10 +1,12 @@
 //! Decides what an adoption does with each of the workload's `ConfigMap`s.
 
-use confman_translate::pod_template;
+use confman_crds::{PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::rollout::resolve_stages;
+use confman_translate::{adoption, pod_template};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
-use super::{reconnect, repository};
+use super::{readopt, reconnect, repository};
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::sources::{self, is_own_projection};
@@ -19,6 +21,10 @@ pub(super) struct Selection<'s> {
     pub(super) new: Vec<&'s ConfigMap>,
     /// Their keys have moved without `--adopt`, and a deploy has brought them back.
     pub(super) stale: Vec<&'s ConfigMap>,
+    /// Their folder is published, but they have lost their adoption.
+    pub(super) released: Vec<&'s ConfigMap>,
+    /// Whether the workload uses `NAME-live`, whose projection was removed.
+    pub(super) restores_projection: bool,
 }
 
 pub(super) fn select<'s>(
@@ -31,14 +37,29 @@ pub(super) fn select<'s>(
     let (mut selection, mut obstacles) = (Selection::default(), Vec::new());
     for map in sources::chosen(input, state, &references, notes)? {
         let name = map.name_any();
+        let can_readopt = reconnect::is_in_rollout(state, workload) && readopt::has_published_folder(input, state, map);
         if is_own_projection(input, state, &name) {
-            selection.connected.push(map);
+            if is_declared(state, &name) {
+                selection.connected.push(map);
+            } else if can_readopt {
+                selection.released.push(map);
+            } else if name == input.projection_name() {
+                notes.push(format!(
+                    "the projection {name} was removed, and is added back. Its ConfigMap gets the published values"
+                ));
+                selection.restores_projection = true;
+                selection.connected.push(map);
+            } else {
+                return Err(removed_projection(input, map));
+            }
             continue;
         }
         let obstacle = repository::obstacle(input, state, map);
         // Pointing the workload back adopts nothing, so no obstacle applies to it.
         let can_reconnect = obstacle.is_none() || reconnect::has_legacy_rollout(input, state);
-        if can_reconnect && reconnect::is_stale(input, state, workload, map)? {
+        if can_readopt && obstacle.is_none() && readopt::is_stale(input, state, map)? {
+            selection.released.push(map);
+        } else if !can_readopt && can_reconnect && reconnect::is_stale(input, state, workload, map)? {
             selection.stale.push(map);
         } else if let Some(obstacle) = obstacle {
             obstacles.push(format!("ConfigMap {name} cannot be adopted: {obstacle}"));
@@ -46,7 +67,12 @@ pub(super) fn select<'s>(
             selection.new.push(map);
         }
     }
-    if selection.connected.is_empty() && selection.new.is_empty() && selection.stale.is_empty() {
+    reconnect::require_unambiguous(input, &selection.stale)?;
+    if selection.connected.is_empty()
+        && selection.new.is_empty()
+        && selection.stale.is_empty()
+        && selection.released.is_empty()
+    {
         obstacles
             .push("If it reads over HTTP, use --reader instead. To set up only the team, name no workload".to_owned());
         let message = format!(
@@ -57,4 +83,29 @@ pub(super) fn select<'s>(
     }
     notes.extend(obstacles);
     Ok(selection)
+}
+
+/// Whether a projection, or a stage of its rollout, writes `config_map`. One that has outlived both keeps its marks.
+fn is_declared(state: &State, config_map: &str) -> bool {
+    state.projections().iter().enumerate().any(|(index, projection)| {
+        let resolved = resolve_stages(index, projection).unwrap_or_default();
+        projection.config_map_name == config_map || resolved.iter().any(|it| it.config_map == config_map)
+    })
+}
+
+/// The format and the files of a removed projection are unknown, so only the team can add it back.
+fn removed_projection(input: &Input, map: &ConfigMap) -> Failure {
+    let (name, namespace, owner) = (map.name_any(), &input.namespace, &input.name);
+    let mut lines = vec![format!(
+        "ConfigMap {name} gets no published values, because its projection was removed.\nAdd that back to \
+         spec.projections, and run this again:\n  kubectl -n {namespace} edit confignamespace {owner}"
+    )];
+    if !adoption::is_adopted(&map.metadata) {
+        lines.push(format!(
+            "To adopt the ConfigMap instead, first remove its marks:\n  \
+             kubectl -n {namespace} label configmap {name} {PROJECTION_LABEL}-\n  \
+             kubectl -n {namespace} annotate configmap {name} {PROJECTION_OWNER_ANNOTATION}-"
+        ));
+    }
+    FailureKind::Rejected.with_message(lines.join("\n"))
 }

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::setting_name::{FOLDER_SEPARATOR, to_shown};
 use confman_api::value::ConfigValue;
-use confman_crds::ConfigSet;
+use confman_crds::{ConfigSet, Projection};
 use confman_formats::limits::MAX_KEYS;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -14,10 +14,10 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::capacity::Size;
-use crate::command::onboard::config_set;
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
 use crate::command::onboard::workload::Workload;
+use crate::command::onboard::{config_namespace, config_set};
 use crate::failure::Failure;
 use crate::files::LoadedFile;
 
@@ -51,11 +51,8 @@ pub(super) fn desired(
     if let Some(set) = &state.config_set {
         config_set::require_own(input, set)?;
     }
-    let (mut listed, mut parts) = (Listed::new(), Vec::new());
+    let (listed, mut parts) = (all_listed(input, state)?, Vec::new());
     for (set, _) in state.config_sets() {
-        if set.spec.namespace_ref.name == input.name {
-            listed.extend(config_set::listed_values(&set.spec)?);
-        }
         if input.fills(set) {
             parts.push(Part {
                 set: set.clone(),
@@ -88,6 +85,25 @@ pub(super) fn desired(
         }
     }
     Ok(parts.into_iter().map(|part| part.set).collect())
+}
+
+pub(super) fn folder_projection(config_map: &str) -> Result<Projection, Failure> {
+    config_namespace::parse(json!({"configMapName": config_map, "format": "keys", "folder": config_map}))
+}
+
+/// Whether a first adoption would accept what the team has in the folder of `map`.
+pub(super) fn has_same_folder(input: &Input, state: &State, map: &ConfigMap) -> Result<bool, Failure> {
+    Ok(require_same_folder(input, map, &all_listed(input, state)?).is_ok())
+}
+
+fn all_listed(input: &Input, state: &State) -> Result<Listed, Failure> {
+    let mut listed = Listed::new();
+    for (set, _) in state.config_sets() {
+        if set.spec.namespace_ref.name == input.name {
+            listed.extend(config_set::listed_values(&set.spec)?);
+        }
+    }
+    Ok(listed)
 }
 
 impl Part {

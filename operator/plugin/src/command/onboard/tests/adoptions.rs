@@ -1,10 +1,12 @@
 //! Tests of `--adopt`.
 
+use confman_api::setting_name::FOLDER_SEPARATOR;
+use confman_api::value::ConfigValue;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use serde_json::{Value, json};
 
-use super::{ARGS, Objects, Step, Write, input, next_step, print, targets};
+use super::{ARGS, ExistingPath, Input, Objects, Step, Write, input, next_step, print, targets};
 
 const ADOPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt";
 
@@ -158,6 +160,8 @@ fn deployers_are_noted() {
     let mut objects = Objects::new().at_version_6();
     objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);
     objects.assert_noted(ADOPT, "name: env, jsonPointers: [/data, /binaryData]");
+    objects.assert_noted(ADOPT, "only at the next sync");
+    assert!(!objects.plan(ADOPT).notes.concat().contains("RespectIgnoreDifferences"));
     objects.get("Deployment", "web")["metadata"]["managedFields"] = json!([{"operation": "Apply"}]);
     objects.assert_noted(ARGS, "Use --adopt");
 }
@@ -290,7 +294,7 @@ fn argo_rollout_joins_the_stage_instead_of_its_deployment() {
             json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "metadata": {"name": "web"},
             "spec": {"workloadRef": {"kind": "Deployment", "name": "web"}}}),
         );
-        let mut expected = vec![json!({"kind": "Rollout", "name": "web"})];
+        let mut expected = vec![json!({"kind": "Deployment", "argoRollout": true, "name": "web"})];
         if target == "ds/agent" {
             objects.add_sharer("DaemonSet", &json!({"name": "agent"}));
             expected.insert(0, json!({"kind": "DaemonSet", "name": "agent"}));
@@ -303,4 +307,113 @@ fn argo_rollout_joins_the_stage_instead_of_its_deployment() {
             "shop"
         );
     }
+}
+
+impl Objects {
+    /// Mounts a `ConfigMap` that has never moved, and has only `key`.
+    fn add_sidecar(&mut self, key: &str) {
+        self.add_config_map("sidecar", json!({"data": {key: "other"}}));
+        let volumes = self.pod()["volumes"].as_array_mut().expect("volumes");
+        volumes.push(json!({"name": "sidecar", "configMap": {"name": "sidecar"}}));
+    }
+}
+
+#[test]
+fn unmoved_config_map_of_a_connected_workload_keeps_its_content() {
+    let mut objects = Objects::after_setup().at_version_6();
+    objects.switch();
+    objects.add_sidecar("app.yaml");
+    assert_eq!(objects.plan(ADOPT).awaited_maps, ["sidecar"]);
+    assert!(objects.plan(ADOPT).repairs.is_empty());
+}
+
+#[test]
+fn config_maps_that_differ_in_a_shared_key_are_reconnected_only_by_name() {
+    let mut objects = Objects::new().at_version_6().disconnect();
+    objects.add_sidecar("app.yaml");
+    objects.assert_refused(&input(ADOPT), "app.yaml differs between ConfigMaps files and sidecar");
+    let line = format!("{ADOPT} --configmap env --configmap files");
+    objects.write(objects.plan(&line).setup);
+    objects.write(objects.plan(&line).repairs.into_iter().map(Write::Patch));
+    assert_eq!(objects.plan(ADOPT).awaited_maps, ["sidecar"]);
+}
+
+#[test]
+fn new_folder_limits_no_projection_to_its_files() {
+    let mut objects = Objects::new().at_version_6();
+    objects.pod()["volumes"] = json!([]);
+    let mut objects = objects.disconnect();
+    objects.add_sidecar("proxy.yaml");
+    objects.write(objects.plan(ADOPT).setup);
+    objects.write(objects.plan(ADOPT).repairs.into_iter().map(Write::Patch));
+    objects.write(objects.plan(ADOPT).setup);
+    let state = objects.state();
+    assert_eq!(state.projections().len(), 3);
+    assert!(state.projections().iter().all(|it| it.files.is_empty()));
+}
+
+fn with_published_level(level: &str) -> Input {
+    let mut published = input(ADOPT);
+    for (key, text) in [("LEVEL", level), ("ZIP", "01234")] {
+        let digest = ConfigValue::from_text(text).expect("a value").digest();
+        published
+            .live_digests
+            .insert(format!("env{FOLDER_SEPARATOR}{key}"), digest);
+    }
+    published
+}
+
+#[test]
+fn published_folder_wins_only_for_a_workload_in_the_rollout() {
+    let published = with_published_level("debug");
+    let mut objects = Objects::new().at_version_6();
+    objects.assert_refused(&published, "env/LEVEL has another value");
+    let original = objects.get("ConfigMap", "env").clone();
+    objects.finish_adoption(ADOPT);
+    objects.get("ConfigMap", "env").clone_from(&original);
+    let unchanged = objects.try_plan(&with_published_level("info")).expect("a plan");
+    assert_eq!(unchanged.awaited_maps, ["env"]);
+
+    objects.get("ConfigSet", "shop")["spec"]["values"]["env/LEVEL"] = json!("debug");
+    objects.get("ConfigMap", "env")["data"]["NEW"] = json!("1");
+    objects.assert_refused(&published, "does not deliver: NEW");
+    *objects.get("ConfigMap", "env") = original;
+    let plan = objects.try_plan(&published).expect("a plan");
+    assert!(plan.notes.iter().any(|note| note.ends_with("these keys change: LEVEL")));
+    assert_eq!(targets(&plan.setup), ["configmap/env"]);
+    objects.write(plan.setup);
+    objects.write(plan.repairs.into_iter().map(Write::Patch));
+    objects.assert_settled(ADOPT);
+}
+
+#[test]
+fn removed_projection_is_added_back_only_if_onboarding_made_it() {
+    let mut objects = Objects::after_setup().at_version_6();
+    objects.switch();
+    objects.get("ConfigNamespace", "shop")["spec"]["projections"] = json!([]);
+    objects.write(objects.plan(ADOPT).setup);
+    assert_eq!(
+        objects.spec()["projections"],
+        json!([{"configMapName": "shop-live", "format": "keys"}])
+    );
+    objects.add_sidecar("proxy.yaml");
+    objects.get("ConfigMap", "sidecar")["metadata"]["annotations"] = json!({"confman.io/config-namespace": "shop"});
+    objects.assert_refused(&input(ADOPT), "kubectl -n shop edit confignamespace shop");
+}
+
+#[test]
+fn offboarded_path_is_adopted_again_unless_it_has_settings() {
+    let objects = Objects::new().at_version_6();
+    let mut returning = with_published_level("info");
+    let path = returning.args.path.clone();
+    returning.existing_paths.push(ExistingPath {
+        path,
+        owner: None,
+        is_offboarded: true,
+    });
+    let plan = objects.try_plan(&returning).expect("a plan");
+    assert_eq!(plan.awaited_maps, ["env", "files"]);
+    returning.existing_paths[0].is_offboarded = false;
+    objects.assert_refused(&returning, "| kubectl create -f -");
+    objects.assert_refused(&returning, "web --adopt --editors devs --reviewers leads --apply");
 }
