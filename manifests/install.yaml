@@ -184,7 +184,9 @@ spec:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
+                      description: |-
+                        Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
+                        `ConfigNamespace`, and once its content is published.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
@@ -211,6 +213,23 @@ spec:
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
+                    files:
+                      description: 'Names of the only files that the `ConfigMap` gets. Default: all files.'
+                      items:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      maxItems: 2000
+                      type: array
+                    folder:
+                      description: |-
+                        Projects only the nested keys in this folder, without its name: `web/nginx.conf` becomes `nginx.conf`. Immutable.
+                        Default: all keys.
+                      maxLength: 250
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[-._a-zA-Z0-9]+$
                       type: string
                     format:
                       description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
@@ -306,12 +325,16 @@ spec:
                                 items:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
+                                    argoRollout:
+                                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                      type: boolean
                                     kind:
-                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
                                       - DaemonSet
+                                      - Rollout
                                       type: string
                                     name:
                                       description: Name of the workload.
@@ -520,12 +543,16 @@ spec:
                           items:
                             description: A workload in the same Kubernetes namespace.
                             properties:
+                              argoRollout:
+                                description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                type: boolean
                               kind:
-                                description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                 enum:
                                 - Deployment
                                 - StatefulSet
                                 - DaemonSet
+                                - Rollout
                                 type: string
                               name:
                                 description: Name of the workload.
@@ -665,12 +692,16 @@ spec:
                     items:
                       description: A workload in the same Kubernetes namespace.
                       properties:
+                        argoRollout:
+                          description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                          type: boolean
                         kind:
-                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                           enum:
                           - Deployment
                           - StatefulSet
                           - DaemonSet
+                          - Rollout
                           type: string
                         name:
                           description: Name of the workload.
@@ -984,6 +1015,12 @@ spec:
               reviews: []
             description: The observed state of a config namespace.
             properties:
+              adoptedConfigMaps:
+                description: The `ConfigMap`s that the projections have adopted. They stay adopted even if a deploy removes their annotations.
+                items:
+                  type: string
+                maxItems: 16
+                type: array
               clusterId:
                 description: |-
                   ID of the cluster in which the namespace was created. A recreated cluster has a different ID and does not
@@ -1125,7 +1162,9 @@ spec:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
+                      description: |-
+                        Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
+                        `ConfigNamespace`, and once its content is published.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
@@ -1152,6 +1191,23 @@ spec:
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
+                    files:
+                      description: 'Names of the only files that the `ConfigMap` gets. Default: all files.'
+                      items:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      maxItems: 2000
+                      type: array
+                    folder:
+                      description: |-
+                        Projects only the nested keys in this folder, without its name: `web/nginx.conf` becomes `nginx.conf`. Immutable.
+                        Default: all keys.
+                      maxLength: 250
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[-._a-zA-Z0-9]+$
                       type: string
                     format:
                       description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
@@ -1247,12 +1303,16 @@ spec:
                                 items:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
+                                    argoRollout:
+                                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                      type: boolean
                                     kind:
-                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
                                       - DaemonSet
+                                      - Rollout
                                       type: string
                                     name:
                                       description: Name of the workload.
@@ -1553,12 +1613,16 @@ spec:
                           items:
                             description: A workload in the same Kubernetes namespace.
                             properties:
+                              argoRollout:
+                                description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                type: boolean
                               kind:
-                                description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                 enum:
                                 - Deployment
                                 - StatefulSet
                                 - DaemonSet
+                                - Rollout
                                 type: string
                               name:
                                 description: Name of the workload.
@@ -1882,6 +1946,9 @@ spec:
                             items:
                               description: The progress of one workload in adopting the content of its stage.
                               properties:
+                                argoRollout:
+                                  description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                  type: boolean
                                 crashLoop:
                                   description: Describes a pod that is crash-looping while no change is being monitored.
                                   nullable: true
@@ -1903,11 +1970,12 @@ spec:
                                   format: int32
                                   type: integer
                                 kind:
-                                  description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                  description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                   enum:
                                   - Deployment
                                   - StatefulSet
                                   - DaemonSet
+                                  - Rollout
                                   type: string
                                 message:
                                   description: Which pod is stuck and why, or what blocks the workload.
@@ -1915,6 +1983,10 @@ spec:
                                   type: string
                                 name:
                                   description: Name of the workload.
+                                  type: string
+                                readingTemplate:
+                                  description: Digest of the last pod template whose pods were seen to read over HTTP.
+                                  nullable: true
                                   type: string
                                 readyPods:
                                   description: |-
@@ -1937,7 +2009,9 @@ spec:
                                   nullable: true
                                   properties:
                                     annotation:
-                                      description: The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+                                      description: |-
+                                        The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running; empty
+                                        to remove it.
                                       nullable: true
                                       type: string
                                     canaryValues:
@@ -1963,8 +2037,55 @@ spec:
                                       items:
                                         type: string
                                       type: array
+                                    files:
+                                      description: Identifies the files that the pods use, unless they use all.
+                                      nullable: true
+                                      type: string
                                     goodAnnotation:
                                       description: The value of that annotation when the pods last had only good values.
+                                      nullable: true
+                                      type: string
+                                    offer:
+                                      description: Asks admission to make the next new pods canaries.
+                                      nullable: true
+                                      properties:
+                                        configMaps:
+                                          description: The `ConfigMap`s that have a copy for `canaryValues`.
+                                          items:
+                                            type: string
+                                          type: array
+                                        expiresAt:
+                                          description: Time at which it ends, so that none is left open while the operator is down.
+                                          type: string
+                                        podNames:
+                                          description: For a `StatefulSet`, the only pods that may.
+                                          items:
+                                            type: string
+                                          type: array
+                                        pods:
+                                          description: How many pods may take the offer.
+                                          format: int32
+                                          type: integer
+                                      required:
+                                      - configMaps
+                                      - expiresAt
+                                      - pods
+                                      type: object
+                                    outdated:
+                                      description: Beginnings of the UIDs of the pods that lack `values`, in a workload that is restarted by evictions alone.
+                                      items:
+                                        type: string
+                                      type: array
+                                    refreshedBy:
+                                      description: Time by which the kubelet has updated the files of the running pods.
+                                      nullable: true
+                                      type: string
+                                    refusedSince:
+                                      description: Time since which evictions have been refused.
+                                      nullable: true
+                                      type: string
+                                    repairedAt:
+                                      description: Time of the last repair of one of these `ConfigMap`s whose pods have been listed for replacement.
                                       nullable: true
                                       type: string
                                     returning:
@@ -1972,6 +2093,34 @@ spec:
                                       type: boolean
                                     since:
                                       description: Time since which a starting container can get the newest of these values.
+                                      nullable: true
+                                      type: string
+                                    spared:
+                                      description: The pods that have not had the running changes, and stay if those are taken back.
+                                      nullable: true
+                                      properties:
+                                        annotation:
+                                          description: Their annotation `confman.io/config-revision`; empty if they have none.
+                                          type: string
+                                        runs:
+                                          description: For each pod, the beginning of its UID and the time at which a container last started.
+                                          items:
+                                            type: string
+                                          type: array
+                                        values:
+                                          description: Identifies those values.
+                                          type: string
+                                      required:
+                                      - annotation
+                                      - runs
+                                      - values
+                                      type: object
+                                    startupValues:
+                                      description: For a program that reloads its files, identifies the part of `values` that it reads only at start-up.
+                                      nullable: true
+                                      type: string
+                                    triedAt:
+                                      description: Time of the last such try.
                                       nullable: true
                                       type: string
                                     tries:
@@ -1999,6 +2148,10 @@ spec:
                                   type: string
                                 template:
                                   description: Digest of the workload's pod template before the restart.
+                                  nullable: true
+                                  type: string
+                                unreadSince:
+                                  description: Time since which the operator has looked for such a read in vain.
                                   nullable: true
                                   type: string
                                 unreadySince:
@@ -2116,12 +2269,16 @@ spec:
                     items:
                       description: A workload in the same Kubernetes namespace.
                       properties:
+                        argoRollout:
+                          description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                          type: boolean
                         kind:
-                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                           enum:
                           - Deployment
                           - StatefulSet
                           - DaemonSet
+                          - Rollout
                           type: string
                         name:
                           description: Name of the workload.
@@ -2302,6 +2459,9 @@ spec:
                               description: Lower than `revision` if the entry stands for several publishes.
                               format: int64
                               type: integer
+                            fixed:
+                              description: Whether it has failed, and every reader has a later change of all its keys.
+                              type: boolean
                             message:
                               description: Why it has failed, or which ancestor's rollout it waits for.
                               nullable: true
@@ -2322,9 +2482,19 @@ spec:
                           - source
                           type: object
                         type: array
+                      copies:
+                        description: The copies that exist.
+                        items:
+                          type: string
+                        type: array
                       coversAll:
                         description: Whether this progress covers the projections and the watch too, so that `status.rollouts` only mirrors it.
                         type: boolean
+                      disconnected:
+                        description: The workloads that neither use a projection nor read over HTTP, and so get no change.
+                        items:
+                          type: string
+                        type: array
                       excluded:
                         description: Beginnings of the UIDs of the pods that were failing before they got the changes. They do not count.
                         items:
@@ -2369,6 +2539,11 @@ spec:
                         description: Why changes that were not to blame for a failure were queued again. They start once the workloads are healthy.
                         nullable: true
                         type: string
+                      overdueAttempt:
+                        description: The last attempt in which an activation has left a stage without waiting any longer for its pods.
+                        format: int64
+                        nullable: true
+                        type: integer
                       partlySecret:
                         description: Like `secret`, for changes that have other keys too.
                         items:
@@ -2413,6 +2588,35 @@ spec:
                       untested:
                         description: Whether a stage of the latest changes ran no pod.
                         type: boolean
+                      unused:
+                        description: The most recent changes with keys that do not reach every workload.
+                        items:
+                          description: The parts of a change that workloads leave out, as through `items` or `subPath`.
+                          properties:
+                            all:
+                              description: Whether that is true of all its keys.
+                              type: boolean
+                            keys:
+                              description: The first few keys that no workload gets.
+                              items:
+                                type: string
+                              type: array
+                            revision:
+                              description: Log index of the publish.
+                              format: int64
+                              type: integer
+                            workloads:
+                              description: The workloads that get none of its keys.
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - revision
+                          type: object
+                        type: array
+                      usesCopies:
+                        description: Whether canaries get copies of their `ConfigMap`s through pod admission.
+                        type: boolean
                     required:
                     - attempt
                     - failedAttempt
@@ -2436,6 +2640,9 @@ spec:
                     items:
                       description: The progress of one workload in adopting the content of its stage.
                       properties:
+                        argoRollout:
+                          description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                          type: boolean
                         crashLoop:
                           description: Describes a pod that is crash-looping while no change is being monitored.
                           nullable: true
@@ -2457,11 +2664,12 @@ spec:
                           format: int32
                           type: integer
                         kind:
-                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                           enum:
                           - Deployment
                           - StatefulSet
                           - DaemonSet
+                          - Rollout
                           type: string
                         message:
                           description: Which pod is stuck and why, or what blocks the workload.
@@ -2469,6 +2677,10 @@ spec:
                           type: string
                         name:
                           description: Name of the workload.
+                          type: string
+                        readingTemplate:
+                          description: Digest of the last pod template whose pods were seen to read over HTTP.
+                          nullable: true
                           type: string
                         readyPods:
                           description: |-
@@ -2491,7 +2703,9 @@ spec:
                           nullable: true
                           properties:
                             annotation:
-                              description: The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+                              description: |-
+                                The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running; empty
+                                to remove it.
                               nullable: true
                               type: string
                             canaryValues:
@@ -2517,8 +2731,55 @@ spec:
                               items:
                                 type: string
                               type: array
+                            files:
+                              description: Identifies the files that the pods use, unless they use all.
+                              nullable: true
+                              type: string
                             goodAnnotation:
                               description: The value of that annotation when the pods last had only good values.
+                              nullable: true
+                              type: string
+                            offer:
+                              description: Asks admission to make the next new pods canaries.
+                              nullable: true
+                              properties:
+                                configMaps:
+                                  description: The `ConfigMap`s that have a copy for `canaryValues`.
+                                  items:
+                                    type: string
+                                  type: array
+                                expiresAt:
+                                  description: Time at which it ends, so that none is left open while the operator is down.
+                                  type: string
+                                podNames:
+                                  description: For a `StatefulSet`, the only pods that may.
+                                  items:
+                                    type: string
+                                  type: array
+                                pods:
+                                  description: How many pods may take the offer.
+                                  format: int32
+                                  type: integer
+                              required:
+                              - configMaps
+                              - expiresAt
+                              - pods
+                              type: object
+                            outdated:
+                              description: Beginnings of the UIDs of the pods that lack `values`, in a workload that is restarted by evictions alone.
+                              items:
+                                type: string
+                              type: array
+                            refreshedBy:
+                              description: Time by which the kubelet has updated the files of the running pods.
+                              nullable: true
+                              type: string
+                            refusedSince:
+                              description: Time since which evictions have been refused.
+                              nullable: true
+                              type: string
+                            repairedAt:
+                              description: Time of the last repair of one of these `ConfigMap`s whose pods have been listed for replacement.
                               nullable: true
                               type: string
                             returning:
@@ -2526,6 +2787,34 @@ spec:
                               type: boolean
                             since:
                               description: Time since which a starting container can get the newest of these values.
+                              nullable: true
+                              type: string
+                            spared:
+                              description: The pods that have not had the running changes, and stay if those are taken back.
+                              nullable: true
+                              properties:
+                                annotation:
+                                  description: Their annotation `confman.io/config-revision`; empty if they have none.
+                                  type: string
+                                runs:
+                                  description: For each pod, the beginning of its UID and the time at which a container last started.
+                                  items:
+                                    type: string
+                                  type: array
+                                values:
+                                  description: Identifies those values.
+                                  type: string
+                              required:
+                              - annotation
+                              - runs
+                              - values
+                              type: object
+                            startupValues:
+                              description: For a program that reloads its files, identifies the part of `values` that it reads only at start-up.
+                              nullable: true
+                              type: string
+                            triedAt:
+                              description: Time of the last such try.
                               nullable: true
                               type: string
                             tries:
@@ -2553,6 +2842,10 @@ spec:
                           type: string
                         template:
                           description: Digest of the workload's pod template before the restart.
+                          nullable: true
+                          type: string
+                        unreadSince:
+                          description: Time since which the operator has looked for such a read in vain.
                           nullable: true
                           type: string
                         unreadySince:
@@ -2847,8 +3140,8 @@ spec:
                 type: boolean
               values:
                 description: |-
-                  Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
-                  together.
+                  Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together, and before
+                  cluster version 6 at most 128 KiB per value.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -2909,16 +3202,20 @@ spec:
                 items:
                   description: Progress of a change in one workload.
                   properties:
+                    argoRollout:
+                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                      type: boolean
                     desired:
                       description: Number of pods that the workload should have.
                       format: int32
                       type: integer
                     kind:
-                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                       enum:
                       - Deployment
                       - StatefulSet
                       - DaemonSet
+                      - Rollout
                       type: string
                     message:
                       description: Which pod is stuck and why, or what blocks the workload.
@@ -5680,8 +5977,8 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               binary:
-                description: 'The value as bytes in base64: at most 131072 bytes decoded.'
-                maxLength: 174768
+                description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                maxLength: 1398104
                 nullable: true
                 type: string
               changes:
@@ -5692,8 +5989,8 @@ spec:
                   description: The change of one key in a change set.
                   properties:
                     binary:
-                      description: 'The value as bytes in base64: at most 131072 bytes decoded.'
-                      maxLength: 174768
+                      description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                      maxLength: 1398104
                       nullable: true
                       type: string
                     draft:
@@ -5719,8 +6016,8 @@ spec:
                       nullable: true
                       type: integer
                     json:
-                      description: 'The value as JSON text, kept exactly as written: at most 131072 bytes.'
-                      maxLength: 131072
+                      description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      maxLength: 1048576
                       minLength: 1
                       nullable: true
                       type: string
@@ -5743,8 +6040,8 @@ spec:
                       pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
                       type: string
                     text:
-                      description: 'The value as a string: at most 131072 bytes.'
-                      maxLength: 131072
+                      description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      maxLength: 1048576
                       nullable: true
                       type: string
                     toVersion:
@@ -5814,8 +6111,8 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               json:
-                description: 'The value as JSON text, kept exactly as written: at most 131072 bytes.'
-                maxLength: 131072
+                description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                maxLength: 1048576
                 minLength: 1
                 nullable: true
                 type: string
@@ -5930,8 +6227,8 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 type: string
               text:
-                description: 'The value as a string: at most 131072 bytes.'
-                maxLength: 131072
+                description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                maxLength: 1048576
                 nullable: true
                 type: string
               toVersion:
@@ -6044,16 +6341,20 @@ spec:
                 items:
                   description: Progress of a change in one workload.
                   properties:
+                    argoRollout:
+                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                      type: boolean
                     desired:
                       description: Number of pods that the workload should have.
                       format: int32
                       type: integer
                     kind:
-                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                       enum:
                       - Deployment
                       - StatefulSet
                       - DaemonSet
+                      - Rollout
                       type: string
                     message:
                       description: Which pod is stuck and why, or what blocks the workload.
@@ -6514,9 +6815,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters, confignamespaces, configsets, publishrequests]
     verbs: [get]
-  # The next stamp key is vouched for to each cluster by name.
+  # The next stamp key is vouched for to each cluster by name, and a new pod is matched with the rollouts beside it.
   - apiGroups: [confman.io]
-    resources: [confmanclusters]
+    resources: [confmanclusters, confignamespaces]
     verbs: [list]
   # It signs stored logins, and deletes them afterwards.
   - apiGroups: [confman.io]
@@ -6529,6 +6830,10 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-admission]
     verbs: [patch]
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [confman-workloads]
+    verbs: [get, patch]
   # It signs nothing while these are not as installed.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
@@ -6596,6 +6901,11 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
+  # Whether pod admission is on.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [confman-workloads]
+    verbs: [get]
   # It watches what guards our kinds, and relays nothing while that is not as installed.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
@@ -6651,6 +6961,16 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch, create, update, patch, delete]
+  # A ConfigMap that a workload uses is not deleted with its projection.
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [jobs, cronjobs]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
   # What a cluster with spec.tls.mode certManager asks for.
   - apiGroups: [cert-manager.io]
     resources: [certificates]
@@ -6696,6 +7016,16 @@ rules:
   - apiGroups: [""]
     resources: [configmaps]
     verbs: [get, list, watch, create, update, patch, delete]
+  # A ConfigMap that a workload uses is not deleted with its projection.
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [jobs, cronjobs]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [list]
 ---
 # Source: confman/templates/operator-rbac.yaml
 # What a team binds to the operator where rollouts restart or watch its workloads. The policy confman-rollout limits the writes.
@@ -6711,6 +7041,13 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [get, patch]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get]
+  # Whether this Kubernetes namespace has opted in to pod admission.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   # A StatefulSet never replaces a pod that does not become ready, so an undo has to delete it.
   - apiGroups: [""]
     resources: [pods]
@@ -6983,6 +7320,10 @@ rules:
     resources: [configmaps]
     resourceNames: [confman-stamp-keys]
     verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [confman-canary-claims]
+    verbs: [get, update]
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -7094,7 +7435,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.5.0
+          image: localhost/confman-operator:0.6.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -7107,7 +7448,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.5.0"
+              value: "localhost/confman-node:0.6.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -7174,7 +7515,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.5.0
+          image: localhost/confman-operator:0.6.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -7187,7 +7528,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.5.0"
+              value: "localhost/confman-node:0.6.0"
           ports:
             - name: observe
               containerPort: 8081
@@ -7363,6 +7704,69 @@ webhooks:
     failurePolicy: Ignore
     matchPolicy: Equivalent
     sideEffects: None
+    reinvocationPolicy: Never
+    timeoutSeconds: 2
+
+---
+# Source: confman/templates/workload-webhooks.yaml
+# The webhooks for the objects of teams. They deny nothing, and a failure is ignored. Admission writes caBundle itself.
+apiVersion: admissionregistration.k8s.io/v1
+kind: MutatingWebhookConfiguration
+metadata:
+  name: confman-workloads
+  labels:
+    app.kubernetes.io/part-of: confman
+  annotations:
+    # AKS adds a selector to every webhook that does not refuse it, with which a server-side apply would conflict.
+    admissions.enforcer/disabled: "true"
+webhooks:
+  # Keeps the published values in an adopted ConfigMap when a deployer applies its manifest.
+  - name: config-map.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig: &service
+      service:
+        name: confman-admission
+        namespace: confman-system
+        path: /workloads
+        port: 443
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        resources: [configmaps]
+        operations: [UPDATE]
+        scope: Namespaced
+    objectSelector:
+      matchLabels:
+        confman.io/adopted: "true"
+    matchConditions:
+      - name: not-by-the-operator
+        expression: "request.userInfo.username != 'system:serviceaccount:confman-system:confman-operator'"
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
+    reinvocationPolicy: Never
+    timeoutSeconds: 2
+  # Points a canary pod at copies of its ConfigMaps, in the Kubernetes namespaces that have opted in.
+  - name: pod.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig: *service
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        resources: [pods]
+        operations: [CREATE]
+        scope: Namespaced
+    namespaceSelector:
+      matchLabels:
+        confman.io/canary: "true"
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: ["confman-system"]}
+    objectSelector:
+      matchExpressions:
+        - {key: app.kubernetes.io/name, operator: NotIn, values: [confman]}
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
     reinvocationPolicy: Never
     timeoutSeconds: 2
 

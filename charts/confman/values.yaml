@@ -50,6 +50,9 @@ operator:
 # The service that signs who asked for what. While none of it runs, nobody can ask or review through Kubernetes.
 admission:
   replicas: 2
+  # Whether admission sees new pods in Kubernetes namespaces with the label confman.io/canary=true, to give a canary its own copy of
+  # a ConfigMap. If false, a mounted directory changes in all pods at once.
+  pods: true
   # Optional: ConfigMap whose entry ca.crt is the CA of the API server's client certificate. The webhook then answers nobody else.
   callersCaConfigMap: ""
   resources:

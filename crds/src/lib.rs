@@ -52,6 +52,7 @@ mod tls;
 mod validation;
 mod webhook;
 mod workflow;
+mod workload_kind;
 
 pub use self::compat::root::*;
 pub use affinity::{
@@ -83,10 +84,10 @@ pub use publish_request::{
 pub use reader_rollout::{PendingChange, PromoteMode, ReaderProgress, ReaderRollout, ReaderStage, UnusedKeys};
 pub use requests::Requests;
 pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
-pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadKind, WorkloadRef};
+pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadRef};
 pub use rollout_status::{
-    CheckState, CheckStatus, Delivery, DeliveryState, FailedChange, GoodContent, PendingOutcome, ProjectionProblem,
-    ReadyPods, RestartStatus, RolloutStatus, StageStatus, WatchProgress, WorkloadStatus,
+    CanaryOffer, CheckState, CheckStatus, Delivery, DeliveryState, FailedChange, GoodContent, PendingOutcome,
+    ProjectionProblem, ReadyPods, RestartStatus, RolloutStatus, SparedPods, StageStatus, WatchProgress, WorkloadStatus,
 };
 pub use terms::Terms;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};
@@ -96,6 +97,7 @@ pub use workflow::{
     Channel, Freeze, HistoryRetention, PublishMode, RollbackMode, Schema, SchemaConfigMapRef, SchemaReference,
     WarningMode, Workflow,
 };
+pub use workload_kind::WorkloadKind;
 
 /// Annotation of a `ConfigNamespace`: the stamp on its governance fields, as JSON. Written by admission only.
 pub const GOVERNANCE_STAMP_ANNOTATION: &str = "confman.io/governance-stamp";
@@ -126,6 +128,13 @@ pub const PAUSED_ANNOTATION: &str = "confman.io/paused";
 
 /// Annotation of a workload: name of the `ConfigNamespace` whose rollouts may restart it.
 pub const ROLLOUT_OPT_IN_ANNOTATION: &str = "confman.io/rollout";
+
+/// Annotation of a workload: `true` if its program reloads the files of a mounted directory, and needs no restart for them.
+pub const RELOAD_ANNOTATION: &str = "confman.io/reload";
+
+/// Label of a Kubernetes namespace: `true` lets admission give its canary pods copies of their `ConfigMap`s. Such a pod
+/// has an annotation of the same name.
+pub const CANARY_LABEL: &str = "confman.io/canary";
 
 /// Pod template annotation that a rollout sets to restart a workload: log index and digest of the content.
 pub const ROLLOUT_RESTART_ANNOTATION: &str = "confman.io/config-revision";

@@ -146,6 +146,15 @@ pub struct ReaderProgress {
     /// The workloads that neither use a projection nor read over HTTP, and so get no change.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub disconnected: Vec<String>,
+    /// Whether canaries get copies of their `ConfigMap`s through pod admission.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub uses_copies: bool,
+    /// The copies that exist.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub copies: Vec<String>,
+    /// The last attempt in which an activation has left a stage without waiting any longer for its pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overdue_attempt: Option<i64>,
     /// Whether pods were already failing when the running urgent change began.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub began_in_outage: bool,
@@ -209,6 +218,9 @@ pub struct PendingChange {
     /// Whether it has failed or was aborted.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub failed: bool,
+    /// Whether it has failed, and every reader has a later change of all its keys.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fixed: bool,
     /// Why it has failed, or which ancestor's rollout it waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub message: Option<String>,

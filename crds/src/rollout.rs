@@ -3,6 +3,8 @@
 use garde::Validate;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::workload_kind::WorkloadKind;
 use serde_json::Number;
 
 use crate::tls::SecretRef;
@@ -125,8 +127,10 @@ pub struct RolloutStage {
 /// A workload in the same Kubernetes namespace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, Validate)]
 pub struct WorkloadRef {
-    /// Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.
+    /// Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.
     #[garde(skip)]
+    #[serde(flatten, with = "crate::workload_kind")]
+    #[schemars(with = "crate::workload_kind::StoredKind")]
     pub kind: WorkloadKind,
     /// Name of the workload.
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
@@ -138,15 +142,4 @@ impl std::fmt::Display for WorkloadRef {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(formatter, "{:?} {}", self.kind, self.name)
     }
-}
-
-/// The kind of a workload.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-pub enum WorkloadKind {
-    /// A `Deployment`.
-    Deployment,
-    /// A `StatefulSet`.
-    StatefulSet,
-    /// A `DaemonSet`.
-    DaemonSet,
 }

@@ -5,14 +5,16 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::reader_rollout::ReaderProgress;
-use crate::rollout::WorkloadKind;
+use crate::workload_kind::WorkloadKind;
 
 /// Progress of a change in one workload.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Delivery {
     /// Name of the stage.
     pub stage: String,
-    /// Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.
+    /// Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.
+    #[serde(flatten, with = "crate::workload_kind")]
+    #[schemars(with = "crate::workload_kind::StoredKind")]
     pub kind: WorkloadKind,
     /// Name of the workload.
     pub name: String,
@@ -210,7 +212,9 @@ pub struct StageStatus {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadStatus {
-    /// Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.
+    /// Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.
+    #[serde(flatten, with = "crate::workload_kind")]
+    #[schemars(with = "crate::workload_kind::StoredKind")]
     pub kind: WorkloadKind,
     /// Name of the workload.
     pub name: String,
@@ -292,7 +296,8 @@ pub struct RestartStatus {
     /// Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub confirmed_at: Option<String>,
-    /// The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+    /// The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running; empty
+    /// to remove it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub annotation: Option<String>,
     /// The value of that annotation when the pods last had only good values.
@@ -310,6 +315,54 @@ pub struct RestartStatus {
     /// How many times in a row pods were replaced without one of them getting `canaryValues`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub tries: i32,
+    /// Time of the last such try.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tried_at: Option<String>,
+    /// Asks admission to make the next new pods canaries.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offer: Option<CanaryOffer>,
+    /// The pods that have not had the running changes, and stay if those are taken back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub spared: Option<SparedPods>,
+    /// Beginnings of the UIDs of the pods that lack `values`, in a workload that is restarted by evictions alone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<String>,
+    /// Time since which evictions have been refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refused_since: Option<String>,
+    /// For a program that reloads its files, identifies the part of `values` that it reads only at start-up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub startup_values: Option<String>,
+    /// Time by which the kubelet has updated the files of the running pods.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refreshed_by: Option<String>,
+}
+
+/// Lets a number of new pods refer to copies of their `ConfigMap`s, which have the running changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct CanaryOffer {
+    /// The `ConfigMap`s that have a copy for `canaryValues`.
+    pub config_maps: Vec<String>,
+    /// How many pods may take the offer.
+    pub pods: i32,
+    /// For a `StatefulSet`, the only pods that may.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pod_names: Vec<String>,
+    /// Time at which it ends, so that none is left open while the operator is down.
+    pub expires_at: String,
+}
+
+/// The pods that still run the values from before a change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct SparedPods {
+    /// Identifies those values.
+    pub values: String,
+    /// Their annotation `confman.io/config-revision`; empty if they have none.
+    pub annotation: String,
+    /// For each pod, the beginning of its UID and the time at which a container last started.
+    pub runs: Vec<String>,
 }
 
 /// Known-good content that a `ConfigMap` can be rolled back to.

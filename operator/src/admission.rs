@@ -9,6 +9,7 @@
 
 pub mod args;
 mod certificate;
+mod claims;
 mod clock;
 mod config_map;
 mod config_namespace;
@@ -20,6 +21,7 @@ mod keys;
 mod login;
 pub(crate) mod lookup;
 mod metrics;
+mod pod;
 mod publish_request;
 mod review;
 mod server;
@@ -102,7 +104,10 @@ pub async fn run_with_listeners(
     let admission = Admission {
         guards,
         signer: Arc::clone(&signer),
-        lookup: ApiServerLookup::new(client.clone()),
+        lookup: ApiServerLookup {
+            client: client.clone(),
+            own_namespace: args.namespace.clone(),
+        },
         metrics: metrics.clone(),
     };
     tracing::info!(key_id = signer.current_key_id(), "admission serves");

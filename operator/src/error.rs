@@ -82,6 +82,11 @@ pub fn is_outage(error: &kube::Error) -> bool {
     }
 }
 
+/// An RBAC denial reads `User "…" cannot create resource "configmaps"`. Any other comes from a quota or a policy.
+pub(crate) fn is_rbac_denial(message: &str) -> bool {
+    message.contains("\" cannot ")
+}
+
 pub fn is_forbidden(error: &kube::Error) -> bool {
     matches!(error, kube::Error::Api(status) if status.code == 403)
 }

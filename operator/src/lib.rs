@@ -11,6 +11,7 @@
 //! - `runtime` and `node_client`: the shared context, caches and clients.
 
 pub mod admission;
+mod canary;
 pub mod certificates;
 pub mod cli;
 #[doc(hidden)]

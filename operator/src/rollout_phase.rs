@@ -12,7 +12,7 @@ pub(crate) use self::legacy::{
     has_passed, held_failures, is_baking, last_good_revision, phase, rollout_blockers, rollout_failures,
 };
 pub(crate) use self::workloads::{
-    describe_workload, describe_workloads_in_state, is_among, is_restarting, is_returning, is_watched,
+    describe_workload, describe_workloads_in_state, has_old_pods, is_among, is_restarting, is_returning, is_watched,
 };
 pub(crate) use crate::telemetry::metrics::RolloutPhase;
 
@@ -101,7 +101,7 @@ pub(crate) fn named_blockers(watch: &WatchProgress, name: &str) -> Vec<String> {
 fn watch_phase(watch: &WatchProgress) -> RolloutPhase {
     let mut changes = watch.rollout.iter().flat_map(|it| &it.changes);
     let lacks_workloads = |rollout: &ReaderProgress| rollout.missing_blocks && !rollout.missing.is_empty();
-    if watch.failure.is_some() || changes.any(|it| it.failed) {
+    if watch.failure.is_some() || changes.any(|it| it.failed && !it.fixed) {
         RolloutPhase::Failed
     } else if !watch_blockers(watch).is_empty() || watch.rollout.as_ref().is_some_and(lacks_workloads) {
         RolloutPhase::Blocked

@@ -171,7 +171,9 @@ spec:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
+                      description: |-
+                        Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
+                        `ConfigNamespace`, and once its content is published.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
@@ -198,6 +200,23 @@ spec:
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
+                    files:
+                      description: 'Names of the only files that the `ConfigMap` gets. Default: all files.'
+                      items:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      maxItems: 2000
+                      type: array
+                    folder:
+                      description: |-
+                        Projects only the nested keys in this folder, without its name: `web/nginx.conf` becomes `nginx.conf`. Immutable.
+                        Default: all keys.
+                      maxLength: 250
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[-._a-zA-Z0-9]+$
                       type: string
                     format:
                       description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
@@ -293,12 +312,16 @@ spec:
                                 items:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
+                                    argoRollout:
+                                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                      type: boolean
                                     kind:
-                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
                                       - DaemonSet
+                                      - Rollout
                                       type: string
                                     name:
                                       description: Name of the workload.
@@ -507,12 +530,16 @@ spec:
                           items:
                             description: A workload in the same Kubernetes namespace.
                             properties:
+                              argoRollout:
+                                description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                type: boolean
                               kind:
-                                description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                 enum:
                                 - Deployment
                                 - StatefulSet
                                 - DaemonSet
+                                - Rollout
                                 type: string
                               name:
                                 description: Name of the workload.
@@ -652,12 +679,16 @@ spec:
                     items:
                       description: A workload in the same Kubernetes namespace.
                       properties:
+                        argoRollout:
+                          description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                          type: boolean
                         kind:
-                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                           enum:
                           - Deployment
                           - StatefulSet
                           - DaemonSet
+                          - Rollout
                           type: string
                         name:
                           description: Name of the workload.
@@ -971,6 +1002,12 @@ spec:
               reviews: []
             description: The observed state of a config namespace.
             properties:
+              adoptedConfigMaps:
+                description: The `ConfigMap`s that the projections have adopted. They stay adopted even if a deploy removes their annotations.
+                items:
+                  type: string
+                maxItems: 16
+                type: array
               clusterId:
                 description: |-
                   ID of the cluster in which the namespace was created. A recreated cluster has a different ID and does not
@@ -1112,7 +1149,9 @@ spec:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
                     configMapName:
-                      description: Name of the `ConfigMap`. The operator never adopts or changes one that it did not create.
+                      description: |-
+                        Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
+                        `ConfigNamespace`, and once its content is published.
                       maxLength: 253
                       minLength: 1
                       pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$
@@ -1139,6 +1178,23 @@ spec:
                       minLength: 1
                       nullable: true
                       pattern: ^\.?[-_a-zA-Z0-9][-._a-zA-Z0-9]*$
+                      type: string
+                    files:
+                      description: 'Names of the only files that the `ConfigMap` gets. Default: all files.'
+                      items:
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      maxItems: 2000
+                      type: array
+                    folder:
+                      description: |-
+                        Projects only the nested keys in this folder, without its name: `web/nginx.conf` becomes `nginx.conf`. Immutable.
+                        Default: all keys.
+                      maxLength: 250
+                      minLength: 1
+                      nullable: true
+                      pattern: ^[-._a-zA-Z0-9]+$
                       type: string
                     format:
                       description: 'File format. `keys`: one file per key. `json`, `yaml`, `dotenv` and `properties`: all keys in one file.'
@@ -1234,12 +1290,16 @@ spec:
                                 items:
                                   description: A workload in the same Kubernetes namespace.
                                   properties:
+                                    argoRollout:
+                                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                      type: boolean
                                     kind:
-                                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                       enum:
                                       - Deployment
                                       - StatefulSet
                                       - DaemonSet
+                                      - Rollout
                                       type: string
                                     name:
                                       description: Name of the workload.
@@ -1540,12 +1600,16 @@ spec:
                           items:
                             description: A workload in the same Kubernetes namespace.
                             properties:
+                              argoRollout:
+                                description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                type: boolean
                               kind:
-                                description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                 enum:
                                 - Deployment
                                 - StatefulSet
                                 - DaemonSet
+                                - Rollout
                                 type: string
                               name:
                                 description: Name of the workload.
@@ -1869,6 +1933,9 @@ spec:
                             items:
                               description: The progress of one workload in adopting the content of its stage.
                               properties:
+                                argoRollout:
+                                  description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                                  type: boolean
                                 crashLoop:
                                   description: Describes a pod that is crash-looping while no change is being monitored.
                                   nullable: true
@@ -1890,11 +1957,12 @@ spec:
                                   format: int32
                                   type: integer
                                 kind:
-                                  description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                                  description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                                   enum:
                                   - Deployment
                                   - StatefulSet
                                   - DaemonSet
+                                  - Rollout
                                   type: string
                                 message:
                                   description: Which pod is stuck and why, or what blocks the workload.
@@ -1902,6 +1970,10 @@ spec:
                                   type: string
                                 name:
                                   description: Name of the workload.
+                                  type: string
+                                readingTemplate:
+                                  description: Digest of the last pod template whose pods were seen to read over HTTP.
+                                  nullable: true
                                   type: string
                                 readyPods:
                                   description: |-
@@ -1924,7 +1996,9 @@ spec:
                                   nullable: true
                                   properties:
                                     annotation:
-                                      description: The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+                                      description: |-
+                                        The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running; empty
+                                        to remove it.
                                       nullable: true
                                       type: string
                                     canaryValues:
@@ -1950,8 +2024,55 @@ spec:
                                       items:
                                         type: string
                                       type: array
+                                    files:
+                                      description: Identifies the files that the pods use, unless they use all.
+                                      nullable: true
+                                      type: string
                                     goodAnnotation:
                                       description: The value of that annotation when the pods last had only good values.
+                                      nullable: true
+                                      type: string
+                                    offer:
+                                      description: Asks admission to make the next new pods canaries.
+                                      nullable: true
+                                      properties:
+                                        configMaps:
+                                          description: The `ConfigMap`s that have a copy for `canaryValues`.
+                                          items:
+                                            type: string
+                                          type: array
+                                        expiresAt:
+                                          description: Time at which it ends, so that none is left open while the operator is down.
+                                          type: string
+                                        podNames:
+                                          description: For a `StatefulSet`, the only pods that may.
+                                          items:
+                                            type: string
+                                          type: array
+                                        pods:
+                                          description: How many pods may take the offer.
+                                          format: int32
+                                          type: integer
+                                      required:
+                                      - configMaps
+                                      - expiresAt
+                                      - pods
+                                      type: object
+                                    outdated:
+                                      description: Beginnings of the UIDs of the pods that lack `values`, in a workload that is restarted by evictions alone.
+                                      items:
+                                        type: string
+                                      type: array
+                                    refreshedBy:
+                                      description: Time by which the kubelet has updated the files of the running pods.
+                                      nullable: true
+                                      type: string
+                                    refusedSince:
+                                      description: Time since which evictions have been refused.
+                                      nullable: true
+                                      type: string
+                                    repairedAt:
+                                      description: Time of the last repair of one of these `ConfigMap`s whose pods have been listed for replacement.
                                       nullable: true
                                       type: string
                                     returning:
@@ -1959,6 +2080,34 @@ spec:
                                       type: boolean
                                     since:
                                       description: Time since which a starting container can get the newest of these values.
+                                      nullable: true
+                                      type: string
+                                    spared:
+                                      description: The pods that have not had the running changes, and stay if those are taken back.
+                                      nullable: true
+                                      properties:
+                                        annotation:
+                                          description: Their annotation `confman.io/config-revision`; empty if they have none.
+                                          type: string
+                                        runs:
+                                          description: For each pod, the beginning of its UID and the time at which a container last started.
+                                          items:
+                                            type: string
+                                          type: array
+                                        values:
+                                          description: Identifies those values.
+                                          type: string
+                                      required:
+                                      - annotation
+                                      - runs
+                                      - values
+                                      type: object
+                                    startupValues:
+                                      description: For a program that reloads its files, identifies the part of `values` that it reads only at start-up.
+                                      nullable: true
+                                      type: string
+                                    triedAt:
+                                      description: Time of the last such try.
                                       nullable: true
                                       type: string
                                     tries:
@@ -1986,6 +2135,10 @@ spec:
                                   type: string
                                 template:
                                   description: Digest of the workload's pod template before the restart.
+                                  nullable: true
+                                  type: string
+                                unreadSince:
+                                  description: Time since which the operator has looked for such a read in vain.
                                   nullable: true
                                   type: string
                                 unreadySince:
@@ -2103,12 +2256,16 @@ spec:
                     items:
                       description: A workload in the same Kubernetes namespace.
                       properties:
+                        argoRollout:
+                          description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                          type: boolean
                         kind:
-                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                           enum:
                           - Deployment
                           - StatefulSet
                           - DaemonSet
+                          - Rollout
                           type: string
                         name:
                           description: Name of the workload.
@@ -2289,6 +2446,9 @@ spec:
                               description: Lower than `revision` if the entry stands for several publishes.
                               format: int64
                               type: integer
+                            fixed:
+                              description: Whether it has failed, and every reader has a later change of all its keys.
+                              type: boolean
                             message:
                               description: Why it has failed, or which ancestor's rollout it waits for.
                               nullable: true
@@ -2309,9 +2469,19 @@ spec:
                           - source
                           type: object
                         type: array
+                      copies:
+                        description: The copies that exist.
+                        items:
+                          type: string
+                        type: array
                       coversAll:
                         description: Whether this progress covers the projections and the watch too, so that `status.rollouts` only mirrors it.
                         type: boolean
+                      disconnected:
+                        description: The workloads that neither use a projection nor read over HTTP, and so get no change.
+                        items:
+                          type: string
+                        type: array
                       excluded:
                         description: Beginnings of the UIDs of the pods that were failing before they got the changes. They do not count.
                         items:
@@ -2356,6 +2526,11 @@ spec:
                         description: Why changes that were not to blame for a failure were queued again. They start once the workloads are healthy.
                         nullable: true
                         type: string
+                      overdueAttempt:
+                        description: The last attempt in which an activation has left a stage without waiting any longer for its pods.
+                        format: int64
+                        nullable: true
+                        type: integer
                       partlySecret:
                         description: Like `secret`, for changes that have other keys too.
                         items:
@@ -2400,6 +2575,35 @@ spec:
                       untested:
                         description: Whether a stage of the latest changes ran no pod.
                         type: boolean
+                      unused:
+                        description: The most recent changes with keys that do not reach every workload.
+                        items:
+                          description: The parts of a change that workloads leave out, as through `items` or `subPath`.
+                          properties:
+                            all:
+                              description: Whether that is true of all its keys.
+                              type: boolean
+                            keys:
+                              description: The first few keys that no workload gets.
+                              items:
+                                type: string
+                              type: array
+                            revision:
+                              description: Log index of the publish.
+                              format: int64
+                              type: integer
+                            workloads:
+                              description: The workloads that get none of its keys.
+                              items:
+                                type: string
+                              type: array
+                          required:
+                          - revision
+                          type: object
+                        type: array
+                      usesCopies:
+                        description: Whether canaries get copies of their `ConfigMap`s through pod admission.
+                        type: boolean
                     required:
                     - attempt
                     - failedAttempt
@@ -2423,6 +2627,9 @@ spec:
                     items:
                       description: The progress of one workload in adopting the content of its stage.
                       properties:
+                        argoRollout:
+                          description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                          type: boolean
                         crashLoop:
                           description: Describes a pod that is crash-looping while no change is being monitored.
                           nullable: true
@@ -2444,11 +2651,12 @@ spec:
                           format: int32
                           type: integer
                         kind:
-                          description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                          description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                           enum:
                           - Deployment
                           - StatefulSet
                           - DaemonSet
+                          - Rollout
                           type: string
                         message:
                           description: Which pod is stuck and why, or what blocks the workload.
@@ -2456,6 +2664,10 @@ spec:
                           type: string
                         name:
                           description: Name of the workload.
+                          type: string
+                        readingTemplate:
+                          description: Digest of the last pod template whose pods were seen to read over HTTP.
+                          nullable: true
                           type: string
                         readyPods:
                           description: |-
@@ -2478,7 +2690,9 @@ spec:
                           nullable: true
                           properties:
                             annotation:
-                              description: The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running.
+                              description: |-
+                                The value of the pod template annotation `confman.io/config-revision`, while a rolling restart is running; empty
+                                to remove it.
                               nullable: true
                               type: string
                             canaryValues:
@@ -2504,8 +2718,55 @@ spec:
                               items:
                                 type: string
                               type: array
+                            files:
+                              description: Identifies the files that the pods use, unless they use all.
+                              nullable: true
+                              type: string
                             goodAnnotation:
                               description: The value of that annotation when the pods last had only good values.
+                              nullable: true
+                              type: string
+                            offer:
+                              description: Asks admission to make the next new pods canaries.
+                              nullable: true
+                              properties:
+                                configMaps:
+                                  description: The `ConfigMap`s that have a copy for `canaryValues`.
+                                  items:
+                                    type: string
+                                  type: array
+                                expiresAt:
+                                  description: Time at which it ends, so that none is left open while the operator is down.
+                                  type: string
+                                podNames:
+                                  description: For a `StatefulSet`, the only pods that may.
+                                  items:
+                                    type: string
+                                  type: array
+                                pods:
+                                  description: How many pods may take the offer.
+                                  format: int32
+                                  type: integer
+                              required:
+                              - configMaps
+                              - expiresAt
+                              - pods
+                              type: object
+                            outdated:
+                              description: Beginnings of the UIDs of the pods that lack `values`, in a workload that is restarted by evictions alone.
+                              items:
+                                type: string
+                              type: array
+                            refreshedBy:
+                              description: Time by which the kubelet has updated the files of the running pods.
+                              nullable: true
+                              type: string
+                            refusedSince:
+                              description: Time since which evictions have been refused.
+                              nullable: true
+                              type: string
+                            repairedAt:
+                              description: Time of the last repair of one of these `ConfigMap`s whose pods have been listed for replacement.
                               nullable: true
                               type: string
                             returning:
@@ -2513,6 +2774,34 @@ spec:
                               type: boolean
                             since:
                               description: Time since which a starting container can get the newest of these values.
+                              nullable: true
+                              type: string
+                            spared:
+                              description: The pods that have not had the running changes, and stay if those are taken back.
+                              nullable: true
+                              properties:
+                                annotation:
+                                  description: Their annotation `confman.io/config-revision`; empty if they have none.
+                                  type: string
+                                runs:
+                                  description: For each pod, the beginning of its UID and the time at which a container last started.
+                                  items:
+                                    type: string
+                                  type: array
+                                values:
+                                  description: Identifies those values.
+                                  type: string
+                              required:
+                              - annotation
+                              - runs
+                              - values
+                              type: object
+                            startupValues:
+                              description: For a program that reloads its files, identifies the part of `values` that it reads only at start-up.
+                              nullable: true
+                              type: string
+                            triedAt:
+                              description: Time of the last such try.
                               nullable: true
                               type: string
                             tries:
@@ -2540,6 +2829,10 @@ spec:
                           type: string
                         template:
                           description: Digest of the workload's pod template before the restart.
+                          nullable: true
+                          type: string
+                        unreadSince:
+                          description: Time since which the operator has looked for such a read in vain.
                           nullable: true
                           type: string
                         unreadySince:

@@ -246,8 +246,8 @@ spec:
                 type: boolean
               values:
                 description: |-
-                  Map of key to a JSON value that contains no `null`. At most 128 KiB per value, and 1 MiB for all values
-                  together.
+                  Map of key to a JSON value that contains no `null`. At most 1 MiB for all values together, and before
+                  cluster version 6 at most 128 KiB per value.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
             required:
@@ -308,16 +308,20 @@ spec:
                 items:
                   description: Progress of a change in one workload.
                   properties:
+                    argoRollout:
+                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                      type: boolean
                     desired:
                       description: Number of pods that the workload should have.
                       format: int32
                       type: integer
                     kind:
-                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                       enum:
                       - Deployment
                       - StatefulSet
                       - DaemonSet
+                      - Rollout
                       type: string
                     message:
                       description: Which pod is stuck and why, or what blocks the workload.

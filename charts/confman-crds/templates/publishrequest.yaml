@@ -77,8 +77,8 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               binary:
-                description: 'The value as bytes in base64: at most 131072 bytes decoded.'
-                maxLength: 174768
+                description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                maxLength: 1398104
                 nullable: true
                 type: string
               changes:
@@ -89,8 +89,8 @@ spec:
                   description: The change of one key in a change set.
                   properties:
                     binary:
-                      description: 'The value as bytes in base64: at most 131072 bytes decoded.'
-                      maxLength: 174768
+                      description: 'The value as bytes in base64: at most 1 MiB decoded, or 128 KiB before cluster version 6.'
+                      maxLength: 1398104
                       nullable: true
                       type: string
                     draft:
@@ -116,8 +116,8 @@ spec:
                       nullable: true
                       type: integer
                     json:
-                      description: 'The value as JSON text, kept exactly as written: at most 131072 bytes.'
-                      maxLength: 131072
+                      description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      maxLength: 1048576
                       minLength: 1
                       nullable: true
                       type: string
@@ -140,8 +140,8 @@ spec:
                       pattern: ^(vault://|keyvault://|k8s://secret/|env://)[!-~]+$
                       type: string
                     text:
-                      description: 'The value as a string: at most 131072 bytes.'
-                      maxLength: 131072
+                      description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                      maxLength: 1048576
                       nullable: true
                       type: string
                     toVersion:
@@ -211,8 +211,8 @@ spec:
                 pattern: ^([0-9]+[dhms])+$
                 type: string
               json:
-                description: 'The value as JSON text, kept exactly as written: at most 131072 bytes.'
-                maxLength: 131072
+                description: 'The value as JSON text, kept exactly as written: at most 1 MiB, or 128 KiB before cluster version 6.'
+                maxLength: 1048576
                 minLength: 1
                 nullable: true
                 type: string
@@ -327,8 +327,8 @@ spec:
                 pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
                 type: string
               text:
-                description: 'The value as a string: at most 131072 bytes.'
-                maxLength: 131072
+                description: 'The value as a string: at most 1 MiB, or 128 KiB before cluster version 6.'
+                maxLength: 1048576
                 nullable: true
                 type: string
               toVersion:
@@ -441,16 +441,20 @@ spec:
                 items:
                   description: Progress of a change in one workload.
                   properties:
+                    argoRollout:
+                      description: 'Whether the name is that of a `Rollout` of Argo Rollouts, which stands in for a Deployment. Default: false.'
+                      type: boolean
                     desired:
                       description: Number of pods that the workload should have.
                       format: int32
                       type: integer
                     kind:
-                      description: 'Kind of the workload: `Deployment`, `StatefulSet` or `DaemonSet`.'
+                      description: 'Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.'
                       enum:
                       - Deployment
                       - StatefulSet
                       - DaemonSet
+                      - Rollout
                       type: string
                     message:
                       description: Which pod is stuck and why, or what blocks the workload.

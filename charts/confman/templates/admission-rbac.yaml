@@ -17,9 +17,9 @@ rules:
   - apiGroups: [confman.io]
     resources: [confmanclusters, confignamespaces, configsets, publishrequests]
     verbs: [get]
-  # The next stamp key is vouched for to each cluster by name.
+  # The next stamp key is vouched for to each cluster by name, and a new pod is matched with the rollouts beside it.
   - apiGroups: [confman.io]
-    resources: [confmanclusters]
+    resources: [confmanclusters, confignamespaces]
     verbs: [list]
   # It signs stored logins, and deletes them afterwards.
   - apiGroups: [confman.io]
@@ -73,6 +73,10 @@ rules:
     resources: [configmaps]
     resourceNames: [confman-stamp-keys]
     verbs: [get, patch]
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [confman-canary-claims]
+    verbs: [get, update]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

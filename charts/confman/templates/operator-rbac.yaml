@@ -47,6 +47,11 @@ rules:
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]
+  # Whether pod admission is on.
+  - apiGroups: [admissionregistration.k8s.io]
+    resources: [mutatingwebhookconfigurations]
+    resourceNames: [confman-workloads]
+    verbs: [get]
   # It watches what guards our kinds, and relays nothing while that is not as installed.
   {{- include "confman.readGuards" . | nindent 2 }}
   - apiGroups: ["", events.k8s.io]
@@ -155,6 +160,13 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [get, patch]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get]
+  # Whether this Kubernetes namespace has opted in to pod admission.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
   # A StatefulSet never replaces a pod that does not become ready, so an undo has to delete it.
   - apiGroups: [""]
     resources: [pods]

@@ -5,6 +5,9 @@ metadata:
   name: confman-workloads
   labels:
     {{- include "confman.labels" . | nindent 4 }}
+  annotations:
+    # AKS adds a selector to every webhook that does not refuse it, with which a server-side apply would conflict.
+    admissions.enforcer/disabled: "true"
 webhooks:
   # Keeps the published values in an adopted ConfigMap when a deployer applies its manifest.
   - name: config-map.confman.io
@@ -32,3 +35,29 @@ webhooks:
     sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
+  {{- /* `helm upgrade --reuse-values` leaves a new value unset. */}}
+  {{- if ne (toString .Values.admission.pods) "false" }}
+  # Points a canary pod at copies of its ConfigMaps, in the Kubernetes namespaces that have opted in.
+  - name: pod.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig: *service
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        resources: [pods]
+        operations: [CREATE]
+        scope: Namespaced
+    namespaceSelector:
+      matchLabels:
+        confman.io/canary: "true"
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: [{{ .Release.Namespace | quote }}]}
+    objectSelector:
+      matchExpressions:
+        - {key: app.kubernetes.io/name, operator: NotIn, values: [confman]}
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: NoneOnDryRun
+    reinvocationPolicy: Never
+    timeoutSeconds: 2
+  {{- end }}

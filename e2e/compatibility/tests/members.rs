@@ -1606,7 +1606,6 @@ resolve! {
     confman_formats::content::Document [line value] []
     confman_formats::options::Options [] [label]
     confman_node::cli::audit::VerifiedExport [] [unknown]
-    confman_node::net::serve::Listener [heard] []
     confman_node::tasks::webhooks::payload::EventDetails [] [reason]
     confman_schema::CompiledSchema [content_error has_other_spelling_of old_binding_warning warnings] []
     confman_schema::SchemaSet [may_warn_about_members may_warn_about_values value_warnings] []

@@ -138,18 +138,17 @@ func (a *argoCD) expectInSync() {
 }
 
 func (a *argoCD) followAdvice(printed string) {
-	const option = "RespectIgnoreDifferences=true"
-	a.team.check(contains(printed, option))
+	a.team.check(contains(printed, "ignoreDifferences"))
 	var ignored []fields
 	for _, name := range webConfigMaps {
 		ignored = append(ignored, fields{"kind": "ConfigMap", "name": name, "jsonPointers": []string{"/data", "/binaryData"}})
 	}
-	a.ignore(ignored, []string{option})
+	a.ignore(ignored)
 }
 
-func (a *argoCD) dropAdvice() { a.ignore(nil, nil) }
+func (a *argoCD) dropAdvice() { a.ignore(nil) }
 
-func (a *argoCD) ignore(differences []fields, options []string) {
-	spec := fields{"ignoreDifferences": differences, "syncPolicy": fields{"syncOptions": options}}
+func (a *argoCD) ignore(differences []fields) {
+	spec := fields{"ignoreDifferences": differences}
 	a.team.check(a.team.write(http.MethodPatch, a.application, fields{"spec": spec}))
 }

@@ -1,5 +1,7 @@
 //! Admission for an adopted `ConfigMap`: lets a deploy succeed, and keeps the published values.
 
+use std::time::Duration;
+
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -9,6 +11,8 @@ use serde_json::json;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 
+/// The API server waits for two seconds, and then lets the update pass unchanged.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 /// The parts of a `ConfigMap` that admission may change.
 const MUTABLE_PATHS: [&str; 6] = [
     "/data",
@@ -26,20 +30,37 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
     let Some(owner) = adoption::consents_to(&stored.metadata).filter(|_| adoption::is_adopted(&stored.metadata)) else {
         return Ok(Mutation::default());
     };
+    let name = &request.name;
     let mut admitted = attempted.clone();
-    let mut warning = None;
-    if is_abandoned(admission, request, owner).await {
-        adoption::release(&mut admitted.metadata);
-    } else if !adoption::is_paused(&attempted.metadata) {
-        adoption::restore(&mut admitted, &stored);
-        if adoption::entries(&attempted) != adoption::entries(&stored) {
-            adoption::record_ignored_changes(&mut admitted, &attempted);
-            warning = Some(describe_ignored_update(&admitted, &request.namespace, owner));
-        }
+    adoption::restore(&mut admitted, &stored);
+    let has_other_content = adoption::entries(&attempted) != adoption::entries(&stored);
+    if has_other_content {
+        adoption::record_ignored_changes(&mut admitted, &attempted);
     }
+    // A deploy of the unchanged manifest must not wipe out what was edited by hand.
+    let is_edit = is_by_hand(request) || !adoption::ignored_changes(&admitted.metadata).is_empty();
+    let warning = if is_abandoned(admission, request, owner).await {
+        admitted.clone_from(&attempted);
+        adoption::release_keeping_consent(&mut admitted.metadata);
+        format!("ConfigNamespace {owner} no longer projects ConfigMap {name}, so this replaces the published values")
+    } else if adoption::is_paused(&attempted.metadata) && has_other_content && is_edit {
+        admitted.data.clone_from(&attempted.data);
+        admitted.binary_data.clone_from(&attempted.binary_data);
+        format!("ConfigMap {name} is paused, so this takes effect without a review or a canary")
+    } else {
+        describe_ignored_update(&admitted, &request.namespace, owner)
+    };
+    let warning = has_other_content.then_some(warning);
     adoption::disown_content(&mut admitted.metadata);
     let patch = patch_between(&attempted, &admitted);
     Ok(Mutation { patch, warning })
+}
+
+fn is_by_hand(request: &AdmissionRequest<'_>) -> bool {
+    matches!(
+        request.options["fieldManager"].as_str(),
+        Some("kubectl-edit" | "kubectl-patch")
+    )
 }
 
 /// Whether `owner` is known to project the `ConfigMap` no longer. Nothing else hands it back once `owner` is deleted.
@@ -47,7 +68,7 @@ async fn is_abandoned(admission: &Admission, request: &AdmissionRequest<'_>, own
     let lookup = admission
         .lookup
         .get_object::<ConfigNamespace>(&request.namespace, owner);
-    match tokio::time::timeout(std::time::Duration::from_secs(1), lookup).await {
+    match tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await {
         Ok(Ok(None)) => true,
         Ok(Ok(Some(owner))) => {
             let accepted = owner.status.iter().flat_map(|status| &status.projections);

@@ -67,12 +67,15 @@ impl AdmissionRequest<'_> {
 /// become part of the request path, so callers must validate the spec first, except for `get_object`.
 #[derive(Clone)]
 pub struct ApiServerLookup {
-    client: Client,
+    pub(super) client: Client,
+    /// The Kubernetes namespace in which admission runs.
+    pub(super) own_namespace: String,
 }
 
 impl ApiServerLookup {
     pub fn new(client: Client) -> Self {
-        Self { client }
+        let own_namespace = client.default_namespace().to_owned();
+        Self { client, own_namespace }
     }
 
     /// Gets an object, or `None` if it is missing or unparsable. Accepts untrusted names: an invalid name gives `None`

@@ -44,6 +44,9 @@ pub struct AdmissionRequest<'a> {
     /// Whether this is a dry run. Nothing will be stored then, so stamps get only a placeholder signature.
     #[serde(default)]
     pub dry_run: bool,
+    /// The options of the write, such as its `fieldManager`.
+    #[serde(default)]
+    pub options: Value,
 }
 
 #[derive(Debug, Deserialize)]

@@ -24,7 +24,7 @@ use tokio_util::sync::CancellationToken;
 use super::review::{AdmissionRequest, AdmissionResult, AdmissionReview, Denial, Mutation, response_json};
 use super::state::Admission;
 use super::{
-    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, login, publish_request, stored,
+    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, login, pod, publish_request, stored,
 };
 use crate::signing_api::{self, SignRequest};
 
@@ -286,6 +286,7 @@ async fn handle_review(
 async fn mutate_workload(admission: &Admission, request: &AdmissionRequest<'_>) -> Option<Mutation> {
     let result = match request.resource.resource.as_str() {
         "configmaps" => config_map::on_update(admission, request).await,
+        "pods" => pod::on_create(admission, request).await,
         _ => return None,
     };
     if let Err(denial) = &result {

@@ -14,7 +14,7 @@ use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
 use self::plan::ConfigMapWrite;
-use crate::error::{Error, is_forbidden};
+use crate::error::{Error, is_rbac_denial};
 use crate::names::FIELD_MANAGER;
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
@@ -53,9 +53,7 @@ pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &
         && matches!(status.code, 400 | 403 | 422)
     {
         let detail = &status.message;
-        // An RBAC denial reads `User "…" cannot create resource "configmaps"`. Any other denial comes from a quota or a
-        // policy.
-        if !detail.contains("\" cannot ") {
+        if !is_rbac_denial(detail) {
             return Ok(Reason::WriteDenied.with(format!("a ConfigMap cannot be written: {detail}")));
         }
         let namespace = object.namespace().unwrap_or_default();
@@ -158,10 +156,7 @@ pub(super) async fn delete_unused(
     if maps.is_empty() {
         return Ok(());
     }
-    let users = match users::find(&object.namespace().unwrap_or_default(), context).await {
-        Err(Error::Kubernetes { source, .. }) if is_forbidden(&source) => None,
-        found => Some(found?),
-    };
+    let users = users::find(&object.namespace().unwrap_or_default(), context).await?;
     for map in maps {
         let name = map.name_any();
         let reason = match users.as_ref().map(|users| users.get(&name)) {
@@ -183,12 +178,20 @@ pub(super) async fn delete_unused(
     Ok(())
 }
 
+/// Deletes the `ConfigMap` `name` if nothing in `namespace` is found to use it.
+pub(super) async fn delete_unless_used(namespace: &str, name: &str, context: &Context) -> Result<(), Error> {
+    match users::find(namespace, context).await? {
+        Some(users) if !users.contains_key(name) => delete(&context.namespaced_api(namespace), name, None).await,
+        Some(_) | None => Ok(()),
+    }
+}
+
 /// Lets the `ConfigMap` `name` outlive its projection. Unless it was adopted, it keeps its annotations, so that the
 /// projection can be restored.
 async fn keep(api: &Api<ConfigMap>, name: &str) -> kube::Result<()> {
     let mut map = api.get(name).await?;
     if adoption::is_adopted(&map.metadata) {
-        adoption::release(&mut map.metadata);
+        adoption::release_keeping_consent(&mut map.metadata);
     } else if map.metadata.owner_references.take().is_none() {
         return Ok(());
     }

@@ -6,37 +6,16 @@
 //! from which the other controllers derive their conditions.
 //!
 //! Progress is stored before it is acted on, and every other write is idempotent, so the operator may stop between any
-//! two writes. [`plan`] is a pure function of [`observed`] and [`facts`]; [`observe`] and [`execute`] do the I/O.
+//! two writes. [`plan`] is a pure function of the [`model`]; [`observe`], [`execute`] and [`status`] do the I/O.
 
-mod baseline;
-mod blame;
-mod checks;
-mod config_maps;
-mod connection;
-mod diagnostics;
-mod events;
 mod execute;
-mod facts;
-mod failure;
-mod groups;
-mod health;
 mod legacy;
-mod members;
-mod mirror;
-mod monitor;
+mod model;
 mod observe;
-mod observed;
-mod pass;
 mod plan;
-mod pod;
-mod pod_names;
-mod progress;
-mod restarts;
-mod selection;
+mod status;
 #[cfg(test)]
 mod tests;
-mod unused;
-mod workload;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -52,9 +31,9 @@ use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
-use self::facts::STALLED_POLL_INTERVAL;
+use self::model::facts::STALLED_POLL_INTERVAL;
 use self::observe::RolloutOwner;
-use self::progress::RolloutProgress;
+use self::status::RolloutProgress;
 use crate::controllers::config_map::source;
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, cluster_version};
@@ -235,8 +214,10 @@ async fn advance(
 /// The names of the `ConfigMap`s that `progress` uses.
 fn used_config_maps(progress: &RolloutProgress) -> BTreeSet<String> {
     let stages = progress.rollouts.iter().flat_map(|rollout| &rollout.stages);
+    let ledgers = progress.watch_progress.iter().flat_map(|watch| &watch.rollout);
     stages
         .map(|stage| stage.config_map_name.clone())
+        .chain(ledgers.flat_map(|own| own.copies.clone()))
         .chain(legacy::snapshots(progress))
         .collect()
 }

@@ -1,6 +1,6 @@
 //! Reads and describes the status of a rollout's workloads.
 
-use confman_crds::{DeliveryState, WorkloadStatus};
+use confman_crds::{DeliveryState, RestartStatus, WorkloadStatus};
 
 /// Formats a workload as `Deployment shop (1/2)`, followed by its message.
 pub(crate) fn describe_workload(workload: &WorkloadStatus) -> String {
@@ -29,12 +29,19 @@ pub(crate) fn is_returning(workload: &WorkloadStatus) -> bool {
     workload.restart.as_ref().is_some_and(|restart| restart.returning)
 }
 
+/// Whether pods are being replaced, or their files are being updated.
+pub(crate) fn has_old_pods(restart: &RestartStatus) -> bool {
+    restart.annotation.is_some()
+        || !restart.evicting.is_empty()
+        || !restart.outdated.is_empty()
+        || restart.refreshed_by.is_some()
+}
+
 /// Whether pods of `workload` must still be replaced to get their values.
 pub(crate) fn is_restarting(workload: &WorkloadStatus) -> bool {
     let Some(restart) = &workload.restart else { return false };
-    let has_old_pods =
-        restart.annotation.is_some() || !restart.evicting.is_empty() || workload.updated < workload.desired;
-    restart.returning || (workload.state == DeliveryState::RollingOut && has_old_pods)
+    let is_incomplete = has_old_pods(restart) || workload.updated < workload.desired;
+    restart.returning || (workload.state == DeliveryState::RollingOut && is_incomplete)
 }
 
 /// Whether `names`, such as `Deployment shop`, include `workload`.

@@ -68,14 +68,19 @@ async fn paused_or_abandoned_config_map_can_be_edited() {
         value(maps.merge("web", &edit(Some("true"), "by hand")).await),
         "by hand"
     );
-    assert_eq!(value(maps.merge("web", &edit(None, "v1")).await), "by hand");
+    assert_eq!(
+        value(maps.merge("web", &edit(Some("true"), "v1")).await),
+        "by hand",
+        "a stale deploy is no edit"
+    );
+    assert_eq!(value(maps.merge("web", &edit(None, "v3")).await), "by hand");
     world
         .api::<ConfigNamespace>("platform")
         .await
         .must_delete("payments")
         .await;
     assert_eq!(value(maps.merge("web", &edit(None, "v1")).await), "v1");
-    assert!(maps.must_get("web").await.annotations().is_empty());
+    assert!(maps.must_get("web").await.annotations().keys().eq(["confman.io/adopt"]));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -14,6 +14,7 @@ mod foreign_webhook;
 mod governance;
 mod installed;
 mod outages;
+mod pods;
 mod policies;
 mod requests;
 mod reviews;

@@ -164,7 +164,7 @@ async fn removing_projections_keeps_used_and_adopted_config_maps() {
     wait_data(&world, "nightly", "api-version", "v2").await;
     let released = wait_data(&world, "adopted", "api-version", "v2").await;
     assert!(
-        released.annotations().is_empty() && released.labels().is_empty(),
+        released.annotations().keys().eq(["confman.io/adopt"]) && released.labels().is_empty(),
         "{released:?}"
     );
 }

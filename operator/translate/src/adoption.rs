@@ -17,7 +17,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
-pub use self::edits::{IgnoredChange, entries, forget_published_changes, ignored_changes, record_ignored_changes};
+pub use self::edits::{
+    IGNORED_ANNOTATION, IgnoredChange, entries, forget_published_changes, ignored_changes, record_ignored_changes,
+};
 
 /// Selects the `ConfigMap`s whose updates admission sees.
 const ADOPTED_LABEL: &str = "confman.io/adopted";
@@ -124,10 +126,17 @@ pub fn release(metadata: &mut ObjectMeta) {
     }
     for name in OWN_ANNOTATIONS
         .into_iter()
-        .chain([PAUSED_ANNOTATION, edits::IGNORED_ANNOTATION])
+        .chain([PAUSED_ANNOTATION, IGNORED_ANNOTATION])
     {
         annotations.remove(name);
     }
+}
+
+/// Like [`release`], but the same `ConfigNamespace` can adopt the `ConfigMap` again, as after a mistake in its spec.
+pub fn release_keeping_consent(metadata: &mut ObjectMeta) {
+    let consent = consents_to(metadata).map(|owner| (ADOPT_ANNOTATION.to_owned(), owner.to_owned()));
+    release(metadata);
+    metadata.annotations.get_or_insert_default().extend(consent);
 }
 
 /// Takes the content and the prune protection out of the `managedFields` of plain updates, and returns whether they were

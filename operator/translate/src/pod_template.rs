@@ -18,6 +18,8 @@ pub struct Reference {
     pub visible_keys: Option<BTreeSet<String>>,
     /// Whether the kubelet updates it in running containers, which it does for a volume without `subPath`.
     pub is_refreshed: bool,
+    /// Whether some container gets it only when it starts: as variables, through `subPath`, or as an init container.
+    pub is_read_at_start: bool,
 }
 
 impl Reference {
@@ -108,6 +110,7 @@ impl Object<'_> {
                 Usage::AllVariables { .. } | Usage::AllFiles { .. } => None,
             },
             is_refreshed: false,
+            is_read_at_start: true,
             pointer,
             usage,
         })
@@ -133,13 +136,23 @@ impl Object<'_> {
                 .or_else(|| self.text(mount, "subPathExpr"))
                 .is_some()
         };
+        let is_read_once = |mount: &String| is_partial(mount) || self.is_of_init_container(mount);
         // A volume that the template does not mount may be for an injected sidecar.
-        reference.is_refreshed = mounts.is_empty() || !mounts.iter().all(is_partial);
+        reference.is_refreshed = mounts.is_empty() || !mounts.iter().all(is_read_once);
+        reference.is_read_at_start = mounts.iter().any(is_read_once);
         let sub_paths: Option<BTreeSet<_>> = mounts.iter().map(|mount| self.path(mount, "subPath")).collect();
         if let Some(sub_paths) = sub_paths.filter(|sub_paths| !sub_paths.is_empty()) {
             reference.visible_keys = Some(self.keys_at(sub_paths, &files));
         }
         Some(reference)
+    }
+
+    /// A sidecar does not count, since it keeps running.
+    fn is_of_init_container(&self, mount: &str) -> bool {
+        let container = mount
+            .split_once("/volumeMounts/")
+            .map_or(mount, |(container, _)| container);
+        container.contains("/initContainers/") && self.text(container, "restartPolicy").as_deref() != Some("Always")
     }
 
     /// Reads a path within a volume; `None` if it names the whole volume.

@@ -21,7 +21,7 @@ use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
 use crate::reason::{Cause, Reason};
 
 #[derive(Clone, Debug, PartialEq)]
-pub(in crate::controllers) enum ConfigMapWrite {
+pub(crate) enum ConfigMapWrite {
     UpToDate,
     Create(Box<ConfigMap>),
     /// Overwrite the `ConfigMap`. The flag is true if this reverts a manual edit rather than delivering new values.

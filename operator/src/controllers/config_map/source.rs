@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::ids::NamespacePath;
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::problem::ProblemType;
 use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
@@ -44,7 +44,7 @@ pub(in crate::controllers) async fn fetch_files_without(
     client: &OperatorClient,
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
-    to_files(projection, client.get_projection_without(&query, indexes).await)
+    to_files(object, projection, client.get_projection_without(&query, indexes).await)
 }
 
 /// Like `fetch_files`, for a stage that gets the last good values and the `changes` at these log indexes. Fails with
@@ -58,7 +58,7 @@ pub(in crate::controllers) async fn fetch_stage_files(
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
     let response = client.get_stage_projection(&query, rollout_revision, changes).await;
-    to_files(projection, response.transpose().ok_or(Error::RolloutMoved)?)
+    to_files(object, projection, response.transpose().ok_or(Error::RolloutMoved)?)
 }
 
 fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<ProjectionQuery, Error> {
@@ -70,14 +70,39 @@ fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<Projection
     })
 }
 
+/// Whether `projection` has a file for each key, but leaves `key` to the projection of its folder. Otherwise adopting a
+/// `ConfigMap` would give its files to other workloads.
+pub(in crate::controllers) fn is_left_to_sibling(object: &ConfigNamespace, projection: &Spec, key: &ConfigKey) -> bool {
+    let shown = key.shown();
+    let Some((folder, _)) = shown.split_once('/') else {
+        return false;
+    };
+    let mut siblings = object.spec.projections.iter();
+    projection.folder.is_none()
+        && projection.format == confman_crds::ProjectionFormat::Keys
+        && siblings.any(|sibling| sibling.folder.as_deref() == Some(folder))
+}
+
 /// Applies the `fileName` and `files` of `projection` to a node's `response`, or classifies its error.
-fn to_files(projection: &Spec, response: Result<Projection, ClientError>) -> Result<Result<Projection, Cause>, Error> {
+fn to_files(
+    object: &ConfigNamespace,
+    projection: &Spec,
+    response: Result<Projection, ClientError>,
+) -> Result<Result<Projection, Cause>, Error> {
     match response {
         Ok(mut files) => {
             if let Some(name) = &projection.file_name
                 && translate::projection::projection_format(projection) != ProjectionFormat::Keys
             {
                 files.data = files.data.into_values().map(|text| (name.clone(), text)).collect();
+            }
+            for (_, name) in files
+                .renamed
+                .iter()
+                .filter(|(key, _)| is_left_to_sibling(object, projection, key))
+            {
+                files.data.remove(name);
+                files.binary_data.remove(name);
             }
             if !projection.files.is_empty() {
                 files.data.retain(|name, _| projection.files.contains(name));

@@ -10,13 +10,14 @@ use kube::api::{ApiResource, DynamicObject, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
-use crate::error::Error;
+use crate::error::{Error, is_forbidden};
 use crate::runtime::context::Context;
 
 const PAGE_SIZE: u32 = 100;
 
 /// Returns one user of each `ConfigMap`, such as `Deployment web`. Pods stand in for workloads of other kinds.
-pub(super) async fn find(namespace: &str, context: &Context) -> Result<BTreeMap<String, String>, Error> {
+/// `None` if the operator may not list them all.
+pub(super) async fn find(namespace: &str, context: &Context) -> Result<Option<BTreeMap<String, String>>, Error> {
     let mut users = BTreeMap::new();
     for resource in [
         ApiResource::erase::<Deployment>(&()),
@@ -30,6 +31,9 @@ pub(super) async fn find(namespace: &str, context: &Context) -> Result<BTreeMap<
         let mut params = ListParams::default().limit(PAGE_SIZE);
         loop {
             let page = api.list(&params).await;
+            if page.as_ref().is_err_and(is_forbidden) {
+                return Ok(None);
+            }
             let page = page.map_err(Error::kubernetes("list the users of a ConfigMap"))?;
             for object in page.iter().filter(|object| !has_ended(&object.data["status"])) {
                 for reference in pod_template::config_maps(&object.data) {
@@ -43,7 +47,7 @@ pub(super) async fn find(namespace: &str, context: &Context) -> Result<BTreeMap<
             }
         }
     }
-    Ok(users)
+    Ok(Some(users))
 }
 
 /// Whether a pod or Job with this `status` will start no further container.

@@ -1,7 +1,7 @@
 //! Reports which `ConfigMap`s a namespace has adopted, and which edits of them were ignored.
 
 use confman_crds::ConfigNamespace;
-use confman_translate::adoption::{ignored_changes, import_command};
+use confman_translate::adoption::{IGNORED_ANNOTATION, ignored_changes, import_command};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
@@ -65,9 +65,11 @@ fn describe_ignored_edit(object: &ConfigNamespace, name: &str, metadata: &Object
         .map(|key| format!("{:.253}", key.escape_default().to_string()))
         .collect();
     keys.extend((changes.len() > MAX_KEYS_IN_MESSAGE).then(|| "more".to_owned()));
-    let command = import_command(&object.namespace().unwrap_or_default(), &object.name_any(), name);
+    let namespace = object.namespace().unwrap_or_default();
+    let command = import_command(&namespace, &object.name_any(), name);
     Some(Reason::EditIgnored.with(format!(
-        "a deploy or edit of ConfigMap {name} has changed {}, which was ignored. Submit it for review: {command}",
+        "a deploy or edit of ConfigMap {name} has changed {}, which was ignored. Dismiss it with `kubectl -n {namespace} \
+         annotate configmap {name} {IGNORED_ANNOTATION}-`, or submit it for review: {command}",
         keys.join(", ")
     )))
 }

@@ -13,6 +13,7 @@ use confman_translate::rollout::resolve_stages;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
+use crate::canary::copied_values;
 use crate::controllers::config_map::{self, is_snapshot_name, source, sync};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
@@ -134,7 +135,12 @@ async fn write_projections(
     if !is_fully_projected(object) {
         let with_rollout = || projections.iter().filter(|projection| projection.rollout.is_some());
         let is_unused = |name: &str| {
-            !desired_names.contains(name) && !with_rollout().any(|it| is_snapshot_name(&it.config_map_name, name))
+            let is_copy = desired_names
+                .iter()
+                .any(|desired| copied_values(desired, name).is_some());
+            !is_copy
+                && !desired_names.contains(name)
+                && !with_rollout().any(|it| is_snapshot_name(&it.config_map_name, name))
         };
         if may_have_unused(object, synced, is_unused, context) {
             config_map::delete_unused(object, is_unused, context).await?;

@@ -19,13 +19,15 @@ use kube::ResourceExt as _;
 use kube::api::{DeleteParams, Patch, PatchParams, PostParams, Preconditions};
 use serde_json::json;
 
-use super::config_maps::record_blocked;
-use super::facts::Step;
+use super::model::facts::Step;
 use super::observe::RolloutOwner;
-use super::progress::RolloutProgress;
-use super::{blame, events, health};
+use super::plan::config_maps::record_blocked;
+use super::plan::{blame, health};
+use super::status::RolloutProgress;
+use super::status::events;
+use crate::canary::copied_values;
 use crate::controllers::config_map::{self, is_snapshot_name};
-use crate::error::Error;
+use crate::error::{Error, is_rbac_denial};
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::runtime::context::{Context, EVICT_ROLE, EventSpec, ROLLOUT_ROLE, role_binding_command};
 
@@ -75,6 +77,9 @@ pub(super) async fn execute(
     for step in steps {
         match step {
             Step::Write(write) => has_written |= write_config_map(owner, write, &mut mirrors).await?,
+            Step::DeleteCopy(name) => {
+                Box::pin(config_map::delete_unless_used(&namespace, &name, context)).await?;
+            }
             Step::Restart {
                 workload,
                 uid,
@@ -128,10 +133,12 @@ async fn write_config_map(
         return Ok(true);
     };
     let cause = config_map::classify_denial(error, owner.object, owner.context)?;
-    if let Some(mirror) = mirrors
-        .iter_mut()
-        .find(|mirror| mirror.stages.iter().any(|stage| stage.config_map_name == name))
-    {
+    if let Some(mirror) = mirrors.iter_mut().find(|mirror| {
+        mirror
+            .stages
+            .iter()
+            .any(|stage| stage.config_map_name == name || copied_values(&stage.config_map_name, &name).is_some())
+    }) {
         record_blocked(mirror, cause);
     }
     Ok(false)
@@ -165,15 +172,28 @@ async fn evict(owner: &RolloutOwner<'_>, name: &str, uid: &str) -> Result<Option
     };
     let fix = match refusal.code {
         404 | 409 => return Ok(None),
-        403 => format!(
+        403 if is_rbac_denial(&refusal.message) => format!(
             "Allow it: {}",
             role_binding_command(&namespace, &context.namespace, EVICT_ROLE)
         ),
-        _ => "It is retried; check that its PodDisruptionBudget allows one disruption".to_owned(),
+        400 | 403 | 422 => "Allow it in the admission policy or webhook that denies it".to_owned(),
+        429 => "It is retried; check that its PodDisruptionBudget allows one disruption, or for an unready pod has \
+                unhealthyPodEvictionPolicy: AlwaysAllow"
+            .to_owned(),
+        _ => "It is retried; if several PodDisruptionBudgets select the pod, remove all but one".to_owned(),
     };
+    let causes = refusal
+        .details
+        .iter()
+        .flat_map(|details| &details.causes)
+        .map(|cause| &cause.message);
+    let sentences: Vec<_> = std::iter::once(&refusal.message)
+        .chain(causes)
+        .map(|text| text.trim_end_matches('.'))
+        .collect();
     Ok(Some(format!(
         "pod {name} cannot be evicted: {}. {fix}",
-        refusal.message.trim_end_matches('.')
+        sentences.join(". ")
     )))
 }
 
@@ -240,6 +260,7 @@ pub(super) async fn set_restart_annotation(
     restart: &str,
     context: &Context,
 ) -> kube::Result<()> {
+    let restart = Some(restart).filter(|restart| !restart.is_empty());
     let template = json!({"metadata": {"annotations": {ROLLOUT_RESTART_ANNOTATION: restart}}});
     let patch = Patch::Merge(json!({"metadata": {"uid": uid}, "spec": {"template": template}}));
     let (name, params) = (&workload.name, PatchParams::apply(RESTART_FIELD_MANAGER));
@@ -252,6 +273,8 @@ pub(super) async fn set_restart_annotation(
             let api = context.namespaced_api::<StatefulSet>(namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)
         }
+        // The planner evicts its pods instead.
+        WorkloadKind::Rollout => Ok(()),
         WorkloadKind::DaemonSet => {
             let api = context.namespaced_api::<DaemonSet>(namespace);
             api.patch_metadata(name, &params, &patch).await.map(drop)

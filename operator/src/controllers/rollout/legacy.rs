@@ -24,16 +24,16 @@ mod watch;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::observed::Observed;
+use super::model::observed::Observed;
 use confman_api::cluster_version::Feature;
 use confman_api::rollout::{MoveRollout, RolloutStep};
 use confman_crds::{RolloutStatus, Watch, WatchProgress};
 use confman_translate as translate;
 
-use super::config_maps::record_blocked;
-use super::facts::{STALLED_POLL_INTERVAL, Step};
+use super::model::facts::{STALLED_POLL_INTERVAL, Step};
 use super::observe::RolloutOwner;
-use super::progress::RolloutProgress;
+use super::plan::config_maps::record_blocked;
+use super::status::RolloutProgress;
 use crate::controllers::config_map::{self, source};
 use crate::error::Error;
 use crate::names::cluster_version;

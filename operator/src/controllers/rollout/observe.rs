@@ -1,29 +1,37 @@
 //! The observe step: reads publications, `ConfigMap`s, workloads, pods and metrics for the planners.
 
-use std::collections::BTreeSet;
+mod diagnostics;
+mod pod;
+mod workload;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::rollout::{RolloutState, RolloutView};
 use confman_api::safeguards::RolloutPlan;
 use confman_crds::{
-    ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef,
+    CANARY_LABEL, ConfigNamespace, ConfmanCluster, Projection, RolloutStatus, WatchProgress, WorkloadKind, WorkloadRef,
 };
 use confman_translate::reader_rollout::has_restart_stage;
 use futures::future::join_all;
+use k8s_openapi::api::admissionregistration::v1::MutatingWebhookConfiguration;
 use k8s_openapi::api::apps::v1::Deployment;
-use k8s_openapi::api::core::v1::Pod;
-use kube::ResourceExt as _;
-use kube::api::ListParams;
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use kube::{Api, ResourceExt as _};
 
-use super::facts::{Actions, Facts, MissingFacts, PodState, Workload};
-use super::observed::{Canary, Content, Observed, StagedProjection, is_running};
-use super::{diagnostics, groups, pod, workload};
+use super::model::facts::{Actions, Facts, MissingFacts, PodState, Workload};
+use super::model::groups;
+use super::model::observed::{Canary, Content, Observed, StagedProjection, is_running};
 use crate::controllers::config_map::{self, source};
 use crate::controllers::delivery;
 use crate::error::{Error, is_forbidden};
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::context::{Context, ROLLOUT_ROLE, role_binding_command};
+use crate::runtime::guards::WORKLOAD_WEBHOOK_CONFIGURATION;
+
+const POD_WEBHOOK: &str = "pod.confman.io";
 
 /// The `ConfigNamespace` whose rollouts and watch are being reconciled, with the clients that the I/O steps need.
 pub(super) struct RolloutOwner<'a> {
@@ -56,6 +64,8 @@ impl<'a> RolloutOwner<'a> {
             canaries: self.observe_canaries(&state.view).await?,
             publications: Vec::new(),
             projections: Vec::new(),
+            has_pod_admission: Box::pin(self.has_pod_admission()).await?,
+            copies: Box::pin(self.read_copies(&stored_progress)).await?,
             plan,
             state,
             stored_progress,
@@ -104,6 +114,40 @@ impl<'a> RolloutOwner<'a> {
             observed.publications = listed.map_err(Error::node("list what was published"))?;
         }
         Ok(Some(observed))
+    }
+
+    async fn has_pod_admission(&self) -> Result<bool, Error> {
+        if self.object.spec.projections.is_empty() || !has_restart_stage(&self.object.spec) {
+            return Ok(false);
+        }
+        let client = &self.context.client;
+        let read = async {
+            let namespace = Api::<Namespace>::all(client.clone())
+                .get_metadata(&self.namespace())
+                .await?;
+            if namespace.labels().get(CANARY_LABEL).is_none_or(|value| value != "true") {
+                return Ok(false);
+            }
+            let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
+            let webhooks = api
+                .get_opt(WORKLOAD_WEBHOOK_CONFIGURATION)
+                .await?
+                .and_then(|found| found.webhooks);
+            Ok(webhooks.iter().flatten().any(|webhook| webhook.name == POD_WEBHOOK))
+        };
+        match read.await {
+            Err(error) if is_forbidden(&error) => Ok(false),
+            result => result.map_err(Error::kubernetes("check whether pod admission is on")),
+        }
+    }
+
+    async fn read_copies(&self, stored: &WatchProgress) -> Result<BTreeMap<String, ConfigMap>, Error> {
+        let mut copies = BTreeMap::new();
+        for name in stored.rollout.iter().flat_map(|own| &own.copies) {
+            let found = config_map::read(self.object, name, self.context).await?;
+            copies.extend(found.map(|map| (name.clone(), map)));
+        }
+        Ok(copies)
     }
 
     /// Reads the `ConfigMap`s `names` of `projection`, and has the nodes render each distinct view of the stages.
@@ -220,7 +264,7 @@ impl<'a> RolloutOwner<'a> {
         Ok(pods
             .iter()
             .filter_map(|pod| pod.spec.as_ref())
-            .flat_map(workload::referenced_config_maps)
+            .flat_map(pod::referenced_config_maps)
             .collect())
     }
 
@@ -243,7 +287,31 @@ impl<'a> RolloutOwner<'a> {
                 let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
                 found.map(workload::from_daemon_set)
             }
+            WorkloadKind::Rollout => Box::pin(self.get_argo_rollout(&name.name)).await?,
         })
+    }
+
+    async fn get_argo_rollout(&self, name: &str) -> kube::Result<Option<Workload>> {
+        let namespace = self.namespace();
+        let resource = ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", "Rollout"));
+        let api = Api::<DynamicObject>::namespaced_with(self.context.client.clone(), &namespace, &resource);
+        let rollout = match api.get(name).await {
+            // Without the CRD, the response is no Kubernetes status.
+            Err(kube::Error::Api(status)) if status.code == 404 => return Ok(None),
+            found => found?,
+        };
+        let reference = &rollout.data["spec"]["workloadRef"];
+        let is_valid = |name: &&str| {
+            name.bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte))
+        };
+        let referenced = match reference["name"].as_str().filter(is_valid) {
+            Some(name) if reference["kind"] == "Deployment" => {
+                self.context.namespaced_api(&namespace).get_opt(name).await?
+            }
+            Some(_) | None => None,
+        };
+        Ok(Some(workload::from_argo_rollout(&rollout, referenced)))
     }
 
     async fn add_pods(&self, name: &WorkloadRef, facts: &mut Facts) -> Result<(), Error> {

@@ -3,20 +3,40 @@
 //! The nodes hold its ledger, so that they all serve alike and publishers can move it without the operator. The planner
 //! supplies what they cannot know: which pods to choose, and whether those stay healthy.
 
+mod assessment;
+mod baseline;
+pub(super) mod blame;
+pub(super) mod checks;
+pub(super) mod config_maps;
+mod connection;
+mod copies;
+mod evidence;
+mod failure;
+pub(super) mod health;
+mod members;
+mod mirror;
+mod monitor;
+mod pass;
+mod pod_names;
+mod restarts;
+mod selection;
+mod unused;
+mod values;
+
 use confman_api::rollout::{RolloutObservation, RolloutStep};
 use confman_crds::{DeliveryState, ROLLOUT_RETRY_ANNOTATION, RolloutStatus, WatchProgress};
 use confman_translate::text::truncate;
 use jiff::SignedDuration;
 use kube::ResourceExt as _;
 
-use super::facts::{Actions, Facts, PodState, STALLED_POLL_INTERVAL, Step, parse_time};
-use super::health::{self, HealthSignal, RECOVERY_PERIOD};
-use super::members::{self, Connection, Exposure, Member};
-use super::monitor::{Soak, assess_member};
-use super::observed::Observed;
-use super::pass::{MAX_MESSAGE_BYTES, Pass};
-use super::selection;
-use super::{baseline, checks, config_maps, connection, mirror, restarts};
+use self::assessment::assess_member;
+use self::health::{HealthSignal, RECOVERY_PERIOD};
+use self::members::{Connection, Member};
+use self::monitor::Soak;
+use self::pass::{MAX_MESSAGE_BYTES, Pass};
+use self::values::Exposure;
+use super::model::facts::{Actions, Facts, PodState, STALLED_POLL_INTERVAL, Step, parse_time};
+use super::model::observed::Observed;
 use crate::rollout_phase::watch_blockers;
 
 /// After a failure, the next attempt waits at most this long for pods and checks to recover.
@@ -50,6 +70,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     let mut own = progress.rollout.take().unwrap_or_default();
     let mut members = members::describe(observed, facts, &maps, &mut own);
     connection::update(observed, &mut members, &mut own, facts.now);
+    let copy_blocker = copies::plan(observed, &maps, &members, &mut own, &mut actions);
     let mut pass = Pass {
         observed,
         facts,
@@ -59,8 +80,13 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
         actions,
     };
     pass.follow_nodes();
-    let write_blocker = mirrors.iter().find_map(|status| status.blocked.clone());
-    let is_written = maps.iter().all(|map| map.is_written || map.is_deferred);
+    let write_blocker = mirrors
+        .iter()
+        .find_map(|status| status.blocked.clone())
+        .or(copy_blocker);
+    let mut values = pass.members.iter().flat_map(|member| &member.values);
+    let has_copies = values.all(|values| values.copied.is_empty() || values.available_since.is_some());
+    let is_written = has_copies && maps.iter().all(|map| map.is_written || map.is_deferred);
     let soak = pass.deliver(is_written, write_blocker.is_some());
     // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
     pass.plan_moves(is_written || write_blocker.is_some(), write_blocker.is_some());
@@ -80,15 +106,30 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     )
 }
 
+/// Whether `member` has the changes, and only pods that are newer than all of its healthy ones are unready.
+fn are_older_pods_healthy(member: &Member<'_>) -> bool {
+    let pods = member.pods().iter().filter(|pod| pod.state != PodState::Terminating);
+    let (ready, unready): (Vec<_>, Vec<_>) = pods.partition(|pod| pod.state == PodState::Ready);
+    let newest_ready = ready.iter().map(|pod| pod.created_at).max();
+    !member.is_restarting()
+        && unready
+            .iter()
+            .all(|pod| newest_ready.is_some_and(|newest| pod.created_at > newest))
+}
+
 impl Pass<'_> {
     /// Brings the pods in line with the ledger, and monitors them.
     fn deliver(&mut self, is_written: bool, is_unwritable: bool) -> Soak {
         let observed = self.observed;
-        if self.failing().next().is_some() {
-            return Soak::default();
+        let is_failing = self.failing().next().is_some();
+        let step_back = self
+            .find_reason_to_step_back()
+            .filter(|_| !is_failing && !is_unwritable);
+        if let Some(cause) = step_back {
+            self.requeue(cause);
         }
-        if !observed.is_urgent() && !is_unwritable && self.members.iter().any(restarts::would_spread_canary) {
-            self.requeue("all pods must first restart without a change that has ended");
+        if is_failing || step_back.is_some() {
+            self.decide_evidence();
             return Soak::default();
         }
         let mut shortfalls = Vec::new();
@@ -101,11 +142,31 @@ impl Pass<'_> {
                 &mut self.actions,
             ));
         }
-        if let Some(attempt) = observed.attempt() {
-            return self.monitor(attempt, &shortfalls, is_written);
+        let Some(attempt) = observed.attempt() else {
+            self.decide_evidence();
+            self.rest();
+            return Soak::default();
+        };
+        let unfetched = selection::record_fetches(observed, attempt, &self.members, &mut self.own);
+        self.decide_evidence();
+        self.monitor(attempt, &shortfalls, &unfetched, is_written)
+    }
+
+    fn decide_evidence(&mut self) {
+        for member in &mut self.members {
+            evidence::decide(self.observed, &self.own, member);
         }
-        self.rest();
-        Soak::default()
+    }
+
+    /// Returns why ordinary changes must leave the shared `ConfigMap`s before their canary has passed.
+    fn find_reason_to_step_back(&self) -> Option<&'static str> {
+        let attempt = self.observed.attempt().filter(|attempt| !attempt.is_urgent)?;
+        if self.members.iter().any(restarts::would_spread_canary) {
+            return Some("all pods must first restart without a change that has ended");
+        }
+        let is_shared = !attempt.is_for_everyone && !self.own.uses_copies && !self.observed.projections.is_empty();
+        let is_unusable = |member: &Member<'_>| member.group.has_restart() && member.workload.is_err();
+        (is_shared && self.members.iter().any(is_unusable)).then_some("a workload cannot test them")
     }
 
     /// Sets the status while no attempt is running.
@@ -151,9 +212,27 @@ impl Pass<'_> {
             if may_start && self.progress.pending_undos.is_empty() && self.is_ready_to_start() {
                 self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
             }
-        } else if self.should_make_way(is_unwritable) {
+        } else if self.is_bake_blocked_by_deploy() && self.members.iter().all(are_older_pods_healthy) {
+            self.finish();
+        } else if (self.is_bake_blocked_by_deploy() && !observed.is_urgent()) || self.should_make_way(is_unwritable) {
             self.requeue("a newer change joins them");
         }
+    }
+
+    /// Whether the pods of a new template fail during the bake, while a queued change may be what they need.
+    fn is_bake_blocked_by_deploy(&self) -> bool {
+        let is_blocked = |member: &Member<'_>| {
+            let is_redeployed =
+                member.status.was_updating || member.status.template.as_deref() == Some(baseline::REPLACED_TEMPLATE);
+            let is_unfinished = member
+                .workload
+                .iter()
+                .any(|workload| !health::is_fully_updated(workload) || health::is_down(workload));
+            is_redeployed && is_unfinished && member.pods().iter().any(|pod| health::is_failing(pod, self.facts.now))
+        };
+        let observed = self.observed;
+        let is_baking = observed.position() == Some(observed.bake()) && !observed.is_watch();
+        is_baking && self.has_newer_change() && self.members.iter().any(is_blocked)
     }
 
     /// Whether the running changes should start again together with a newer one: it replaces them in their first stage,
@@ -177,7 +256,7 @@ impl Pass<'_> {
         if self
             .members
             .iter()
-            .any(|member| member.group.position == 0 && member.workload.is_err())
+            .any(|member| (member.group.position == 0 || member.group.has_restart()) && member.workload.is_err())
             || self.awaits_end_of_outage()
         {
             return false;
@@ -274,7 +353,14 @@ impl Pass<'_> {
         blockers.extend(write_blocker);
         let blocked = (!blockers.is_empty()).then(|| truncate(&blockers.join("; "), MAX_MESSAGE_BYTES));
         let has_crash_loop = self.progress.workloads.iter().any(|status| status.crash_loop.is_some());
-        if blocked.is_some() || has_crash_loop || !view.changes.is_empty() {
+        // The nodes show the pods as they were last reported, so look again until they have settled.
+        let mut pods = self.members.iter().flat_map(Member::pods);
+        let is_settling = pods.any(|pod| pod.state != PodState::Ready)
+            || self
+                .members
+                .iter()
+                .any(|member| member.pods().len() < member.replicas());
+        if blocked.is_some() || has_crash_loop || is_settling || !view.changes.is_empty() {
             self.actions.requeue_within(STALLED_POLL_INTERVAL);
         }
         let known = view

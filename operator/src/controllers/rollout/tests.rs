@@ -1,7 +1,9 @@
 //! Tests of the planner against the nodes' real ledger, with simulated pods and Prometheus.
 
 mod canaries;
+mod copies;
 mod deploys;
+mod disruptions;
 mod health;
 mod incidents;
 mod nodes;
@@ -20,6 +22,7 @@ use self::workloads::{FakeWorkload, Reads};
 /// Writes per reconcile before the operator is killed: unlimited, one or two.
 const WRITE_LIMITS: [usize; 3] = [usize::MAX, 1, 2];
 const ENV_FROM: Reads = Reads::EnvFrom("shop");
+const DIRECTORY: Reads = Reads::Directory("shop");
 const FORMS: [Reads; 3] = [Reads::Polling, Reads::AtStart, ENV_FROM];
 const RESTARTED_FORMS: [Reads; 2] = [Reads::AtStart, ENV_FROM];
 /// Soak, readiness deadline and bake, in seconds.
@@ -59,7 +62,10 @@ fn onboarded_spec(workloads: &[FakeWorkload], overrides: &Value) -> Value {
         canary[field] = value.clone();
     }
     let mut spec = json!({"rollout": rollout(&[canary])});
-    if workloads.iter().any(|workload| workload.reads == ENV_FROM) {
+    if workloads
+        .iter()
+        .any(|workload| [ENV_FROM, DIRECTORY].contains(&workload.reads))
+    {
         spec["projections"] = projections(None);
     }
     spec
@@ -72,6 +78,13 @@ fn onboarded_with(workloads: Vec<FakeWorkload>, overrides: &Value) -> World {
 /// Eight pods of `web`, with a canary of one.
 fn onboarded(reads: Reads) -> World {
     onboarded_with(vec![web(reads)], &Value::Null)
+}
+
+/// Like [`onboarded_with`] one workload, in a Kubernetes namespace that has opted in to pod admission.
+fn admitted(workload: FakeWorkload, overrides: &Value) -> World {
+    let mut world = onboarded_with(vec![workload], overrides);
+    world.has_pod_admission = true;
+    world
 }
 
 fn projection_parts(main: WorkloadKind) -> (Value, Vec<FakeWorkload>) {

@@ -12,8 +12,10 @@ use super::annotation;
 
 /// What the deployer's manifest is known to contain, as `KEY:VALUE` with a short digest of each, separated by spaces.
 pub(super) const BASELINE_ANNOTATION: &str = "confman.io/adopted-content";
+/// The baseline of a `ConfigMap` that the operator has had to create again. The next deploy supplies one.
+const UNKNOWN_BASELINE: &str = "unknown";
 /// The changes that were ignored, as JSON.
-pub(super) const IGNORED_ANNOTATION: &str = "confman.io/ignored-edit";
+pub const IGNORED_ANNOTATION: &str = "confman.io/ignored-edit";
 
 // Kubernetes limits all annotations together to 256 KiB, and a deploy must not fail for ours.
 const MAX_BASELINE_KEYS: usize = 4000;
@@ -56,6 +58,9 @@ pub fn ignored_changes(metadata: &ObjectMeta) -> BTreeMap<String, IgnoredChange>
 /// Records in `map` what `attempted` has that is neither published nor known from the manifest. This replaces the record
 /// of an earlier attempt.
 pub fn record_ignored_changes(map: &mut ConfigMap, attempted: &ConfigMap) {
+    if annotation(&map.metadata, BASELINE_ANNOTATION) == Some(UNKNOWN_BASELINE) {
+        write_baseline(&mut map.metadata, &digests(attempted));
+    }
     let baseline = read_baseline(&map.metadata);
     let published = entries(map);
     let wanted = entries(attempted);
@@ -99,13 +104,23 @@ pub fn forget_published_changes(map: &mut ConfigMap) {
 }
 
 pub(super) fn record_baseline(map: &mut ConfigMap) {
-    if annotation(&map.metadata, BASELINE_ANNOTATION).is_none() {
-        let digests = entries(map)
-            .into_iter()
-            .map(|(key, value)| (short_digest(key.as_bytes()), short_digest(value)));
-        let baseline = digests.collect();
+    if annotation(&map.metadata, BASELINE_ANNOTATION).is_some() {
+        return;
+    }
+    let baseline = digests(map);
+    if baseline.is_empty() && map.metadata.uid.is_none() {
+        let annotations = map.metadata.annotations.get_or_insert_default();
+        annotations.insert(BASELINE_ANNOTATION.to_owned(), UNKNOWN_BASELINE.to_owned());
+    } else {
         write_baseline(&mut map.metadata, &baseline);
     }
+}
+
+fn digests(map: &ConfigMap) -> BTreeMap<String, String> {
+    let entries = entries(map).into_iter();
+    entries
+        .map(|(key, value)| (short_digest(key.as_bytes()), short_digest(value)))
+        .collect()
 }
 
 fn short_digest(bytes: &[u8]) -> String {

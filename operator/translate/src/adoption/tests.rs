@@ -92,3 +92,12 @@ fn released_config_map_is_not_pruned_by_argo_cd() {
     );
     assert_eq!(annotation(&map.metadata, "helm.sh/resource-policy"), None);
 }
+
+#[test]
+fn recreated_config_map_takes_the_first_deploy_for_the_manifest() {
+    let mut map = ConfigMap::default();
+    adopt(&mut map, "shop");
+    publish(&mut map, &json!({"a": "2"}));
+    assert_eq!(deploy(&mut map, &json!({"a": "1"})), [""; 0]);
+    assert_eq!(deploy(&mut map, &json!({"a": "3"})), ["a"]);
+}

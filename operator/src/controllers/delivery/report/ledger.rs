@@ -47,7 +47,9 @@ impl ReportBuilder {
     ) {
         let ledger = Ledger { status, watch, rollout };
         let is_about = |entry: &&PendingChange| {
-            change.is_none_or(|change| (entry.first_revision..=entry.revision).contains(&change.revision))
+            change.map_or(!entry.fixed, |change| {
+                (entry.first_revision..=entry.revision).contains(&change.revision)
+            })
         };
         let pending: Vec<_> = rollout.changes.iter().filter(is_about).collect();
         let progress = match pending.iter().map(|entry| ledger.progress(entry)).max() {
@@ -156,7 +158,7 @@ impl ReportBuilder {
             self.add(DeliveryReason::Delivered, "delivered to ", delivered);
         }
         if is_latest {
-            self.add_crash_loops(&watch.workloads, watch.undone || rollout.failed_at.is_some());
+            self.add_crash_loops(&watch.workloads, watch.undone);
         }
     }
 
@@ -326,8 +328,8 @@ impl Ledger<'_> {
 
 fn describe_unused(unused: &UnusedKeys) -> String {
     format!(
-        "no workload gets {}. A key must be in the folder or the files of a projection, and the pod template's items, \
-         subPath or valueFrom must not leave it out",
+        "no workload of the rollout gets {}. A key must be in the folder of a projection that the pod template uses, and \
+         items, subPath or valueFrom must not leave it out",
         unused.keys.join(", ")
     )
 }

@@ -9,7 +9,7 @@ use confman_crds::RolloutStatus;
 use super::observed::Observed;
 use crate::controllers::config_map::plan::{self as config_map, ConfigMapWrite, content_digest, to_projection};
 use crate::controllers::config_map::snapshot_name;
-use crate::controllers::rollout::facts::Step;
+use crate::controllers::rollout::model::facts::Step;
 use crate::reason::{Cause, Reason};
 
 /// Maps the digest of each content that `status` references to its log index.

@@ -2,7 +2,7 @@
 
 use confman_crds::{RolloutStatus, StageStatus};
 
-use crate::controllers::rollout::events::new_event;
+use crate::controllers::rollout::status::events::new_event;
 use crate::rollout_phase::{RolloutPhase, phase, rollout_blockers};
 use crate::runtime::context::EventSpec;
 

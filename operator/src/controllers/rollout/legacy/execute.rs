@@ -6,11 +6,11 @@ use super::events;
 use super::observed::Observed;
 use super::plan::{record_restart, record_undo};
 use crate::controllers::config_map;
-use crate::controllers::rollout::config_maps::record_blocked;
 use crate::controllers::rollout::execute::{delete_pod, restart_denial, set_restart_annotation, undo_request};
-use crate::controllers::rollout::facts::Step;
+use crate::controllers::rollout::model::facts::Step;
 use crate::controllers::rollout::observe::RolloutOwner;
-use crate::controllers::rollout::progress::RolloutProgress;
+use crate::controllers::rollout::plan::config_maps::record_blocked;
+use crate::controllers::rollout::status::RolloutProgress;
 use crate::error::Error;
 
 /// Stores `status` and performs the `steps` of a rollout, storing the status again after each.
@@ -37,7 +37,7 @@ pub(super) async fn execute_rollout(
             // content. Undos still proceed.
             Step::Write(_) | Step::Restart { .. } | Step::DeletePod { .. } if is_denied => continue,
             // A projection's rollout moves no readers.
-            Step::Move(_) | Step::Evict { .. } => {}
+            Step::Move(_) | Step::Evict { .. } | Step::DeleteCopy(_) => {}
             Step::Write(write) => {
                 if let Err(error) = config_map::write(owner.object, write, context).await {
                     record_blocked(&mut status, config_map::classify_denial(error, owner.object, context)?);

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::controllers::delivery::{PublishedChange, ValueOrigin, change_report};
 use crate::controllers::rollout::observe::RolloutOwner;
-use crate::controllers::rollout::progress::RolloutProgress;
+use crate::controllers::rollout::status::RolloutProgress;
 use crate::error::Error;
 use crate::names::cluster_version;
 use crate::rollout_phase::saturating_i64;

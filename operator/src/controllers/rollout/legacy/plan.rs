@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::controllers::rollout::config_maps::to_problem;
-use crate::controllers::rollout::facts::STALLED_POLL_INTERVAL;
+use crate::controllers::rollout::model::facts::STALLED_POLL_INTERVAL;
+use crate::controllers::rollout::plan::config_maps::to_problem;
 use confman_api::ids::Period;
 use confman_api::projection::{Projection as Files, Publication};
 use confman_api::publish_request::Terms;
@@ -17,8 +17,8 @@ use super::stage::{self, StageTarget};
 use super::target::{self, last_good_content};
 use super::{contents, failed};
 use crate::controllers::config_map::DENIAL_REASONS;
-use crate::controllers::rollout::facts::{Actions, Facts};
-use crate::controllers::rollout::health::{self, HealthSignal};
+use crate::controllers::rollout::model::facts::{Actions, Facts};
+use crate::controllers::rollout::plan::health::{self, HealthSignal};
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::{RolloutPhase, has_passed, last_good_revision, phase, saturating_i64};
 
@@ -205,6 +205,11 @@ pub(super) fn record_restart(status: &mut RolloutStatus, workload: &WorkloadRef,
 
 pub(super) fn record_undo(status: &mut RolloutStatus, id: &str, rejection: Option<&str>) {
     for stage in &mut status.stages {
-        crate::controllers::rollout::blame::record_undo(&mut stage.pending_undos, &mut stage.failure, id, rejection);
+        crate::controllers::rollout::plan::blame::record_undo(
+            &mut stage.pending_undos,
+            &mut stage.failure,
+            id,
+            rejection,
+        );
     }
 }

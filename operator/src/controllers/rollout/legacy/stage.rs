@@ -25,9 +25,11 @@ use super::history::History;
 use super::observed::Observed;
 use super::undos;
 use crate::controllers::config_map::short_digest;
-use crate::controllers::rollout::facts::{Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration};
-use crate::controllers::rollout::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
-use crate::controllers::rollout::{blame, checks};
+use crate::controllers::rollout::model::facts::{
+    Actions, Facts, Pod, PodState, Step, Workload, parse_time, to_duration,
+};
+use crate::controllers::rollout::plan::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
+use crate::controllers::rollout::plan::{blame, checks};
 use crate::reason::Cause;
 use crate::rollout_phase::saturating_i64;
 

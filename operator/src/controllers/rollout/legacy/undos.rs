@@ -4,8 +4,8 @@ use confman_api::ids::RequestId;
 use confman_api::projection::Publication;
 use confman_api::rollout::direct_write_index;
 
-use crate::controllers::rollout::blame::{Source, explain_no_undo};
-use crate::controllers::rollout::facts::Step;
+use crate::controllers::rollout::model::facts::Step;
+use crate::controllers::rollout::plan::blame::{Source, explain_no_undo};
 
 /// Returns the failure message and the IDs of the requests to undo, newest first. `suspects` must be oldest first. Only
 /// requests with `autoUndo` in the namespace `own_path` are undone, and none if `skip_reason` is given.

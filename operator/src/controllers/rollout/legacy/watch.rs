@@ -12,10 +12,10 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::history::{History, record_indexes};
 use super::{stage, undos};
-use crate::controllers::rollout::facts::STALLED_POLL_INTERVAL;
-use crate::controllers::rollout::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
-use crate::controllers::rollout::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
-use crate::controllers::rollout::{blame, checks};
+use crate::controllers::rollout::model::facts::STALLED_POLL_INTERVAL;
+use crate::controllers::rollout::model::facts::{Actions, Facts, PodState, Workload, parse_time, to_duration};
+use crate::controllers::rollout::plan::health::{self, ChangeScope, HealthSignal, RECOVERY_PERIOD};
+use crate::controllers::rollout::plan::{blame, checks};
 use crate::rollout_phase::saturating_i64;
 
 /// If a publish is noticed later than this, the pod templates from the last poll before it serve as the baseline.

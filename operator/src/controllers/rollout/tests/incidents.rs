@@ -8,7 +8,7 @@ use super::nodes::Publish;
 use super::simulation::World;
 use super::workloads::{BAD, FakeWorkload, Fault, LATE, Reads};
 use super::{BAKE, DEADLINE, ENV_FROM, FORMS, WRITE_LIMITS, mixed, onboarded, onboarded_with, projected, web};
-use crate::controllers::rollout::facts::Step;
+use crate::controllers::rollout::model::facts::Step;
 
 fn every_form() -> impl Iterator<Item = World> {
     FORMS

@@ -15,10 +15,12 @@ use super::workloads::{FakePod, FakeWorkload, Fault, at};
 use crate::controllers::config_map::adopted::date_repair;
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
-use crate::controllers::rollout::facts::{Actions, Facts, Step};
-use crate::controllers::rollout::observed::{Observed, StagedProjection};
+use crate::controllers::rollout::IDLE_POLL_INTERVAL;
+use crate::controllers::rollout::model::facts::{Actions, Facts, Step};
+use crate::controllers::rollout::model::groups;
+use crate::controllers::rollout::model::observed::{Observed, StagedProjection};
 use crate::controllers::rollout::plan::{Planned, plan};
-use crate::controllers::rollout::{IDLE_POLL_INTERVAL, blame, groups, health};
+use crate::controllers::rollout::plan::{blame, health};
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::prometheus::Query;
 
@@ -41,6 +43,7 @@ pub(super) struct World {
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
     pub(super) workloads: Vec<FakeWorkload>,
     pub(super) prometheus: Prometheus,
+    pub(super) has_pod_admission: bool,
     /// The cause of each automatic undo, by the log index of its change.
     pub(super) undone: BTreeMap<u64, String>,
     /// The reason and message of the namespace's `Delivered` condition.
@@ -102,6 +105,7 @@ impl World {
             config_maps: BTreeMap::new(),
             workloads,
             prometheus: Prometheus::Up,
+            has_pod_admission: false,
             undone: BTreeMap::new(),
             delivery: String::new(),
             write_limit: usize::MAX,
@@ -175,7 +179,11 @@ impl World {
             .changes
             .iter()
             .filter(|_| plan.watch.is_some() || !projections.is_empty());
+        let mut copies = self.config_maps.clone();
+        copies.retain(|name, _| self.progress().rollout.iter().any(|own| own.copies.contains(name)));
         Observed {
+            copies,
+            has_pod_admission: self.has_pod_admission,
             owner: &self.owner,
             groups: groups::from_plan(&plan, &self.owner.spec),
             stored_progress: self.progress().clone(),
@@ -215,7 +223,9 @@ impl World {
         let listed = observed.workloads();
         for workload in &self.workloads {
             if listed.contains(&workload.name) {
-                facts.workloads.insert(workload.name.clone(), Ok(workload.observed()));
+                facts
+                    .workloads
+                    .insert(workload.name.clone(), Ok(workload.observed(self.now)));
             } else {
                 facts.used_config_maps.extend(workload.spec.config_maps.clone());
             }
@@ -268,6 +278,10 @@ impl World {
 
     fn store(&mut self, progress: &WatchProgress) {
         self.status.watch_progress = Some(progress.clone());
+        for workload in &mut self.workloads {
+            let status = health::stored_or_new_status(&progress.workloads, &workload.name);
+            workload.stored = status.restart.unwrap_or_default();
+        }
         let report = delivery::namespace_report(&self.status);
         let delivery = report
             .map(|report| format!("{:?}: {}", report.reason, report.message))
@@ -281,7 +295,9 @@ impl World {
     /// Returns whether `step` has changed anything.
     fn perform(&mut self, step: Step, progress: &mut WatchProgress) -> bool {
         let now = self.now;
+        let is_eviction = matches!(step, Step::Evict { .. });
         match step {
+            Step::DeleteCopy(name) => return self.config_maps.remove(&name).is_some(),
             Step::Write(ConfigMapWrite::UpToDate) => return false,
             Step::Write(
                 ConfigMapWrite::Create(mut map)
@@ -300,7 +316,7 @@ impl World {
                 let Some(fake) = self.disrupt(&workload, progress) else {
                     return false;
                 };
-                fake.spec.restart_annotation = Some(restart_annotation);
+                fake.spec.restart_annotation = Some(restart_annotation).filter(|text| !text.is_empty());
                 fake.spec.is_generation_observed = false;
                 fake.restarts += 1;
                 self.note(&format!("> restart {workload}"));
@@ -312,6 +328,14 @@ impl World {
                 let Some(position) = fake.pods.iter().position(|pod| pod.seen.uid == uid) else {
                     return false;
                 };
+                if is_eviction && !fake.may_evict(position) {
+                    let status = progress
+                        .workloads
+                        .iter_mut()
+                        .find(|status| status.name == workload.name);
+                    health::record_denial(status.expect("it is listed"), Some("budget".to_owned()));
+                    return false;
+                }
                 fake.delete(position, now);
                 fake.evictions += 1;
                 self.note(&format!("> evict {name}"));
@@ -428,7 +452,10 @@ impl World {
     }
 
     pub(super) fn pods(&self) -> impl Iterator<Item = &FakePod> {
-        self.workloads.iter().flat_map(|workload| &workload.pods)
+        self.workloads
+            .iter()
+            .flat_map(|workload| &workload.pods)
+            .filter(|pod| !pod.seen.is_lost)
     }
 
     /// Whether every workload has its pods, and each is ready with exactly `values`.

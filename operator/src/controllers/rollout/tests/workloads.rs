@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
-use confman_crds::{WorkloadKind, WorkloadRef};
+use confman_crds::{RestartStatus, WorkloadKind, WorkloadRef};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::nodes::{Nodes, Values};
-use crate::controllers::rollout::facts::{ContainerExit, Pod, PodState, Workload};
+use crate::canary::copy_name;
+use crate::controllers::rollout::model::facts::{ContainerExit, Pod, PodState, Workload};
 
 /// A value or image that makes containers exit at once. So does a value that is the name of their workload.
 pub(super) const BAD: &str = "bad";
@@ -22,6 +23,10 @@ pub(super) const HANGS: &str = "hangs";
 pub(super) const FLAPS: &str = "flaps";
 /// A value with which containers run but raise the error rate.
 pub(super) const ERRORS: &str = "errors";
+/// An image whose containers exit at once unless they have the value `cure`.
+pub(super) const NEEDS_CURE: &str = "needs cure";
+/// The kubelet updates a mounted directory this often.
+const SYNC_SECONDS: i64 = 75;
 const FIRST_READ_WAIT_SECONDS: i64 = 8;
 
 pub(super) fn at(second: i64) -> Timestamp {
@@ -34,6 +39,8 @@ pub(super) enum Reads {
     /// Over HTTP, once for each container.
     AtStart,
     EnvFrom(&'static str),
+    /// From a mounted directory, which the program reloads.
+    Directory(&'static str),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,6 +49,8 @@ pub(super) enum Fault {
     NoNode,
     /// A disruption budget or a policy denies evictions and restarts.
     Denied,
+    /// Admission does not answer.
+    NoAdmission,
     /// A first read does not wait for the operator's choice.
     Impatient,
     /// The pods cannot reach the nodes.
@@ -122,6 +131,13 @@ pub(super) struct FakeWorkload {
     pub(super) pods: Vec<FakePod>,
     terminating: Vec<Pod>,
     pub(super) fault: Option<Fault>,
+    /// The `maxUnavailable` of its disruption budget.
+    pub(super) budget: Option<i32>,
+    /// For this many seconds the kubelet reports nothing of a new pod, as during a slow hook.
+    pub(super) report_delay: i64,
+    /// What admission reads, and how many pods have taken each offer.
+    pub(super) stored: RestartStatus,
+    claims: BTreeMap<String, i32>,
     pub(super) restarts: usize,
     pub(super) evictions: usize,
     /// The UID and values of everything that has run.
@@ -139,9 +155,12 @@ impl FakeWorkload {
             desired,
             ..Workload::default()
         };
-        if let Reads::EnvFrom(map) = reads {
-            spec.config_maps.insert(map.to_owned());
+        match reads {
+            Reads::EnvFrom(map) => spec.read_at_start = [map.to_owned()].into(),
+            Reads::Directory(map) => spec.mounted = [map.to_owned()].into(),
+            Reads::Polling | Reads::AtStart => {}
         }
+        spec.config_maps = &spec.read_at_start | &spec.mounted;
         Self {
             name: WorkloadRef {
                 kind,
@@ -152,6 +171,10 @@ impl FakeWorkload {
             pods: Vec::new(),
             terminating: Vec::new(),
             fault: None,
+            budget: None,
+            report_delay: 0,
+            stored: RestartStatus::default(),
+            claims: BTreeMap::new(),
             restarts: 0,
             evictions: 0,
             runs: Vec::new(),
@@ -183,6 +206,21 @@ impl FakeWorkload {
         });
     }
 
+    /// The pod stops, and nothing more is reported of it.
+    pub(super) fn lose_node(&mut self, position: usize) {
+        let pod = &mut self.pods[position];
+        pod.values = None;
+        pod.seen.is_lost = true;
+        pod.seen.is_ready = false;
+        pod.seen.state = PodState::Waiting;
+    }
+
+    /// By default, even an unready pod is evicted only while the budget is met.
+    pub(super) fn may_evict(&self, position: usize) -> bool {
+        let remaining = self.count(|pod| pod.seen.is_ready) - i32::from(self.pods[position].seen.is_ready);
+        self.budget.is_none_or(|budget| remaining >= self.spec.desired - budget)
+    }
+
     fn is_updated(&self, pod: &FakePod) -> bool {
         pod.seen.restart_annotation == self.spec.restart_annotation && pod.image == self.spec.template_digest
     }
@@ -191,7 +229,7 @@ impl FakeWorkload {
         self.pods.iter().map(|pod| i32::from(is_counted(pod))).sum()
     }
 
-    pub(super) fn observed(&self) -> Workload {
+    pub(super) fn observed(&self, now: i64) -> Workload {
         let updated = self.count(|pod| self.is_updated(pod));
         let is_over_quota = self.fault == Some(Fault::Quota) && updated < self.spec.desired;
         Workload {
@@ -204,29 +242,69 @@ impl FakeWorkload {
                     .iter()
                     .map(|pod| &pod.seen)
                     .chain(&self.terminating)
-                    .cloned()
+                    .map(|pod| self.reported(pod, now))
                     .collect(),
             ),
             ..self.spec.clone()
         }
     }
 
+    fn reported(&self, pod: &Pod, now: i64) -> Pod {
+        if now - pod.created_at.as_second() >= self.report_delay || pod.state == PodState::Terminating {
+            return pod.clone();
+        }
+        Pod {
+            state: PodState::Waiting,
+            is_ready: false,
+            started_at: None,
+            last_exit: None,
+            addresses: Vec::new(),
+            ..pod.clone()
+        }
+    }
+
+    /// Returns the `ConfigMap`s of the new pod `name`, after admission.
+    fn admit(&mut self, name: &String, now: i64) -> BTreeSet<String> {
+        let mut maps = self.spec.config_maps.clone();
+        if let Some((offer, values)) = self.stored.offer.as_ref().zip(self.stored.canary_values.as_ref())
+            && offer.expires_at > at(now).to_string()
+            && (offer.pod_names.is_empty() || offer.pod_names.contains(name))
+            && self.fault != Some(Fault::NoAdmission)
+        {
+            let taken = self.claims.entry(offer.expires_at.clone()).or_default();
+            *taken += 1;
+            for shared in offer.config_maps.iter().filter(|_| *taken <= offer.pods) {
+                maps.remove(shared);
+                maps.insert(copy_name(shared, values));
+            }
+        }
+        maps
+    }
+
     pub(super) fn tick(&mut self, nodes: &mut Nodes, maps: &BTreeMap<String, ConfigMap>, now: i64) {
         let mut pods = std::mem::take(&mut self.pods);
         for pod in &mut pods {
-            if pod.seen.started_at.is_none() && self.fault == Some(Fault::NoNode) {
+            if pod.seen.is_lost || (pod.seen.started_at.is_none() && self.fault == Some(Fault::NoNode)) {
                 continue;
             }
             if pod.seen.started_at == pod.seen.last_exit.as_ref().map(|exit| exit.started_at) {
                 pod.start(now);
             }
             let may_wait = pod.uptime(now) < FIRST_READ_WAIT_SECONDS && self.fault != Some(Fault::Impatient);
+            let is_synced =
+                matches!(self.reads, Reads::Directory(_)) && (now + 7 * i64::from(pod.address)) % SYNC_SECONDS == 0;
             let read = match self.reads {
-                _ if self.fault == Some(Fault::CutOff) || (pod.values.is_some() && self.reads != Reads::Polling) => {
+                _ if self.fault == Some(Fault::CutOff)
+                    || (pod.values.is_some() && self.reads != Reads::Polling && !is_synced) =>
+                {
                     None
                 }
                 Reads::Polling | Reads::AtStart => nodes.read(pod.seen.addresses[0], may_wait),
-                Reads::EnvFrom(name) => maps.get(name).and_then(|map| map.data.clone()),
+                Reads::EnvFrom(_) | Reads::Directory(_) => pod
+                    .seen
+                    .config_maps
+                    .iter()
+                    .find_map(|name| maps.get(name)?.data.clone()),
             };
             if let Some(values) = read.filter(|values| pod.values.as_ref() != Some(values)) {
                 self.runs.push((pod.seen.uid.clone(), values.clone()));
@@ -236,14 +314,18 @@ impl FakeWorkload {
             self.run(pod, now);
         }
         self.pods = pods;
-        self.terminating.retain(|pod| now - pod.changed_at.as_second() < 2);
+        self.terminating
+            .retain(|pod| pod.is_lost || now - pod.changed_at.as_second() < 2);
         self.spec.is_generation_observed = true;
         self.remove_pods(now);
         self.create_pods(now);
     }
 
     fn run(&self, pod: &mut FakePod, now: i64) {
-        let is_fatal = pod.image == BAD || pod.has(BAD) || pod.has(&self.name.name);
+        let is_fatal = pod.image == BAD
+            || (pod.image == NEEDS_CURE && !pod.has("cure"))
+            || pod.has(BAD)
+            || pod.has(&self.name.name);
         let lifetime = if let Some(Fault::Outage(seconds)) = self.fault {
             Some(seconds)
         } else {
@@ -284,15 +366,28 @@ impl FakeWorkload {
         let is_ordered = self.name.kind == WorkloadKind::StatefulSet;
         if self.fault == Some(Fault::Quota)
             || self.spec.update_blocker.is_some()
-            || (is_ordered && !self.terminating.is_empty())
+            || (is_ordered && self.terminating.iter().any(|pod| !pod.is_lost))
         {
             return;
         }
         let surge = if is_ordered { 0 } else { (desired + 3) / 4 };
         while self.count(|pod| self.is_updated(pod)) < desired && self.count(|_| true) < desired + surge {
             self.last_uid += 1;
+            let mut name = format!("{}-{}", self.name.name, self.last_uid);
+            if is_ordered {
+                let taken = self.pods.iter().map(|pod| &pod.seen).chain(&self.terminating);
+                let mut names = (0..desired).map(|ordinal| format!("{}-{ordinal}", self.name.name));
+                let Some(free) = names.find(|name| taken.clone().all(|pod| pod.name != *name)) else {
+                    return;
+                };
+                if self.spec.is_ordered && taken.clone().any(|pod| !pod.is_ready && pod.name < free) {
+                    return;
+                }
+                name = free;
+            }
             let seen = Pod {
-                name: format!("{}-{}", self.name.name, self.last_uid),
+                config_maps: self.admit(&name, now),
+                name,
                 uid: self.last_uid.to_string(),
                 restart_annotation: self.spec.restart_annotation.clone(),
                 message: "not scheduled".to_owned(),

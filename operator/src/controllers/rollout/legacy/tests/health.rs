@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 use super::simulation::{BAKE, DEADLINE, OWN_PATH, SOAK, World};
 use super::workloads::{BAD, FLAPS, HANGS, LATE, SLOW, SchedulingFault, at};
 use super::{WRITE_LIMITS, stage, world};
-use crate::controllers::rollout::facts::PodState;
+use crate::controllers::rollout::model::facts::PodState;
 
 #[test]
 fn missed_deadline_undoes_but_operator_downtime_is_excluded() {

@@ -6,7 +6,7 @@ use confman_crds::WorkloadKind::{Deployment, StatefulSet};
 use super::simulation::{BAKE, DEADLINE, OWN_PATH, PARENT_PATH, SECRET_KEY, SOAK, World};
 use super::workloads::{BAD, BAD_IN_MAIN, LATE, SLOW};
 use super::{WRITE_LIMITS, stage, world};
-use crate::controllers::rollout::facts::{Step, Workload};
+use crate::controllers::rollout::model::facts::{Step, Workload};
 use crate::rollout_phase::saturating_i64;
 
 #[test]

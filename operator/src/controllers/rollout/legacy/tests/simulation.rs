@@ -14,13 +14,13 @@ use serde_json::json;
 use super::workloads::{BAD, ERRORS, FakeWorkload, HANGS, Values, at};
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
-use crate::controllers::rollout::blame;
-use crate::controllers::rollout::facts::{Actions, Facts, MissingFacts, Step, Workload};
 use crate::controllers::rollout::legacy::contents::required_snapshots;
 use crate::controllers::rollout::legacy::failed::LeftOut;
 use crate::controllers::rollout::legacy::observed::Observed;
 use crate::controllers::rollout::legacy::plan::{plan, record_restart, record_undo};
 use crate::controllers::rollout::legacy::{failed, outcomes, watch};
+use crate::controllers::rollout::model::facts::{Actions, Facts, MissingFacts, Step, Workload};
+use crate::controllers::rollout::plan::blame;
 use crate::reason::Reason;
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::prometheus::Query;
@@ -343,7 +343,7 @@ impl World {
             }
             writes += 1;
             match step {
-                Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) | Step::Evict { .. } => {}
+                Step::Write(ConfigMapWrite::UpToDate) | Step::Move(_) | Step::Evict { .. } | Step::DeleteCopy(_) => {}
                 Step::Write(
                     ConfigMapWrite::Create(map) | ConfigMapWrite::Replace(map, _) | ConfigMapWrite::Recreate(map),
                 ) => {

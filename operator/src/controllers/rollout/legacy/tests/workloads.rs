@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use confman_crds::{WorkloadKind, WorkloadRef};
 use jiff::Timestamp;
 
-use crate::controllers::rollout::facts::{ContainerExit, Pod, PodState, Workload};
+use crate::controllers::rollout::model::facts::{ContainerExit, Pod, PodState, Workload};
 
 /// A value that makes containers exit immediately.
 pub(super) const BAD: &str = "bad";
@@ -116,6 +116,8 @@ impl FakeWorkload {
             Some(_) => (PodState::Starting, "not ready"),
         };
         Pod {
+            config_maps: std::collections::BTreeSet::new(),
+            is_lost: false,
             addresses: Vec::new(),
             name: format!("{}-{}", self.name.name, pod.uid),
             uid: pod.uid.to_string(),

@@ -17,20 +17,24 @@ use crate::controllers::config_map::plan::content_digest;
 use crate::controllers::delivery::InheritedReport;
 use crate::reason::Cause;
 
-pub(super) struct Observed<'a> {
-    pub(super) owner: &'a ConfigNamespace,
-    pub(super) plan: RolloutPlan,
-    pub(super) groups: Vec<Group>,
-    pub(super) state: RolloutState,
-    pub(super) stored_progress: WatchProgress,
-    pub(super) canaries: Vec<Canary>,
+pub(crate) struct Observed<'a> {
+    pub(crate) owner: &'a ConfigNamespace,
+    pub(crate) plan: RolloutPlan,
+    pub(crate) groups: Vec<Group>,
+    pub(crate) state: RolloutState,
+    pub(crate) stored_progress: WatchProgress,
+    pub(crate) canaries: Vec<Canary>,
     /// More about the ledger's changes, if there are projections or a watch. Those that wait for an ancestor are left out.
-    pub(super) publications: Vec<Publication>,
-    pub(super) projections: Vec<StagedProjection>,
+    pub(crate) publications: Vec<Publication>,
+    pub(crate) projections: Vec<StagedProjection>,
+    /// Whether admission is set up to see the new pods of this Kubernetes namespace.
+    pub(crate) has_pod_admission: bool,
+    /// Those of the canaries' copies in the status that exist, by name.
+    pub(crate) copies: BTreeMap<String, ConfigMap>,
 }
 
 /// A descendant that a running stage selects.
-pub(super) enum Canary {
+pub(crate) enum Canary {
     /// No `ConfigNamespace` at or below this path has a rollout or a watch.
     Unmonitored(NamespacePath),
     Reported(InheritedReport),
@@ -38,18 +42,18 @@ pub(super) enum Canary {
 
 /// A projection whose `ConfigMap`s the rollout writes.
 #[derive(Default)]
-pub(super) struct StagedProjection {
-    pub(super) name: String,
-    pub(super) stored: Option<RolloutStatus>,
+pub(crate) struct StagedProjection {
+    pub(crate) name: String,
+    pub(crate) stored: Option<RolloutStatus>,
     /// Its `ConfigMap`s in the order of their stages, each as it exists or with the reason why it cannot be read.
-    pub(super) config_maps: Vec<(String, Result<Option<ConfigMap>, Cause>)>,
+    pub(crate) config_maps: Vec<(String, Result<Option<ConfigMap>, Cause>)>,
     /// Its files for each set of changes that some stage gets.
-    pub(super) contents: BTreeMap<BTreeSet<u64>, Result<Content, Cause>>,
+    pub(crate) contents: BTreeMap<BTreeSet<u64>, Result<Content, Cause>>,
 }
 
-pub(super) struct Content {
-    pub(super) files: Files,
-    pub(super) digest: String,
+pub(crate) struct Content {
+    pub(crate) files: Files,
+    pub(crate) digest: String,
 }
 
 impl From<Files> for Content {
@@ -63,7 +67,7 @@ impl From<Files> for Content {
 
 impl Content {
     /// Identifies the files among `visible`, or all files. A change of any other file needs no restart.
-    pub(super) fn digest_of(&self, visible: Option<&BTreeSet<String>>) -> String {
+    pub(crate) fn digest_of(&self, visible: Option<&BTreeSet<String>>) -> String {
         let Some(visible) = visible else {
             return self.digest.clone();
         };
@@ -74,7 +78,7 @@ impl Content {
     }
 }
 
-pub(super) fn is_running(change: &RolloutChangeView) -> bool {
+pub(crate) fn is_running(change: &RolloutChangeView) -> bool {
     matches!(
         change.state,
         RolloutChangeState::RollingOut | RolloutChangeState::Baking
@@ -82,40 +86,61 @@ pub(super) fn is_running(change: &RolloutChangeView) -> bool {
 }
 
 impl Observed<'_> {
-    pub(super) const fn attempt(&self) -> Option<&AttemptView> {
+    pub(crate) const fn attempt(&self) -> Option<&AttemptView> {
         self.state.view.attempt.as_ref()
     }
 
-    pub(super) fn is_urgent(&self) -> bool {
+    /// Whether canaries get copies, while the shared `ConfigMap`s keep the last good values.
+    pub(crate) fn uses_copies(&self) -> bool {
+        let stored = &self.stored_progress;
+        // An attempt keeps its way, since giving up the copies would hand an untested change to every pod.
+        let is_chosen = match stored.rollout.as_ref().filter(|own| own.attempt > 0) {
+            Some(own)
+                if self
+                    .attempt()
+                    .is_some_and(|attempt| attempt.id == own.attempt.unsigned_abs()) =>
+            {
+                own.uses_copies
+            }
+            Some(own) => own.uses_copies && self.has_pod_admission,
+            None => self.has_pod_admission,
+        };
+        // An urgent change does not wait for admission to return.
+        let mut restarts = stored.workloads.iter().flat_map(|workload| &workload.restart);
+        let is_missed = self.is_urgent() && restarts.any(|restart| restart.offer.is_some() && restart.tries > 1);
+        is_chosen && !is_missed
+    }
+
+    pub(crate) fn is_urgent(&self) -> bool {
         self.attempt().is_some_and(|attempt| attempt.is_urgent)
     }
 
     /// The position of the running stage; [`Self::bake`] during the bake.
-    pub(super) fn position(&self) -> Option<usize> {
+    pub(crate) fn position(&self) -> Option<usize> {
         self.plan.position(self.attempt()?.stage.as_deref())
     }
 
-    pub(super) const fn bake(&self) -> usize {
+    pub(crate) const fn bake(&self) -> usize {
         self.plan.stages.len()
     }
 
     /// A position that no running change reaches.
-    pub(super) const fn unreached(&self) -> usize {
+    pub(crate) const fn unreached(&self) -> usize {
         self.bake() + 1
     }
 
-    pub(super) const fn is_watch(&self) -> bool {
+    pub(crate) const fn is_watch(&self) -> bool {
         self.plan.stages.is_empty()
     }
 
-    pub(super) fn reached_groups(&self) -> impl Iterator<Item = &Group> + Clone {
+    pub(crate) fn reached_groups(&self) -> impl Iterator<Item = &Group> + Clone {
         self.groups
             .iter()
             .filter(|group| Some(group.position) <= self.position())
     }
 
     /// The shortest deadline of the stages so far.
-    pub(super) fn deadline(&self) -> Period {
+    pub(crate) fn deadline(&self) -> Period {
         let deadlines = self
             .reached_groups()
             .map(|group| group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
@@ -123,13 +148,13 @@ impl Observed<'_> {
     }
 
     /// Lists each workload once.
-    pub(super) fn workloads(&self) -> Vec<WorkloadRef> {
+    pub(crate) fn workloads(&self) -> Vec<WorkloadRef> {
         let mut seen = BTreeSet::new();
         let listed = self.groups.iter().flat_map(|group| &group.workloads);
         listed.filter(|name| seen.insert(*name)).cloned().collect()
     }
 
-    pub(super) fn content<'p>(
+    pub(crate) fn content<'p>(
         &self,
         projection: &'p StagedProjection,
         position: usize,
@@ -138,37 +163,51 @@ impl Observed<'_> {
     }
 
     /// Whether the `ConfigMap` `name` has consented to its adoption, and still has its deployer's content.
-    pub(super) fn awaits_adoption(&self, name: &String) -> bool {
+    pub(crate) fn awaits_adoption(&self, name: &String) -> bool {
         let mut maps = self.projections.iter().flat_map(|projection| &projection.config_maps);
         maps.any(|(found, map)| found == name && matches!(map, Ok(Some(map)) if awaits_adoption(self.owner, map)))
     }
 
-    pub(super) fn running(&self) -> impl DoubleEndedIterator<Item = &RolloutChangeView> + Clone {
+    pub(crate) fn running(&self) -> impl DoubleEndedIterator<Item = &RolloutChangeView> + Clone {
         self.state.view.changes.iter().filter(|change| is_running(change))
     }
 
     /// The changes that the running stage or bake tests. It leaves out those whose bake waits for an urgent change.
-    pub(super) fn tested(&self) -> impl Iterator<Item = &RolloutChangeView> {
+    pub(crate) fn tested(&self) -> impl Iterator<Item = &RolloutChangeView> {
         let is_bake = self.position() == Some(self.bake());
         self.running()
             .filter(move |change| is_bake || change.state == RolloutChangeState::RollingOut)
     }
 
-    pub(super) fn tests_only_activations(&self) -> bool {
+    pub(crate) fn tests_only_activations(&self) -> bool {
         self.attempt().is_some() && self.tested().all(|change| change.is_activation)
     }
 
-    pub(super) fn publication(&self, change: &RolloutChangeView) -> Option<&Publication> {
+    pub(crate) fn publication(&self, change: &RolloutChangeView) -> Option<&Publication> {
         self.publications.iter().find(|found| found.index == change.index)
     }
 
-    pub(super) fn published_at(&self, change: &RolloutChangeView) -> Option<Timestamp> {
+    /// Whether every reader has later changes of all keys of `change`.
+    pub(crate) fn is_fixed(&self, change: &RolloutChangeView) -> bool {
+        let changes = self.state.view.changes.iter();
+        let baking = changes.filter(|later| later.index > change.index && later.state == RolloutChangeState::Baking);
+        let keys = baking
+            .filter(|later| !later.is_activation)
+            .flat_map(|later| &later.keys);
+        // A view lists only the first keys of a large change.
+        let is_replaced = self
+            .publication(change)
+            .is_none_or(|found| found.replaced_keys >= found.projected_keys + found.withheld_keys);
+        is_replaced && !change.keys.is_empty() && change.keys.iter().all(|key| keys.clone().any(|later| later == key))
+    }
+
+    pub(crate) fn published_at(&self, change: &RolloutChangeView) -> Option<Timestamp> {
         self.publication(change)?.time.map(to_time)
     }
 
     /// The changes that a failure of the watch is blamed on, oldest first and with their times: the newest, and each that
     /// had not been healthy for a default soak when the next was published.
-    pub(super) fn watched(&self) -> Vec<(&RolloutChangeView, Timestamp)> {
+    pub(crate) fn watched(&self) -> Vec<(&RolloutChangeView, Timestamp)> {
         let mut watched: Vec<(_, Timestamp)> = Vec::new();
         for change in self.state.view.changes.iter().filter(|_| self.plan.watch.is_some()) {
             let Some(at) = self
@@ -192,13 +231,13 @@ impl Observed<'_> {
         watched
     }
 
-    pub(super) fn is_selected(&self, pod: &Pod) -> bool {
+    pub(crate) fn is_selected(&self, pod: &Pod) -> bool {
         self.attempt()
             .is_some_and(|attempt| attempt.pods.iter().any(|selected| selected.uid == pod.uid))
     }
 
     /// Returns what the nodes have recorded of the reads of `pod`.
-    pub(super) fn reads_of(&self, pod: &Pod) -> impl Iterator<Item = &RolloutReaderView> {
+    pub(crate) fn reads_of(&self, pod: &Pod) -> impl Iterator<Item = &RolloutReaderView> {
         self.state
             .view
             .readers

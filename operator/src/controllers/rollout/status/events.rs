@@ -5,7 +5,7 @@ use confman_crds::{WatchProgress, WorkloadStatus};
 use crate::rollout_phase::{watch_blockers, watch_name};
 use crate::runtime::context::EventSpec;
 
-pub(super) fn new_event(reason: &str, action: String, note: String) -> EventSpec {
+pub(crate) fn new_event(reason: &str, action: String, note: String) -> EventSpec {
     EventSpec {
         is_warning: !matches!(reason, "StageStarted" | "StagePassed" | "RolloutFinished"),
         reason: reason.to_owned(),
@@ -14,7 +14,7 @@ pub(super) fn new_event(reason: &str, action: String, note: String) -> EventSpec
     }
 }
 
-pub(super) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<EventSpec> {
+pub(crate) fn watch_events(old: &WatchProgress, new: &WatchProgress) -> Vec<EventSpec> {
     let event = |reason, note| new_event(reason, format!("Watch index {}", new.revision), note);
     let mut events = Vec::new();
     let [before, after] = [old, new].map(|it| it.rollout.as_ref().map(|it| (it.attempt, &it.stage, it.failed_attempt)));
@@ -56,7 +56,7 @@ fn is_returning(workload: &WorkloadStatus) -> bool {
 }
 
 /// Returns the Event for the end of the stage or bake that `progress` describes.
-pub(super) fn passed_event(progress: &WatchProgress) -> EventSpec {
+pub(crate) fn passed_event(progress: &WatchProgress) -> EventSpec {
     let is_stage = progress.rollout.as_ref().is_some_and(|rollout| rollout.stage.is_some());
     let reason = if is_stage { "StagePassed" } else { "RolloutFinished" };
     let name = watch_name(progress);

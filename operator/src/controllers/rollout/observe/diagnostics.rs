@@ -4,8 +4,8 @@ use k8s_openapi::api::core::v1::Event;
 use kube::Api;
 use kube::api::ListParams;
 
-use super::facts::{Pod, PodState, Workload};
 use super::pod::with_detail;
+use crate::controllers::rollout::model::facts::{Pod, PodState, Workload};
 
 /// Reasons of Events about a pod whose containers cannot be created.
 const STARTUP_FAILURE_REASONS: [&str; 5] = [

@@ -1,18 +1,20 @@
-//! Converts `Deployment`s, `StatefulSet`s and `DaemonSet`s to the `Workload` that the planners use.
+//! Converts each kind of workload to the `Workload` that the planners use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::digest::Digest;
-use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
-use confman_translate::pod_template::{self, Reference};
+use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
+use confman_translate::pod_template::Reference;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
 use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec, Probe};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
-use kube::core::Selector;
+use kube::core::{DynamicObject, Selector};
+use serde::Deserialize as _;
+use serde_json::Value;
 
-use super::facts::Workload;
-use super::pod::with_detail;
+use super::pod::{references, with_detail};
 use crate::controllers::config_map::short_digest;
+use crate::controllers::rollout::model::facts::Workload;
 
 const PAUSED_MESSAGE: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
 const ON_DELETE_MESSAGE: &str =
@@ -56,6 +58,7 @@ pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     Workload {
         update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
         desired: spec.replicas.unwrap_or(1),
+        is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
         total: status.replicas,
         updated: status.updated_replicas.unwrap_or(0),
         available: status.available_replicas.unwrap_or(0),
@@ -77,6 +80,29 @@ pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
     }
 }
 
+/// Converts a `Rollout` of Argo Rollouts. `referenced` is the Deployment that its `workloadRef` names.
+pub(super) fn from_argo_rollout(object: &DynamicObject, referenced: Option<Deployment>) -> Workload {
+    let spec = &object.data["spec"];
+    let status = &object.data["status"];
+    let count = |value: &Value| i32::deserialize(value).ok();
+    let (selector, template) = match referenced.and_then(|deployment| deployment.spec) {
+        Some(referenced) => (referenced.selector, referenced.template),
+        None => (
+            LabelSelector::default(),
+            PodTemplateSpec::deserialize(&spec["template"]).unwrap_or_default(),
+        ),
+    };
+    let selector = LabelSelector::deserialize(&spec["selector"]).unwrap_or(selector);
+    let observed_generation = status["observedGeneration"].as_str().and_then(|text| text.parse().ok());
+    Workload {
+        desired: count(&spec["replicas"]).unwrap_or(1),
+        total: count(&status["replicas"]).unwrap_or(0),
+        updated: count(&status["updatedReplicas"]).unwrap_or(0),
+        available: count(&status["availableReplicas"]).unwrap_or(0),
+        ..common_fields(&object.metadata, observed_generation, selector, &template)
+    }
+}
+
 fn common_fields(
     metadata: &ObjectMeta,
     observed_generation: Option<i64>,
@@ -85,12 +111,15 @@ fn common_fields(
 ) -> Workload {
     let annotation = |metadata: &ObjectMeta, name: &str| metadata.annotations.as_ref()?.get(name).cloned();
     let references = template.spec.as_ref().map(references).unwrap_or_default();
-    let mounted = references.iter().filter(|reference| reference.is_mounted());
+    let mounted = references.iter().filter(|reference| reference.is_refreshed);
+    let read_at_start = references.iter().filter(|reference| reference.is_read_at_start);
     Workload {
         uid: metadata.uid.clone().unwrap_or_default(),
         opted_in_to: annotation(metadata, ROLLOUT_OPT_IN_ANNOTATION),
         config_maps: references.iter().map(|reference| reference.name.clone()).collect(),
         mounted: mounted.map(|reference| reference.name.clone()).collect(),
+        read_at_start: read_at_start.map(|reference| reference.name.clone()).collect(),
+        reloads: annotation(metadata, RELOAD_ANNOTATION).as_deref() == Some("true"),
         visible_keys: visible_keys(&references),
         has_reader_variables: template.spec.as_ref().is_some_and(has_reader_variables),
         restart_annotation: template
@@ -144,14 +173,6 @@ fn seconds_for_two_liveness_kills(spec: &PodSpec) -> u32 {
     })
 }
 
-fn references(spec: &PodSpec) -> Vec<Reference> {
-    pod_template::config_maps(&serde_json::json!({"spec": spec}))
-}
-
-pub(super) fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
-    references(spec).into_iter().map(|reference| reference.name).collect()
-}
-
 fn visible_keys(references: &[Reference]) -> BTreeMap<String, BTreeSet<String>> {
     let mut visible = BTreeMap::<_, BTreeSet<_>>::new();
     for reference in references {
@@ -172,7 +193,7 @@ fn has_reader_variables(spec: &PodSpec) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::{Value, json};
+    use serde_json::json;
 
     use super::*;
 
@@ -215,16 +236,6 @@ mod tests {
             let workload = deployment(&json!({}), &json!({"livenessProbe": probe}));
             assert_eq!(workload.min_default_soak_seconds, seconds, "{probe}");
         }
-    }
-
-    #[test]
-    fn config_maps_are_found_in_env_and_volumes() {
-        let spec = json!({"containers": [{"name": "a", "envFrom": [{"configMapRef": {"name": "all"}}]}],
-            "initContainers": [{"name": "b", "env": [{"name": "A", "valueFrom": {"configMapKeyRef": {"name": "one", "key": "a"}}}]}],
-            "volumes": [{"name": "c", "configMap": {"name": "files"}},
-                {"name": "d", "projected": {"sources": [{"configMap": {"name": "projected"}}]}}]});
-        let found = referenced_config_maps(&serde_json::from_value(spec).expect("a pod"));
-        assert_eq!(Vec::from_iter(found), ["all", "files", "one", "projected"]);
     }
 
     #[test]

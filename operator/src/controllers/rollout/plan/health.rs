@@ -10,7 +10,9 @@ use confman_api::ids::Period;
 use confman_crds::{DeliveryState as State, ReadyPods, WorkloadRef, WorkloadStatus};
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Pod, PodState, Workload, elapsed_or_start, parse_time, to_duration};
+use crate::controllers::rollout::model::facts::{
+    Actions, Pod, PodState, Workload, elapsed_or_start, parse_time, to_duration,
+};
 
 /// A workload fails after this many restarts or losses of readiness.
 const MAX_INTERRUPTIONS: i32 = 3;
@@ -23,13 +25,13 @@ const BLOCKED_GRACE_PERIOD: Period = Period::from_secs(120);
 const UNREADY_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(1);
 const POD_REPLACEMENT_POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Poll interval during a soak or bake.
-pub(super) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const SOAK_POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a failure must stay absent before it is cleared, since a crash-looping pod is intermittently ready.
-pub(super) const RECOVERY_PERIOD: Period = Period::from_secs(60);
+pub(crate) const RECOVERY_PERIOD: Period = Period::from_secs(60);
 
 /// An empty, healthy workload that stands in for every listed workload while none of them exists yet. The rollout must
 /// pass in that case, because Argo CD and Flux install an application only once its configuration is healthy.
-pub(super) static NOT_INSTALLED_WORKLOAD: LazyLock<Workload> = LazyLock::new(|| Workload {
+pub(crate) static NOT_INSTALLED_WORKLOAD: LazyLock<Workload> = LazyLock::new(|| Workload {
     is_generation_observed: true,
     pods: Some(Vec::new()),
     ..Workload::default()
@@ -37,7 +39,7 @@ pub(super) static NOT_INSTALLED_WORKLOAD: LazyLock<Workload> = LazyLock::new(|| 
 
 /// The effect of one observation on the timer of a soak or bake. Ordered so that `max` yields the worst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum HealthSignal {
+pub(crate) enum HealthSignal {
     /// The timer starts, continues or completes.
     Healthy,
     /// A running timer continues, but cannot start or complete.
@@ -49,7 +51,7 @@ pub(super) enum HealthSignal {
 impl HealthSignal {
     /// Applies this signal to the soak or bake timer whose start time is `since`, and returns whether the timer has now
     /// run for `period`.
-    pub(super) fn advance_timer(
+    pub(crate) fn advance_timer(
         self,
         period: Period,
         since: &mut Option<String>,
@@ -72,19 +74,19 @@ impl HealthSignal {
 }
 
 /// Identifies the pods that run a change, and how long they may take to become ready.
-pub(super) struct ChangeScope<'a> {
+pub(crate) struct ChangeScope<'a> {
     /// The restart annotation of the pods that run the change; `None` if all pods do.
-    pub(super) restart_annotation: Option<&'a str>,
+    pub(crate) restart_annotation: Option<&'a str>,
     /// Whether a pod without that annotation has run the change too, because one of its containers restarted and
     /// re-read the `ConfigMap`.
-    pub(super) has_reloaded: &'a dyn Fn(&Pod) -> bool,
-    pub(super) deadline: Period,
-    pub(super) now: Timestamp,
+    pub(crate) has_reloaded: &'a dyn Fn(&Pod) -> bool,
+    pub(crate) deadline: Period,
+    pub(crate) now: Timestamp,
 }
 
 impl ChangeScope<'_> {
     /// Returns the pods of `workload` that run the change and are not terminating.
-    pub(super) fn pods_with_change<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
+    pub(crate) fn pods_with_change<'w>(&self, workload: &'w Workload) -> Vec<&'w Pod> {
         let pods = workload.pods().iter().filter(|pod| self.has_change(pod));
         pods.filter(|pod| pod.state != PodState::Terminating).collect()
     }
@@ -100,11 +102,11 @@ impl ChangeScope<'_> {
 }
 
 /// Returns how long a problem that the change did not cause may last before it is reported as blocking.
-pub(super) fn grace_period(deadline: Period) -> SignedDuration {
+pub(crate) fn grace_period(deadline: Period) -> SignedDuration {
     to_duration(deadline.min(BLOCKED_GRACE_PERIOD))
 }
 
-pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
+pub(crate) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -> WorkloadStatus {
     let found = all.iter().find(|it| it.kind == name.kind && it.name == name.name);
     found.cloned().unwrap_or_else(|| WorkloadStatus {
         kind: name.kind,
@@ -131,33 +133,33 @@ pub(super) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
 }
 
 /// Clears the pod history that was recorded for the previous content.
-pub(super) fn reset_pod_history(status: &mut WorkloadStatus) {
+pub(crate) fn reset_pod_history(status: &mut WorkloadStatus) {
     (status.interruptions, status.interrupted_at, status.ready_pods) = (0, None, None);
     (status.unready_since, status.crash_loop) = (None, None);
 }
 
 /// Whether `pod` is crash-looping, or running but unready beyond the grace period.
-pub(super) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
+pub(crate) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
     pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed_at) > UNREADY_GRACE_PERIOD)
 }
 
 /// Whether `workload` is fully updated, has a ready pod (unless it is scaled to zero) and has no failing pod. Only then
 /// can a later failure be blamed on a change.
-pub(super) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
+pub(crate) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {
     is_fully_updated(workload) && !is_down(workload) && !workload.pods().iter().any(|pod| is_failing(pod, now))
 }
 
-pub(super) fn is_fully_updated(workload: &Workload) -> bool {
+pub(crate) fn is_fully_updated(workload: &Workload) -> bool {
     workload.is_generation_observed && workload.updated >= workload.total
 }
 
 /// Whether `workload` should have pods, but none is ready.
-pub(super) fn is_down(workload: &Workload) -> bool {
+pub(crate) fn is_down(workload: &Workload) -> bool {
     workload.desired > 0 && !workload.pods().iter().any(|pod| pod.state == PodState::Ready)
 }
 
 /// Returns an explanation other than the change for a failure of `workload`, if there is one.
-pub(super) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
+pub(crate) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> Option<&'static str> {
     if !status.was_healthy && status.was_updating {
         Some("the workload was still replacing its pods, as for a new image")
     } else if !status.was_healthy {
@@ -171,7 +173,7 @@ pub(super) fn find_other_cause(status: &WorkloadStatus, workload: &Workload) -> 
 
 /// Sets `status` to its idle state, for a workload in which no change is being monitored. A crash loop is still
 /// reported.
-pub(super) fn set_resting_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
+pub(crate) fn set_resting_status(status: &mut WorkloadStatus, workload: Result<&Workload, &String>) {
     let crash_loop = status.crash_loop.take();
     reset_pod_history(status);
     (status.state, status.desired, status.message) = match workload {
@@ -191,7 +193,7 @@ pub(super) fn set_resting_status(status: &mut WorkloadStatus, workload: Result<&
 
 /// Updates `status` from the pods of `workload`, and returns the signal for the soak timer. If `workload` is an error,
 /// which says why it cannot be used, the status becomes `Waiting`.
-pub(super) fn assess_workload(
+pub(crate) fn assess_workload(
     status: &mut WorkloadStatus,
     workload: Result<&Workload, &String>,
     scope: &ChangeScope<'_>,
@@ -255,7 +257,7 @@ fn is_unready(pod: &Pod) -> bool {
     matches!(pod.state, PodState::Starting | PodState::LostReadiness)
 }
 
-pub(super) fn describe_pod(pod: &Pod) -> String {
+pub(crate) fn describe_pod(pod: &Pod) -> String {
     format!("pod {}: {}", pod.name, pod.message)
 }
 
@@ -420,7 +422,7 @@ fn find_blocking_pod<'w>(workload: &'w Workload, pods: &[&'w Pod]) -> Option<&'w
 
 /// Records whether the API server denied the restart of a workload. A denial sets the workload to `Waiting`, unless it
 /// has already failed.
-pub(super) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
+pub(crate) fn record_denial(status: &mut WorkloadStatus, denial: Option<String>) {
     if denial.is_some() && status.state != State::Failed {
         (status.state, status.message, status.unready_since) = (State::Waiting, denial.clone(), None);
     }

@@ -1,27 +1,18 @@
 //! Describes each workload of a rollout: how it gets its values, and how many of its pods should have the running changes.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
-use confman_api::digest::Digest;
 use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ReaderProgress, WorkloadRef, WorkloadStatus};
-use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use super::config_maps::StagedMap;
-use super::facts::{Facts, Pod, PodState, Workload};
-use super::groups::{Group, GroupKind};
 use super::health;
-use super::observed::Observed;
-use crate::controllers::config_map::adopted::Repair;
-use crate::controllers::config_map::short_digest;
-
-/// Which pods of a workload get the running changes.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Exposure {
-    None,
-    Selected,
-    All,
-}
+use super::values::{self, Exposure, Values};
+use crate::controllers::rollout::model::facts::{Facts, Pod, Workload};
+use crate::controllers::rollout::model::groups::{Group, GroupKind};
+use crate::controllers::rollout::model::observed::Observed;
+use crate::rollout_phase::has_old_pods;
 
 /// What is known of whether a workload gets values.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,24 +43,19 @@ pub(super) struct Member<'a> {
     pub(super) values: Option<Values>,
     /// How many pods the stages so far choose.
     pub(super) quota: usize,
+    /// Which pods have the running changes, by UID. It is decided once in each pass, by [`super::evidence`].
+    pub(super) evidence: BTreeMap<String, Evidence>,
 }
 
-/// Identifies the values of a workload that reads only at start-up. Equal values need no restart.
-pub(super) struct Values {
-    /// The `ConfigMap`s that hold them; none if they come over HTTP.
-    pub(super) config_maps: Vec<String>,
-    /// Identifies the files that the pods use, unless they use all.
-    pub(super) files: Option<String>,
-    pub(super) repairs: Vec<Repair>,
-    /// The values for all pods.
-    pub(super) all: String,
-    /// The values for chosen pods, if those differ.
-    pub(super) canary: Option<String>,
-    /// The values that the pods are taken to have when the workload joins the rollout.
-    pub(super) initial: String,
-    pub(super) exposure: Exposure,
-    /// Since when a starting container can get them; `None` while a `ConfigMap` lacks them.
-    pub(super) available_since: Option<Timestamp>,
+/// Whether a pod has the running changes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Evidence {
+    Lacks,
+    /// It mounts a directory that has them, but its program may not have read that.
+    Mounted,
+    /// It is yet to be replaced, but one of its containers has restarted with them.
+    Restarted,
+    Has,
 }
 
 impl Member<'_> {
@@ -100,7 +86,7 @@ impl Member<'_> {
 
     pub(super) fn is_restarting(&self) -> bool {
         let restart = self.status.restart.as_ref();
-        restart.is_some_and(|restart| restart.returning || restart.annotation.is_some() || !restart.evicting.is_empty())
+        restart.is_some_and(|restart| restart.returning || has_old_pods(restart))
     }
 
     /// Whether `pod` has started with the canary's values or, over HTTP, has been chosen for them.
@@ -111,18 +97,12 @@ impl Member<'_> {
             .is_some_and(|restart| pod.is_in(&restart.exposed))
     }
 
-    pub(super) fn has_change(&self, pod: &Pod, observed: &Observed<'_>, own: &ReaderProgress) -> bool {
-        let has_fetched = pod.is_in(&own.fetched) || pod.state == PodState::Evicted;
-        let available = self.values.as_ref().filter(|values| values.available_since.is_some());
-        let has_started_with_it = match available.map(|values| values.exposure) {
-            None | Some(Exposure::None) => false,
-            Some(Exposure::Selected) => self.is_exposed(pod) && (has_fetched || self.reads_config_map()),
-            Some(Exposure::All) => self
-                .annotation()
-                .is_none_or(|wanted| pod.restart_annotation.as_ref() == Some(wanted)),
-        };
-        let has_polled = self.live == Exposure::Selected && observed.is_selected(pod) && has_fetched;
-        has_started_with_it || has_polled || self.live == Exposure::All
+    pub(super) fn evidence(&self, pod: &Pod) -> Evidence {
+        self.evidence.get(&pod.uid).copied().unwrap_or(Evidence::Lacks)
+    }
+
+    pub(super) fn has_change(&self, pod: &Pod) -> bool {
+        self.evidence(pod) == Evidence::Has
     }
 }
 
@@ -155,11 +135,11 @@ pub(super) fn describe<'a>(
         let mut status = health::stored_or_new_status(&observed.stored_progress.workloads, &name);
         let mut values = None;
         let workload = match (facts.workloads.get(&name), restarting) {
-            (Some(Ok(workload)), Some(group)) => find_maps(observed, (&name, workload), group, maps).map(|used| {
+            (Some(Ok(workload)), Some(group)) => find_maps(observed, &name, workload, group, maps).map(|used| {
                 if used.is_empty() && workload.config_maps.iter().any(|name| observed.awaits_adoption(name)) {
                     return health::NOT_INSTALLED_WORKLOAD.clone();
                 }
-                values = Some(identify_values(observed, (workload, &status), group, &used, facts.now));
+                values = Some(values::identify(observed, workload, &status, group, &used, facts.now));
                 workload.clone()
             }),
             (Some(found), _) => found.clone(),
@@ -181,7 +161,9 @@ pub(super) fn describe<'a>(
             .collect();
         members.push(Member {
             group,
-            workload: workload.map_err(|why| format!("{}.workloads: {why}", group.field)),
+            workload: workload
+                .map(|found| normalize(&found, &name))
+                .map_err(|why| format!("{}.workloads: {why}", group.field)),
             is_polling: live
                 .iter()
                 .any(|group| group.pod_count().is_some() && !observed.plan.is_for_everyone(group.position)),
@@ -192,6 +174,7 @@ pub(super) fn describe<'a>(
                 .max()
                 .unwrap_or(Exposure::None),
             quota: 0,
+            evidence: BTreeMap::new(),
             connection: Connection::Connected,
             name,
             status,
@@ -243,7 +226,8 @@ fn deal_out_pods(observed: &Observed<'_>, group: &Group, members: &mut [Member<'
 /// Returns the `ConfigMap`s for which `group` restarts a workload, or why it cannot and how to fix that.
 fn find_maps<'m>(
     observed: &Observed<'_>,
-    (name, workload): (&WorkloadRef, &Workload),
+    name: &WorkloadRef,
+    workload: &Workload,
     group: &Group,
     maps: &'m [StagedMap<'m>],
 ) -> Result<Vec<&'m StagedMap<'m>>, String> {
@@ -273,65 +257,14 @@ fn find_maps<'m>(
     Ok(vec![own])
 }
 
-fn identify_values(
-    observed: &Observed<'_>,
-    (workload, status): (&Workload, &WorkloadStatus),
-    group: &Group,
-    maps: &[&StagedMap<'_>],
-    now: Timestamp,
-) -> Values {
-    let join = |digests: Vec<Option<String>>| short_digest(&Digest::of_canonical(&digests).to_string());
-    let visible = |map: &StagedMap<'_>| workload.visible_keys.get(map.name);
-    let at = |position: usize| {
-        if maps.is_empty() {
-            return join(vec![
-                observed
-                    .state
-                    .stage_views
-                    .get(position)
-                    .map(|view| view.fingerprint.clone()),
-            ]);
-        }
-        let digests = maps.iter().map(|map| {
-            let content = observed.content(map.projection, position.max(map.position))?;
-            Some(content.as_ref().ok()?.digest_of(visible(map)))
-        });
-        let digests: Vec<_> = digests.collect();
-        // Where the nodes cannot render a view, the pods keep what they have.
-        let kept = status.restart.as_ref().filter(|_| digests.contains(&None));
-        kept.map_or_else(|| join(digests), |restart| restart.values.clone())
-    };
-    let first = maps.iter().map(|map| map.position).min().unwrap_or(group.position);
-    // The kubelet updates a mounted `ConfigMap` in every pod, so such a workload cannot have a canary of its own.
-    let is_whole = group.config_map().is_some() || maps.iter().any(|map| workload.mounted.contains(map.name));
-    let all = at(if is_whole { first } else { observed.bake() });
-    let canary = Some(at(first)).filter(|canary| *canary != all);
-    let base = at(observed.unreached());
-    let exposure = match (observed.attempt(), &canary) {
-        (Some(_), _) if all != base => Exposure::All,
-        (Some(_), Some(_)) => Exposure::Selected,
-        (Some(_) | None, _) => Exposure::None,
-    };
-    let has_files = !maps.is_empty() && maps.iter().all(|map| map.current.is_some());
-    let current = join(
-        maps.iter()
-            .map(|map| Some(map.current.as_ref()?.digest_of(visible(map))))
-            .collect(),
-    );
-    let files: Vec<_> = maps.iter().filter_map(|map| Some((map.name, visible(map)?))).collect();
-    let written_at = maps.iter().filter_map(|map| map.written_at).max();
-    Values {
-        config_maps: maps.iter().map(|map| map.name.clone()).collect(),
-        files: (!files.is_empty()).then(|| short_digest(&Digest::of_canonical(&files).to_string())),
-        repairs: maps.iter().filter_map(|map| map.last_repair).collect(),
-        initial: if has_files && canary.is_none() && exposure == Exposure::None {
-            current
-        } else {
-            base
-        },
-        available_since: maps.iter().all(|map| map.is_written).then(|| written_at.unwrap_or(now)),
-        all,
-        canary,
-        exposure,
+/// Returns the planner's view of `found`: without pods on lost nodes, and with an empty restart annotation for a missing
+/// one, so that a restart can return to that.
+fn normalize(found: &Workload, name: &WorkloadRef) -> Workload {
+    let mut workload = found.clone();
+    workload.restart_annotation.get_or_insert_default();
+    for pod in workload.pods.iter_mut().flatten() {
+        pod.restart_annotation.get_or_insert_default();
     }
+    workload.set_lost_pods_aside(name.kind);
+    workload
 }

@@ -7,10 +7,10 @@ use confman_translate::text::truncate;
 use jiff::Timestamp;
 
 use super::blame::Source;
-use super::facts::{Actions, Facts, Step, parse_time, to_time};
 use super::members::Member;
-use super::observed::{Observed, is_running};
 use super::{baseline, health, unused};
+use crate::controllers::rollout::model::facts::{Actions, Facts, Step, parse_time, to_time};
+use crate::controllers::rollout::model::observed::{Observed, is_running};
 use crate::rollout_phase::saturating_i64;
 
 /// The nodes accept at most 2 KiB.
@@ -108,6 +108,7 @@ impl Pass<'_> {
             source: Source::of(change).describe(state.view.namespace.as_str()),
             running: is_running(change),
             failed: change.state == RolloutChangeState::Failed,
+            fixed: change.state == RolloutChangeState::Failed && self.observed.is_fixed(change),
             message: change.message.clone().map(show_keys),
         });
         self.own.changes = pending.collect();
@@ -120,6 +121,7 @@ impl Pass<'_> {
             let is_undone = before.stage.is_some() || progress.healthy_since.is_none();
             if old.running && new.map_or(is_undone, |new| !new.running) {
                 self.own.failed_at = Some(self.facts.now.to_string());
+                progress.undone = true;
                 progress.checks.clear();
             }
         }
@@ -141,7 +143,7 @@ impl Pass<'_> {
             .own
             .changes
             .iter()
-            .any(|change| change.failed && progress.failed.contains(&change.revision));
+            .any(|change| change.failed && !change.fixed && progress.failed.contains(&change.revision));
         if !is_withheld && progress.pending_undos.is_empty() && self.failing().next().is_none() {
             self.progress.failure = None;
             self.progress.change_blamed = false;

@@ -5,25 +5,26 @@ use std::time::Duration;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::publish_request::Terms;
 use confman_api::rollout::{AttemptView, RolloutResult, RolloutStep};
-use confman_api::safeguards::{DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK};
-use confman_crds::{DeliveryState, ReaderProgress};
-use jiff::{SignedDuration, Timestamp};
+use confman_api::safeguards::DEFAULT_SOAK;
+use jiff::SignedDuration;
 
+use super::assessment::assess_member;
 use super::blame::{self, HealthFailure};
-use super::facts::{Actions, Pod, PodState, Step, Workload, elapsed_or_start, parse_time, to_time};
-use super::groups::Group;
-use super::health::{self, ChangeScope, HealthSignal};
-use super::members::{Connection, Exposure, Member};
-use super::observed::{Canary, Observed};
+use super::health::{self, HealthSignal};
+use super::members::{Connection, Member};
 use super::pass::{Pass, set_listed};
 use super::restarts::Shortfall;
 use super::selection::{self, UNKNOWN_POD_HINT};
+use super::values::Exposure;
 use super::{checks, failure};
+use crate::controllers::rollout::model::facts::{PodState, Step, elapsed_or_start, parse_time, to_duration, to_time};
+use crate::controllers::rollout::model::groups::Group;
+use crate::controllers::rollout::model::observed::Canary;
 use crate::runtime::conditions::DeliveryReason;
 
 const FETCH_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const MAX_NAMED_READERS: usize = 3;
-/// A kill switch waits this long in a stage for pods to be replaced, or for an urgent change beside it. During an outage,
+/// A kill switch waits this long in a stage for its pods, or for an urgent change beside it. During an outage,
 /// either may never happen.
 const MAX_ACTIVATION_WAIT: SignedDuration = SignedDuration::from_secs(30);
 
@@ -40,11 +41,11 @@ impl<'a> Pass<'a> {
         &mut self,
         attempt: &AttemptView,
         shortfalls: &[Option<Shortfall>],
+        unfetched: &[String],
         is_written: bool,
     ) -> Soak {
         let observed = self.observed;
         self.actions.requeue_within(health::SOAK_POLL_INTERVAL);
-        let unfetched = selection::record_fetches(observed, attempt, &self.members, &mut self.own);
         let mut pod_signal = HealthSignal::Healthy;
         let mut statuses = Vec::new();
         let mut workloads = Vec::new();
@@ -87,7 +88,7 @@ impl<'a> Pass<'a> {
             return Soak::default();
         }
         let selection_signal = self.update_selection(attempt, shortfalls);
-        let arrival_signal = self.assess_arrival(attempt, &unfetched, shortfalls);
+        let arrival_signal = self.assess_arrival(attempt, unfetched, shortfalls);
         let write_signal = if is_written {
             HealthSignal::Healthy
         } else {
@@ -101,15 +102,19 @@ impl<'a> Pass<'a> {
             write_signal,
         ];
         let signal = signals.into_iter().fold(pod_signal, Ord::max);
-        let is_overdue =
-            attempt.stage.is_some() && self.facts.now.duration_since(to_time(attempt.since)) > MAX_ACTIVATION_WAIT;
+        // A pod that has held up one stage would hold up each later one too.
+        let has_waited = self.own.overdue_attempt == Some(self.own.attempt);
+        let limit = if has_waited {
+            to_duration(Terms::URGENT_SOAK)
+        } else {
+            MAX_ACTIVATION_WAIT
+        };
+        let is_overdue = attempt.stage.is_some() && self.facts.now.duration_since(to_time(attempt.since)) > limit;
         if is_overdue && attempt.is_urgent && canary_signal == HealthSignal::Healthy {
-            if is_activation && observed.plan.restarts_pods() {
+            if is_activation {
+                self.own.overdue_attempt = Some(self.own.attempt);
                 self.actions.steps.insert(0, Step::Move(RolloutStep::Advance));
-            } else if !is_activation
-                && signal != HealthSignal::Healthy
-                && observed.tested().any(|change| change.is_activation)
-            {
+            } else if signal != HealthSignal::Healthy && observed.tested().any(|change| change.is_activation) {
                 self.requeue("an activation goes first");
                 return Soak::default();
             }
@@ -182,7 +187,7 @@ impl<'a> Pass<'a> {
                     .pods()
                     .iter()
                     .filter(|pod| pod.state == PodState::Ready || member.values.is_none());
-                running.any(|pod| member.has_change(pod, observed, &self.own))
+                running.any(|pod| member.has_change(pod))
             };
             let mut members = self.members_of(group);
             group.selects_others() || members.clone().all(|member| member.replicas() == 0) || members.any(has_pod)
@@ -237,7 +242,7 @@ impl<'a> Pass<'a> {
                 .members
                 .iter()
                 .flat_map(Member::pods)
-                .any(|pod| selection::has_new_address(attempt, pod));
+                .any(|pod| selection::has_new_address(self.observed, attempt, pod));
         let mut lacking = self
             .members
             .iter()
@@ -278,10 +283,7 @@ impl<'a> Pass<'a> {
         let (message, blocked) = match lacking {
             Some((name, Shortfall::Blocked(why))) => {
                 let message = format!("{name}: {why}");
-                (
-                    message.clone(),
-                    Some(format!("{message}. {UNKNOWN_POD_HINT}. Delete a pod to try again")),
-                )
+                (message.clone(), Some(message))
             }
             Some((name, Shortfall::Waiting(why))) => {
                 let message = format!("waiting for a new pod of {name}: {why}");
@@ -389,7 +391,8 @@ impl<'a> Pass<'a> {
         Soak { ends_at, is_over }
     }
 
-    fn finish(&mut self) {
+    pub(super) fn finish(&mut self) {
+        self.progress.undone = false;
         let is_unaffected = |member: &Member<'_>| member.values.is_some() && member.exposure() == Exposure::None;
         let is_unprojected = !self.members.is_empty() && self.members.iter().all(is_unaffected);
         let ran_no_pod =
@@ -423,101 +426,4 @@ impl<'a> Pass<'a> {
 /// Whether there is evidence that the pods of `member` have what they should.
 fn has_its_values(member: &Member<'_>) -> bool {
     !member.is_restarting() && (member.connection == Connection::Connected || member.exposure() == Exposure::None)
-}
-
-/// Updates the status of `member` from its pods that have the changes, and returns the signal for the timer.
-pub(super) fn assess_member(
-    observed: &Observed<'_>,
-    member: &mut Member<'_>,
-    own: &ReaderProgress,
-    now: Timestamp,
-    actions: &mut Actions,
-) -> HealthSignal {
-    let exposure = member.exposure();
-    let is_reached = Some(member.group.position) <= observed.position();
-    let mut status = member.status.clone();
-    let restart = member.status.restart.clone().unwrap_or_default();
-    // An old pod has run the change if a container started after it, unless the pod is from an abandoned restart.
-    let has_reloaded = |pod: &Pod| {
-        let has_restarted = pod
-            .last_exit
-            .as_ref()
-            .zip(parse_time(restart.since.as_ref()))
-            .is_some_and(|(exit, since)| exit.started_at > since);
-        exposure == Exposure::All && has_restarted && pod.restart_annotation == restart.good_annotation
-    };
-    let is_written = member
-        .values
-        .as_ref()
-        .is_none_or(|values| values.available_since.is_some());
-    let scope = ChangeScope {
-        restart_annotation: restart
-            .annotation
-            .as_deref()
-            .filter(|_| exposure != Exposure::Selected && is_written),
-        has_reloaded: &has_reloaded,
-        deadline: member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE),
-        now,
-    };
-    let has_change = |pod: &Pod| member.has_change(pod, observed, own);
-    let updated = member
-        .pods()
-        .iter()
-        .filter(|pod| has_change(pod) && pod.state != PodState::Terminating)
-        .count();
-    let updated = i32::try_from(updated).unwrap_or(i32::MAX);
-    if updated > status.updated && exposure == Exposure::Selected {
-        // A pod that has joined is compared with its own timestamps, not with those of the others.
-        status.ready_pods = None;
-    }
-    let is_rolling = scope.restart_annotation.is_some();
-    let counts = |pod: &Pod| (is_rolling || has_change(pod)) && !pod.is_in(&own.excluded);
-    let judged = match &member.workload {
-        Ok(workload) => Ok(with_pods(
-            workload,
-            counts,
-            is_rolling || (exposure == Exposure::All && is_written),
-        )),
-        Err(why) if is_reached || observed.attempt().is_none() => Err(why),
-        Err(_) => Ok(health::NOT_INSTALLED_WORKLOAD.clone()),
-    };
-    let signal = health::assess_workload(&mut status, judged.as_ref().map_err(|why| *why), &scope, actions);
-    status.desired = member.workload.as_ref().map_or(0, |workload| workload.desired);
-    if !is_rolling {
-        status.updated = updated.min(status.desired);
-    }
-    if status.state == DeliveryState::Soaking && updated == 0 && (status.desired > 0 || !is_reached) {
-        status.state = DeliveryState::RollingOut;
-        status.message = None;
-    } else if status.state == DeliveryState::Soaking && exposure == Exposure::Selected && member.reads_config_map() {
-        status
-            .message
-            .get_or_insert_with(|| format!("pods that have started with the change: {updated}"));
-    }
-    health::record_denial(&mut status, member.status.denial.clone());
-    member.status = status;
-    // A workload that is returning from an earlier change does not hold up the others.
-    if exposure == Exposure::None && member.workload.is_ok() {
-        HealthSignal::Healthy
-    } else {
-        signal
-    }
-}
-
-/// Returns `workload` as if it had only the pods that satisfy `counts`. If it `is_whole`, missing pods still count.
-fn with_pods(workload: &Workload, counts: impl Fn(&Pod) -> bool, is_whole: bool) -> Workload {
-    let (counted, others): (Vec<_>, Vec<_>) = workload.active_pods().partition(|pod| counts(pod));
-    let desired = if is_whole {
-        workload.replicas().saturating_sub(others.len())
-    } else {
-        counted.len()
-    };
-    let desired = i32::try_from(desired).unwrap_or(i32::MAX);
-    Workload {
-        desired,
-        available: workload.available.max(desired),
-        evicted: workload.evicted.iter().filter(|pod| counts(pod)).cloned().collect(),
-        pods: Some(workload.pods().iter().filter(|pod| counts(pod)).cloned().collect()),
-        ..workload.clone()
-    }
 }

@@ -4,25 +4,25 @@ use confman_api::ids::RequestId;
 use confman_api::rollout::RolloutChangeView;
 use confman_crds::{DeliveryState, WorkloadStatus};
 
-use super::facts::Workload;
 use super::health::find_other_cause;
+use crate::controllers::rollout::model::facts::Workload;
 
 /// The reason given for undoing nothing when an earlier change already failed here and is still in effect.
-pub(super) const EARLIER_FAILURE_MESSAGE: &str = "an earlier change has failed here and was not undone";
+pub(crate) const EARLIER_FAILURE_MESSAGE: &str = "an earlier change has failed here and was not undone";
 
 const MAX_NAMED_SOURCES: usize = 3;
 
 /// A failed workload or check, and whether the change is to blame for it.
-pub(super) struct HealthFailure {
-    pub(super) message: String,
+pub(crate) struct HealthFailure {
+    pub(crate) message: String,
     /// An explanation other than the change. If set, the failure is not blamed on the change.
-    pub(super) other_cause: Option<&'static str>,
+    pub(crate) other_cause: Option<&'static str>,
     /// Whether pods failed, and not only a check.
-    pub(super) is_of_pods: bool,
+    pub(crate) is_of_pods: bool,
 }
 
 /// Picks one failure from `statuses` and `failed_check`, preferring one that the change caused.
-pub(super) fn find_failure(
+pub(crate) fn find_failure(
     statuses: &[WorkloadStatus],
     workloads: &[Result<&Workload, String>],
     failed_check: Option<String>,
@@ -55,16 +55,16 @@ pub(super) fn find_failure(
 }
 
 /// Where a change came from.
-pub(super) struct Source<'a> {
-    pub(super) namespace: &'a str,
+pub(crate) struct Source<'a> {
+    pub(crate) namespace: &'a str,
     /// The name of its request's object, or else the request's ID; `None` for a direct write.
-    pub(super) request: Option<&'a str>,
-    pub(super) index: u64,
-    pub(super) is_activation: bool,
+    pub(crate) request: Option<&'a str>,
+    pub(crate) index: u64,
+    pub(crate) is_activation: bool,
 }
 
 impl<'a> Source<'a> {
-    pub(super) fn of(change: &'a RolloutChangeView) -> Self {
+    pub(crate) fn of(change: &'a RolloutChangeView) -> Self {
         let id = change.request_id.as_ref().map(RequestId::as_str);
         Self {
             namespace: change.namespace.as_str(),
@@ -75,7 +75,7 @@ impl<'a> Source<'a> {
     }
 
     /// Formats as `request NAME`, followed by `of PATH` if the change is inherited.
-    pub(super) fn describe(&self, own_path: &str) -> String {
+    pub(crate) fn describe(&self, own_path: &str) -> String {
         let what = match self.request {
             Some(name) => format!("request {name}"),
             None => format!("the change at revision {}", self.index),
@@ -86,7 +86,7 @@ impl<'a> Source<'a> {
 }
 
 /// Says which changes stay published after a failure, newest first, and how to take them back.
-pub(super) fn explain_no_undo<'a>(sources: impl Iterator<Item = Source<'a>>, own_path: &str) -> String {
+pub(crate) fn explain_no_undo<'a>(sources: impl Iterator<Item = Source<'a>>, own_path: &str) -> String {
     let (activations, mut sources): (Vec<_>, Vec<_>) = sources.partition(|source| source.is_activation);
     if sources.is_empty()
         && let Some(id) = activations.first().and_then(|source| source.request)
@@ -112,7 +112,7 @@ pub(super) fn explain_no_undo<'a>(sources: impl Iterator<Item = Source<'a>>, own
 }
 
 /// Tells the authors of changes that have failed together how to find out whose it was.
-pub(super) fn explain_shared_failure(changes: &[&RolloutChangeView], undone: &[String], own_path: &str) -> String {
+pub(crate) fn explain_shared_failure(changes: &[&RolloutChangeView], undone: &[String], own_path: &str) -> String {
     let mut commands = Vec::new();
     for change in changes.iter().take(MAX_NAMED_SOURCES) {
         let Some(id) = change.id().map(|id| id.to_string()) else {
@@ -132,7 +132,7 @@ pub(super) fn explain_shared_failure(changes: &[&RolloutChangeView], undone: &[S
 }
 
 /// Removes `id` from the pending undos, and appends the nodes' `rejection`, if any, to the failure message.
-pub(super) fn record_undo(pending: &mut Vec<String>, failure: &mut Option<String>, id: &str, rejection: Option<&str>) {
+pub(crate) fn record_undo(pending: &mut Vec<String>, failure: &mut Option<String>, id: &str, rejection: Option<&str>) {
     let Some(position) = pending.iter().position(|pending| pending == id) else {
         return;
     };

@@ -9,11 +9,12 @@ use confman_crds::ReaderProgress;
 use confman_translate::reader_rollout::PODS_PLACEHOLDER;
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Pod, PodState};
-use super::groups::Group;
-use super::members::{Exposure, Member};
-use super::observed::Observed;
+use super::members::Member;
 use super::pod_names::pod_pattern;
+use super::values::Exposure;
+use crate::controllers::rollout::model::facts::{Pod, PodState};
+use crate::controllers::rollout::model::groups::Group;
+use crate::controllers::rollout::model::observed::Observed;
 
 /// A terminating pod still runs, so it keeps its place for this long before another pod is chosen.
 const MAX_TERMINATION: SignedDuration = SignedDuration::from_mins(1);
@@ -28,7 +29,11 @@ pub(super) fn select(observed: &Observed<'_>, members: &[Member<'_>], now: Times
     for member in members {
         let is_candidate = |pod: &&Pod| match pod.state {
             _ if member.live == Exposure::None => member.is_exposed(pod) && !member.reads_config_map(),
-            PodState::Terminating => observed.is_selected(pod) && now.duration_since(pod.changed_at) < MAX_TERMINATION,
+            PodState::Terminating => {
+                observed.is_selected(pod)
+                    && !observed.is_urgent()
+                    && now.duration_since(pod.changed_at) < MAX_TERMINATION
+            }
             PodState::Waiting => observed.is_selected(pod),
             PodState::Starting | PodState::Ready | PodState::LostReadiness | PodState::Crashing | PodState::Evicted => {
                 true
@@ -55,10 +60,14 @@ pub(super) fn select(observed: &Observed<'_>, members: &[Member<'_>], now: Times
     selected
 }
 
-/// Whether the nodes know a selected pod by an address that it no longer has. Older nodes do not tell addresses.
-pub(super) fn has_new_address(attempt: &AttemptView, pod: &Pod) -> bool {
+/// Whether the nodes know a selected pod by an address that it no longer has. Older nodes do not tell addresses,
+/// but nor do they have stages with `restart`, which choose a pod before it has one.
+pub(super) fn has_new_address(observed: &Observed<'_>, attempt: &AttemptView, pod: &Pod) -> bool {
     let mut known = attempt.pods.iter().filter(|known| known.uid == pod.uid);
-    !pod.addresses.is_empty() && known.any(|known| !known.addresses.is_empty() && known.addresses != pod.addresses)
+    !pod.addresses.is_empty()
+        && known.any(|known| {
+            (observed.plan.has_restart_stage() || !known.addresses.is_empty()) && known.addresses != pod.addresses
+        })
 }
 
 /// Records in `own` which readers have fetched the changes, because the nodes forget that when they restart. Returns
@@ -77,7 +86,7 @@ pub(super) fn record_fetches(
             polls || (member.is_exposed(pod) && !member.reads_config_map())
         };
         for pod in member.pods().iter().filter(is_due) {
-            let is_known = pod.is_in(&known) && (attempt.is_for_everyone || !has_new_address(attempt, pod));
+            let is_known = pod.is_in(&known) && (attempt.is_for_everyone || !has_new_address(observed, attempt, pod));
             if is_known || observed.reads_of(pod).any(|read| read.has_changes) {
                 own.fetched.push(pod.short_uid());
             } else if pod.state != PodState::Terminating && !pod.is_in(&own.excluded) {

@@ -1,5 +1,7 @@
 //! Reads and stores the fields of a `ConfigNamespace`'s status that the rollout controller owns.
 
+pub(super) mod events;
+
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, WatchProgress};
 use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;

@@ -5,10 +5,11 @@ use confman_api::rollout::{CheckSample, ObservedCheck, ObservedPod, ObservedWork
 use confman_api::setting_name::show_keys;
 use confman_crds::{DeliveryState, FailedChange, GoodContent, RolloutStatus, StageStatus, WorkloadStatus};
 
-use super::facts::{PodState, parse_time};
-use super::members::{Exposure, Member};
-use super::observed::StagedProjection;
+use super::members::{Evidence, Member};
 use super::pass::Pass;
+use super::values::Exposure;
+use crate::controllers::rollout::model::facts::{PodState, parse_time};
+use crate::controllers::rollout::model::observed::StagedProjection;
 
 /// Fills in the members of `status` that repeat the rollout's progress for one projection.
 pub(super) fn fill_projection(pass: &Pass<'_>, projection: &StagedProjection, status: &mut RolloutStatus) {
@@ -84,6 +85,7 @@ fn fill_stage(pass: &Pass<'_>, stage: &mut StageStatus) {
         .iter()
         .find_map(|member| member.annotation())
         .or(applied.filter(|_| is_active))
+        .filter(|annotation| !annotation.is_empty())
         .cloned();
     if stage.restart.is_none() && !is_active {
         stage.delivered_revision = stage.revision;
@@ -146,12 +148,14 @@ pub(super) fn observation(pass: &Pass<'_>) -> RolloutObservation {
 }
 
 fn observe_member(pass: &Pass<'_>, member: &Member<'_>) -> ObservedWorkload {
-    let pods = member.pods().iter().map(|pod| ObservedPod {
+    let lost = member.workload.iter().flat_map(|workload| &workload.lost);
+    let pods = member.pods().iter().chain(lost).map(|pod| ObservedPod {
         name: pod.name.clone(),
         uid: pod.uid.clone(),
         addresses: pod.addresses.clone(),
-        has_changes: member.has_change(pod, pass.observed, &pass.own),
+        has_changes: member.evidence(pod) != Evidence::Lacks,
         health: match pod.state {
+            PodState::Waiting if pod.is_lost => PodHealth::Unready,
             PodState::Waiting | PodState::Starting => PodHealth::Starting,
             PodState::Ready => PodHealth::Ready,
             PodState::LostReadiness => PodHealth::Unready,

@@ -4,10 +4,11 @@
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Pod, PodState, parse_time, to_time};
 use super::health;
-use super::members::{Exposure, Member};
-use super::observed::Observed;
+use super::members::Member;
+use super::values::Exposure;
+use crate::controllers::rollout::model::facts::{Pod, PodState, parse_time, to_time};
+use crate::controllers::rollout::model::observed::Observed;
 
 /// A pod counts as healthy again this long after a restart, which is also when the kubelet resets its back-off.
 const RESTART_MEMORY: SignedDuration = SignedDuration::from_mins(10);
@@ -16,7 +17,7 @@ const RETURN_DELAY: SignedDuration = SignedDuration::from_secs(3);
 /// If a change is noticed later than this, the pod template from the last poll before it is the baseline.
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 /// Stands for the digest of a pod template that was replaced, so that rolling the image back does not shift the blame.
-const REPLACED_TEMPLATE: &str = "replaced";
+pub(super) const REPLACED_TEMPLATE: &str = "replaced";
 pub(super) const RECOVERING: &str = "it is recovering from earlier values";
 
 /// The last time at which a container could start with a change that was then taken back.

@@ -5,20 +5,18 @@ use confman_api::projection::Publication;
 use confman_crds::{Projection, ProjectionFormat, UnusedKeys};
 
 use super::members::Member;
-use super::observed::Observed;
+use crate::controllers::config_map::source::is_left_to_sibling;
+use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
 
 const MAX_NAMED_KEYS: usize = 3;
 
-/// How close a key comes to a workload's containers.
+/// Whether a key reaches a workload's containers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
-    /// It is in the folder of no projection.
-    Unprojected,
-    /// It is in a projection that the workload does not use. Something outside the rollout may, such as a `CronJob`.
+    Unused,
+    /// It is in a projection that is outside the rollout, or is yet to join it.
     Elsewhere,
-    /// The workload uses its projection, but not its file.
-    LeftOut,
     Used,
 }
 
@@ -34,7 +32,7 @@ pub(super) fn find(
     let is_own = change.namespace == observed.state.view.namespace;
     let is_unused = |key: &&ConfigKey| {
         let closest = readers().map(|member| reach(observed, member, key)).max();
-        has_only_files && is_own && matches!(closest, Some(Reach::Unprojected | Reach::LeftOut))
+        has_only_files && is_own && closest == Some(Reach::Unused)
     };
     let keys: Vec<_> = change.keys.iter().filter(is_unused).collect();
     // Deletions are not listed, nor is any key by older nodes.
@@ -65,7 +63,7 @@ pub(super) fn find(
 fn reach(observed: &Observed<'_>, member: &Member<'_>, key: &ConfigKey) -> Reach {
     let projections = observed.owner.spec.projections.iter();
     let reaches = projections.map(|projection| reach_through(observed, projection, member, key));
-    reaches.max().unwrap_or(Reach::Unprojected)
+    reaches.max().unwrap_or(Reach::Unused)
 }
 
 fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Member<'_>, key: &ConfigKey) -> Reach {
@@ -75,13 +73,16 @@ fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Memb
         .map(|folder| format!("{folder}/"))
         .unwrap_or_default();
     let shown = key.shown();
-    let Some(name) = shown.strip_prefix(&prefix) else {
-        return Reach::Unprojected;
+    let Some(name) = shown
+        .strip_prefix(&prefix)
+        .filter(|_| !is_left_to_sibling(observed.owner, projection, key))
+    else {
+        return Reach::Unused;
     };
     let staged = observed
         .projections
         .iter()
-        .find(|staged| staged.name == projection.config_map_name);
+        .find(|staged| staged.name == projection.config_map_name && !observed.awaits_adoption(&staged.name));
     let Some((staged, workload)) = staged.zip(member.workload.as_ref().ok()) else {
         return Reach::Elsewhere;
     };
@@ -90,7 +91,7 @@ fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Memb
         .iter()
         .find(|(name, _)| workload.config_maps.contains(name))
     else {
-        return Reach::Elsewhere;
+        return Reach::Unused;
     };
     let mut contents = staged.contents.values().flatten();
     let file = match projection.format {
@@ -104,6 +105,6 @@ fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Memb
     if is_projected && workload.uses_file(config_map, file) {
         Reach::Used
     } else {
-        Reach::LeftOut
+        Reach::Unused
     }
 }

@@ -5,20 +5,20 @@ use confman_api::safeguards::{HealthRules, PodCount, ReaderStageRules, RolloutPl
 use confman_crds::{ConfigNamespaceSpec, WorkloadKind, WorkloadRef};
 
 /// The workloads and checks of one stage in the manifest, or of the watch.
-pub(super) struct Group {
+pub(crate) struct Group {
     /// Position of its stage in the plan. The watch applies from the first on.
-    pub(super) position: usize,
-    pub(super) name: String,
+    pub(crate) position: usize,
+    pub(crate) name: String,
     /// Its path in the manifest, such as `spec.rollout.stages[0]`.
-    pub(super) field: String,
-    pub(super) workloads: Vec<WorkloadRef>,
-    pub(super) health: HealthRules,
-    pub(super) soak: Option<Period>,
-    pub(super) kind: GroupKind,
+    pub(crate) field: String,
+    pub(crate) workloads: Vec<WorkloadRef>,
+    pub(crate) health: HealthRules,
+    pub(crate) soak: Option<Period>,
+    pub(crate) kind: GroupKind,
 }
 
 #[derive(PartialEq)]
-pub(super) enum GroupKind {
+pub(crate) enum GroupKind {
     /// A stage of `spec.rollout`.
     Readers(Box<ReaderStageRules>),
     /// A stage of a projection, with the name of its `ConfigMap`.
@@ -27,36 +27,36 @@ pub(super) enum GroupKind {
 }
 
 impl Group {
-    pub(super) fn readers(&self) -> Option<&ReaderStageRules> {
+    pub(crate) fn readers(&self) -> Option<&ReaderStageRules> {
         let GroupKind::Readers(rules) = &self.kind else {
             return None;
         };
         Some(rules)
     }
 
-    pub(super) fn config_map(&self) -> Option<&String> {
+    pub(crate) fn config_map(&self) -> Option<&String> {
         let GroupKind::ConfigMap(name) = &self.kind else {
             return None;
         };
         Some(name)
     }
 
-    pub(super) fn pod_count(&self) -> Option<PodCount> {
+    pub(crate) fn pod_count(&self) -> Option<PodCount> {
         self.readers()?.pod_count()
     }
 
-    pub(super) fn has_restart(&self) -> bool {
+    pub(crate) fn has_restart(&self) -> bool {
         self.readers().is_some_and(|rules| rules.restart)
     }
 
     /// Whether it selects subjects or descendants rather than pods.
-    pub(super) fn selects_others(&self) -> bool {
+    pub(crate) fn selects_others(&self) -> bool {
         self.readers().is_some() && self.pod_count().is_none()
     }
 }
 
 /// Lists the groups of `plan` in the order of their stages, and the watch last. `spec` only names their fields.
-pub(super) fn from_plan(plan: &RolloutPlan, spec: &ConfigNamespaceSpec) -> Vec<Group> {
+pub(crate) fn from_plan(plan: &RolloutPlan, spec: &ConfigNamespaceSpec) -> Vec<Group> {
     let group = |position, name: &str, field, health: &HealthRules, soak, kind| Group {
         position,
         name: name.to_owned(),

@@ -10,8 +10,8 @@ use confman_api::safeguards::{CheckRule, Threshold};
 use confman_crds::{CheckState, CheckStatus};
 use jiff::{SignedDuration, Timestamp};
 
-use super::facts::{Actions, Facts, elapsed_or_start, parse_time, to_duration};
 use super::health::{HealthSignal, RECOVERY_PERIOD, grace_period};
+use crate::controllers::rollout::model::facts::{Actions, Facts, elapsed_or_start, parse_time, to_duration};
 use crate::runtime::prometheus::Query;
 
 const EVALUATION_INTERVAL: SignedDuration = SignedDuration::from_secs(10);
@@ -27,17 +27,17 @@ const NO_RESULT_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(20);
 /// A longer gap between two evaluations, as when the operator was down, restarts the soak.
 const MAX_EVALUATION_GAP: SignedDuration = SignedDuration::from_mins(1);
 
-pub(super) struct ChecksOutcome {
-    pub(super) signal: HealthSignal,
+pub(crate) struct ChecksOutcome {
+    pub(crate) signal: HealthSignal,
     /// Describes the first check that failed because of the change.
-    pub(super) failure: Option<String>,
+    pub(crate) failure: Option<String>,
     /// Describes the first check that cannot pass until a user acts.
-    pub(super) blocked: Option<String>,
+    pub(crate) blocked: Option<String>,
 }
 
 /// Evaluates the `rules` that are due and updates their `statuses`, for a change that reached the pods at `started`.
 /// `baselines` has the same checks for the time before, when a restarted pod did not exist yet.
-pub(super) fn assess_checks(
+pub(crate) fn assess_checks(
     statuses: &mut Vec<CheckStatus>,
     (rules, baselines): (&BTreeMap<String, CheckRule>, &BTreeMap<String, CheckRule>),
     started: Timestamp,
@@ -78,7 +78,7 @@ pub(super) fn assess_checks(
 
 /// Whether any of `rules` was breached within the last `BASELINE_WINDOW`, and so would count as already failing for a
 /// change made now. Also true while the samples have not been read.
-pub(super) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &Facts, actions: &mut Actions) -> bool {
+pub(crate) fn is_baseline_failing(rules: &BTreeMap<String, CheckRule>, facts: &Facts, actions: &mut Actions) -> bool {
     let mut is_failing = false;
     for rule in rules.values() {
         is_failing |= match get_or_request_samples(baseline_query(rule, facts.now), facts, actions) {

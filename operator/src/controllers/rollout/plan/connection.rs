@@ -5,11 +5,11 @@ use confman_crds::ReaderProgress;
 use jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
-use super::facts::{Pod, PodState, parse_time};
 use super::health::is_fully_updated;
 use super::members::{Connection, Member};
-use super::observed::Observed;
 use super::selection::UNKNOWN_POD_HINT;
+use crate::controllers::rollout::model::facts::{Pod, PodState, parse_time};
+use crate::controllers::rollout::model::observed::Observed;
 
 /// A pod that polls is expected to have read its values once it has been ready for this long.
 const FIRST_POLL_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(2);
@@ -92,12 +92,12 @@ fn assess(observed: &Observed<'_>, member: &mut Member<'_>, now: Timestamp) -> C
 /// Says that `member` is disconnected, and how to reconnect it.
 pub(super) fn describe(observed: &Observed<'_>, member: &Member<'_>) -> String {
     let name = &member.name;
-    if member.is_polling || observed.projections.is_empty() {
+    if member.is_polling || (observed.projections.is_empty() && member.connection != Connection::Lost) {
         return format!("the nodes have seen no read by a pod of {name}. {UNKNOWN_POD_HINT}");
     }
     format!(
         "{name} neither uses a projection nor reads over HTTP, so it gets no change. If it does read at start-up, restart \
-         one pod. Otherwise reconnect it: kubectl confman -n {} onboard {} {} --adopt --apply",
+         one pod. Otherwise remove it from its stage, or reconnect it: kubectl confman -n {} onboard {} {} --adopt --apply",
         observed.owner.namespace().unwrap_or_default(),
         observed.owner.spec.path,
         format!("{:?}/{}", name.kind, name.name).to_lowercase()

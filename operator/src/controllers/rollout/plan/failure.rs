@@ -5,9 +5,9 @@ use confman_crds::DeliveryState;
 
 use super::baseline;
 use super::blame::{self, HealthFailure, Source};
-use super::members::Member;
-use super::observed::Observed;
+use super::members::{Evidence, Member};
 use super::pass::Pass;
+use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
 
 /// Handles a failure of the rollout's own workloads or checks, and returns whether it ends the attempt.
@@ -127,7 +127,7 @@ fn are_only_canaries_failing(pass: &Pass<'_>, failure: &HealthFailure) -> bool {
         let others = member
             .pods()
             .iter()
-            .filter(|pod| !member.has_change(pod, pass.observed, &pass.own) && !pod.is_in(&pass.own.excluded));
+            .filter(|pod| member.evidence(pod) == Evidence::Lacks && !pod.is_in(&pass.own.excluded));
         others
             .map(|pod| baseline::is_troubled(pod, &pass.own, pass.facts.now))
             .max()

@@ -2,16 +2,17 @@
 
 use confman_api::safeguards::DEFAULT_SOAK;
 use confman_crds::{DeliveryState, ProjectionProblem, RolloutStatus, StageStatus};
+use confman_translate::adoption;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
-use super::facts::{Actions, Facts, STALLED_POLL_INTERVAL, Step, parse_time, to_duration};
-use super::groups::Group;
 use super::health::SOAK_POLL_INTERVAL;
-use super::observed::{Content, Observed, StagedProjection};
 use crate::controllers::config_map::DENIAL_REASONS;
 use crate::controllers::config_map::adopted::{Repair, last_repair};
 use crate::controllers::config_map::plan::{ConfigMapWrite, plan_write, to_projection};
+use crate::controllers::rollout::model::facts::{Actions, Facts, STALLED_POLL_INTERVAL, Step, parse_time, to_duration};
+use crate::controllers::rollout::model::groups::Group;
+use crate::controllers::rollout::model::observed::{Content, Observed, StagedProjection};
 use crate::reason::{Cause, Reason};
 use crate::rollout_phase::saturating_i64;
 
@@ -60,7 +61,10 @@ pub(super) fn plan<'a>(
             continue;
         }
         let group = first_user(observed, facts, name);
-        let position = group.map_or(observed.bake(), |group| group.position);
+        let has_copies = observed.uses_copies() && group.is_some_and(Group::has_restart);
+        let position = group
+            .filter(|_| !has_copies)
+            .map_or(observed.bake(), |group| group.position);
         let stored = stored_stages.iter().find(|stage| stage.config_map_name == *name);
         let mut stage = stored.cloned().unwrap_or_default();
         stage.config_map_name.clone_from(name);
@@ -87,7 +91,11 @@ pub(super) fn plan<'a>(
             }
             (Some(Ok(content)), Ok(_)) => {
                 problems.extend(write(observed, name, content, present, actions).err());
-                is_written = current.as_ref() == Some(&content.digest);
+                // A paused `ConfigMap` holds up neither the changes of others, nor its own in a stage, which needs only a copy.
+                let is_paused = present.is_some_and(|map| adoption::is_paused(&map.metadata));
+                let last_good = observed.content(projection, observed.unreached());
+                let is_unchanged = matches!(last_good, Some(Ok(good)) if good.digest == content.digest);
+                is_written = current.as_ref() == Some(&content.digest) || (is_paused && is_unchanged);
                 if stage.digest != content.digest {
                     stage.digest.clone_from(&content.digest);
                     stage.revision = saturating_i64(content.files.index);
@@ -116,7 +124,9 @@ pub(super) fn plan<'a>(
     }
     // A denied write is retried, and the denial stays in the status until it succeeds.
     let is_denial = |problem: &ProjectionProblem| DENIAL_REASONS.contains(&Reason::from(problem.reason.as_str()));
-    if !status.problem.as_ref().is_some_and(is_denial) || actions.steps.len() == steps_before {
+    let mut copies = observed.stored_progress.rollout.iter().flat_map(|own| &own.copies);
+    let is_writing = actions.steps.len() > steps_before || copies.any(|name| !observed.copies.contains_key(name));
+    if !status.problem.as_ref().is_some_and(is_denial) || !is_writing {
         problems.dedup();
         let blocker = problems.iter().find(|cause| cause.reason != Reason::AdoptionPending);
         status.blocked = blocker.map(|cause| cause.message.clone());
@@ -129,7 +139,7 @@ pub(super) fn plan<'a>(
 }
 
 /// Plans the write that gives `content` to the `ConfigMap` `name`, unless it has that.
-fn write(
+pub(super) fn write(
     observed: &Observed<'_>,
     name: &str,
     content: &Content,
@@ -169,12 +179,12 @@ fn has_settled(stage: &StageStatus, group: Option<&Group>, now: Timestamp) -> bo
 }
 
 /// Records that the content cannot be read or written, which blocks the rollout.
-pub(super) fn record_blocked(status: &mut RolloutStatus, cause: Cause) {
+pub(crate) fn record_blocked(status: &mut RolloutStatus, cause: Cause) {
     status.blocked = Some(cause.message.clone());
     status.problem = Some(to_problem(cause));
 }
 
-pub(super) fn to_problem(Cause { reason, message }: Cause) -> ProjectionProblem {
+pub(crate) fn to_problem(Cause { reason, message }: Cause) -> ProjectionProblem {
     let reason = reason.to_string();
     ProjectionProblem { reason, message }
 }

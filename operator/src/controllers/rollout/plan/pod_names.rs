@@ -14,7 +14,7 @@ const MAX_HASH_LENGTH: usize = 10;
 pub(super) fn pod_pattern(workload: &WorkloadRef) -> String {
     let prefix: String = workload.name.chars().chain(['-']).take(MAX_PREFIX_LENGTH).collect();
     match workload.kind {
-        WorkloadKind::Deployment => {
+        WorkloadKind::Deployment | WorkloadKind::Rollout => {
             let hash = hash_pattern(MAX_PREFIX_LENGTH.saturating_sub(prefix.len()));
             format!("{}{hash}{RANDOM_SUFFIX}", escape(&prefix))
         }

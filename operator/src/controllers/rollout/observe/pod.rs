@@ -1,17 +1,20 @@
 //! Converts a Kubernetes pod to the planners' `Pod`, classifying it by whether it has run with its configuration, and
 //! with what result.
 
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
-use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadKind, WorkloadRef};
+use confman_crds::{ROLLOUT_RESTART_ANNOTATION, WorkloadRef};
+use confman_translate::pod_template::{self, Reference};
 use confman_translate::text::truncate;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{
-    ContainerStateTerminated, ContainerStatus, Pod as KubernetesPod, PodCondition, PodStatus,
+    ContainerStateTerminated, ContainerStatus, Pod as KubernetesPod, PodCondition, PodSpec, PodStatus,
 };
 use kube::ResourceExt as _;
 
-use super::facts::{ContainerExit, Pod, PodState};
+use crate::canary::owns;
+use crate::controllers::rollout::model::facts::{ContainerExit, Pod, PodState};
 
 /// The kubelet resets a container's back-off after it has run this long.
 const BACKOFF_RESET_UPTIME: SignedDuration = SignedDuration::from_mins(10);
@@ -29,28 +32,20 @@ const STORAGE_LIMIT_MESSAGES: [&str; 3] = [
 const GRACEFUL_EXIT_CODES: [i32; 2] = [0, 143];
 /// How long a pod may take to become ready after an in-place resize has restarted one of its containers.
 const RESIZE_RECOVERY_PERIOD: SignedDuration = SignedDuration::from_mins(2);
+/// A pod that still exists this long after its grace period has ended is not being terminated by any kubelet.
+const MAX_TERMINATION_DELAY: SignedDuration = SignedDuration::from_secs(30);
 /// Limit on a message from the kubelet, the scheduler or a controller that is quoted in the status.
 const MAX_DETAIL_BYTES: usize = 400;
 
-/// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it. The owner
-/// is checked because the selector of a main `Deployment` often matches its canary's pods too.
+/// Converts `pod`. Returns `None` if it terminated for an external reason, or if `workload` does not own it.
 pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: Timestamp) -> Option<Pod> {
-    let (kind, name) = match workload.kind {
-        WorkloadKind::Deployment => {
-            let hash = pod.labels().get("pod-template-hash")?;
-            ("ReplicaSet", format!("{}-{hash}", workload.name))
-        }
-        WorkloadKind::StatefulSet => ("StatefulSet", workload.name.clone()),
-        WorkloadKind::DaemonSet => ("DaemonSet", workload.name.clone()),
-    };
-    let mut owners = pod.owner_references().iter();
     let mut status = with_sidecars_as_containers(pod);
     let resized_at = remove_resize_exits(pod, &mut status);
     let deleted = deleted_at(pod);
     let eviction = storage_limit_eviction(&status);
     let has_terminated =
         matches!(status.phase.as_deref(), Some("Failed" | "Succeeded")) && deleted.is_none() && eviction.is_none();
-    if has_terminated || !owners.any(|owner| owner.kind == kind && owner.name == name) {
+    if has_terminated || !owns(workload, &pod.metadata) {
         return None;
     }
     let created_at = pod.creation_timestamp().map_or(now, |at| at.0);
@@ -76,6 +71,8 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
         uid: pod.uid().unwrap_or_default(),
         addresses: own_addresses(pod, &status),
         restart_annotation: pod.annotations().get(ROLLOUT_RESTART_ANNOTATION).cloned(),
+        config_maps: pod.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
+        is_lost: is_lost(pod, &status, now),
         state,
         message,
         is_ready: is_true(ready),
@@ -90,6 +87,22 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
             message: format!("container {} exited ({})", container.name, describe_exit(exit)),
         }),
     })
+}
+
+pub(super) fn references(spec: &PodSpec) -> Vec<Reference> {
+    pod_template::config_maps(&serde_json::json!({"spec": spec}))
+}
+
+pub(super) fn referenced_config_maps(spec: &PodSpec) -> BTreeSet<String> {
+    references(spec).into_iter().map(|reference| reference.name).collect()
+}
+
+/// The node controller clears only `Ready` when a node stops reporting. A readiness gate does too, but gives a reason.
+fn is_lost(pod: &KubernetesPod, status: &PodStatus, now: Timestamp) -> bool {
+    let is_marked = condition(status, "Ready").is_some_and(|ready| ready.status == "False" && ready.reason.is_none());
+    let deadline = pod.metadata.deletion_timestamp.as_ref();
+    (is_marked && is_true(condition(status, "ContainersReady")))
+        || deadline.is_some_and(|deadline| now.duration_since(deadline.0) > MAX_TERMINATION_DELAY)
 }
 
 /// Returns the kubelet's message if it has evicted the pod for the pod's own storage limit.
@@ -353,6 +366,7 @@ fn run_finished_at(exit: &ContainerStateTerminated) -> Option<Timestamp> {
 
 #[cfg(test)]
 mod tests {
+    use confman_crds::WorkloadKind;
     use serde_json::{Value, json};
 
     use super::PodState::{Crashing, LostReadiness, Ready, Starting, Terminating, Waiting};

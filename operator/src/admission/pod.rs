@@ -1,0 +1,73 @@
+//! Admission for a new pod: makes it a canary if a rollout offers that, by pointing it at copies of its `ConfigMap`s.
+
+use confman_crds::{CANARY_LABEL, CanaryOffer, ConfigNamespace, WorkloadRef, WorkloadStatus};
+use confman_translate::pod_template::{self, Reference};
+use jiff::Timestamp;
+use kube::api::{DynamicObject, ListParams};
+use kube::{Api, ResourceExt as _};
+use serde_json::json;
+
+use super::claims;
+use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
+use super::state::Admission;
+use crate::canary::{copy_name, owns};
+
+pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
+    let pod: DynamicObject = parse(require_object(request.object)?)?;
+    let references = pod_template::config_maps(&pod.data);
+    if request.dry_run || references.is_empty() || pod.owner_references().is_empty() {
+        return Ok(Mutation::default());
+    }
+    let to_denial = |error: kube::Error| Denial::internal(error.to_string());
+    // A cache could miss an offer that the operator has stored just before it evicted a pod.
+    let api = Api::<ConfigNamespace>::namespaced(admission.lookup.client.clone(), &request.namespace);
+    for owner in api.list(&ListParams::default()).await.map_err(to_denial)? {
+        let progress = owner.status.iter().flat_map(|status| &status.watch_progress);
+        for workload in progress.flat_map(|progress| &progress.workloads) {
+            let Some((offer, values)) = find_offer(workload, &pod) else {
+                continue;
+            };
+            let patch = redirect(&pod, &references, offer, values);
+            let subject = format!("{} {:?} {}", request.namespace, workload.kind, workload.name);
+            if !patch.is_empty()
+                && claims::take(&admission.lookup, &subject, offer)
+                    .await
+                    .map_err(to_denial)?
+            {
+                return Ok(Mutation { patch, warning: None });
+            }
+        }
+    }
+    Ok(Mutation::default())
+}
+
+/// Returns the open offer of `workload` and the ID of its values, if `pod` may take it.
+fn find_offer<'a>(workload: &'a WorkloadStatus, pod: &DynamicObject) -> Option<(&'a CanaryOffer, &'a str)> {
+    let restart = workload.restart.as_ref()?;
+    let offer = restart.offer.as_ref()?;
+    let reference = WorkloadRef {
+        kind: workload.kind,
+        name: workload.name.clone(),
+    };
+    let is_open = offer.expires_at.parse::<Timestamp>().ok()? > Timestamp::now();
+    let is_named = offer.pod_names.is_empty() || offer.pod_names.contains(&pod.name_any());
+    (is_open && is_named && owns(&reference, &pod.metadata)).then_some((offer, restart.canary_values.as_deref()?))
+}
+
+/// The names of the copies are derived here, so that a status cannot point a pod at any other object.
+fn redirect(pod: &DynamicObject, references: &[Reference], offer: &CanaryOffer, values: &str) -> Vec<PatchOp> {
+    let mut patch = Vec::new();
+    for reference in references
+        .iter()
+        .filter(|reference| offer.config_maps.contains(&reference.name))
+    {
+        let copy = copy_name(&reference.name, values);
+        patch.push(PatchOp::set(format!("{}/name", reference.pointer), json!(copy)));
+    }
+    if !patch.is_empty() {
+        let mut annotations = pod.annotations().clone();
+        annotations.insert(CANARY_LABEL.to_owned(), values.to_owned());
+        patch.push(PatchOp::set("/metadata/annotations", json!(annotations)));
+    }
+    patch
+}

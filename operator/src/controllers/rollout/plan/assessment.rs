@@ -1,0 +1,172 @@
+//! Judges one workload by those of its pods that have the running changes.
+
+use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
+use confman_crds::{DeliveryState, ReaderProgress};
+use jiff::{SignedDuration, Timestamp};
+
+use super::evidence::is_recent;
+use super::health::{self, ChangeScope, HealthSignal};
+use super::members::{Evidence, Member};
+use super::values::Exposure;
+use crate::controllers::rollout::model::facts::{Actions, Pod, PodState, Workload, to_time};
+use crate::controllers::rollout::model::observed::Observed;
+
+/// How long pods that were ready may stay unready with a change, whatever time a start may take.
+const MAX_READINESS_LOSS: SignedDuration = SignedDuration::from_secs(30);
+
+/// Updates the status of `member`, and returns the signal for the timer.
+pub(super) fn assess_member(
+    observed: &Observed<'_>,
+    member: &mut Member<'_>,
+    own: &ReaderProgress,
+    now: Timestamp,
+    actions: &mut Actions,
+) -> HealthSignal {
+    let exposure = member.exposure();
+    let is_reached = Some(member.group.position) <= observed.position();
+    let mut status = member.status.clone();
+    let is_written = member.values.iter().all(|values| values.available_since.is_some());
+    let scope = ChangeScope {
+        restart_annotation: member
+            .annotation()
+            .map(String::as_str)
+            .filter(|_| exposure != Exposure::Selected && is_written),
+        has_reloaded: &|pod| member.evidence(pod) == Evidence::Restarted,
+        deadline: member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE),
+        now,
+    };
+    let exposed = member
+        .pods()
+        .iter()
+        .filter(|pod| member.has_change(pod) && pod.state != PodState::Terminating);
+    let updated = i32::try_from(exposed.count()).unwrap_or(i32::MAX);
+    let lacked_canaries = usize::try_from(status.updated).is_ok_and(|before| before < member.quota);
+    if updated > status.updated && exposure == Exposure::Selected && lacked_canaries {
+        // A pod that has joined is compared with its own timestamps, not with those of the others.
+        status.ready_pods = None;
+    }
+    let is_rolling = scope.restart_annotation.is_some();
+    let surplus = surplus_pods(member);
+    let counts =
+        |pod: &Pod| (is_rolling || member.has_change(pod)) && !pod.is_in(&own.excluded) && !pod.is_in(&surplus);
+    let judged = match &member.workload {
+        Ok(workload) => Ok(with_pods(
+            workload,
+            counts,
+            is_rolling || (exposure == Exposure::All && is_written),
+        )),
+        Err(why) if is_reached || observed.attempt().is_none() => Err(why),
+        Err(_) => Ok(health::NOT_INSTALLED_WORKLOAD.clone()),
+    };
+    let mut signal = health::assess_workload(&mut status, judged.as_ref().map_err(|why| *why), &scope, actions);
+    if status.state == DeliveryState::Soaking && status.desired == 0 && member.replicas() > 0 {
+        status.message = None;
+    }
+    status.desired = member.workload.as_ref().map_or(0, |workload| workload.desired);
+    if !is_rolling {
+        status.updated = updated.min(status.desired);
+    }
+    let awaited = awaited_update(member).filter(|_| exposure != Exposure::Selected);
+    if let Some(outage) = find_outage(observed, member, own, now).filter(|_| status.state != DeliveryState::Failed) {
+        status.state = DeliveryState::Failed;
+        status.message = Some(outage);
+        signal = HealthSignal::Unhealthy;
+    } else if status.state == DeliveryState::Soaking {
+        if awaited.is_some() || (updated == 0 && (status.desired > 0 || !is_reached)) {
+            signal = if awaited.is_some() {
+                HealthSignal::Unhealthy
+            } else {
+                signal
+            };
+            status.state = DeliveryState::RollingOut;
+            status.message = awaited.map(str::to_owned);
+        } else if exposure == Exposure::Selected && member.reads_config_map() {
+            status
+                .message
+                .get_or_insert_with(|| format!("pods that have started with the change: {updated}"));
+        }
+    }
+    health::record_denial(&mut status, member.status.denial.clone());
+    member.status = status;
+    // A workload that is returning from an earlier change does not hold up the others.
+    if exposure == Exposure::None && member.workload.is_ok() {
+        HealthSignal::Healthy
+    } else {
+        signal
+    }
+}
+
+/// Says what the pods wait for, if they get their values other than by a rolling restart.
+fn awaited_update(member: &Member<'_>) -> Option<&'static str> {
+    let restart = member.status.restart.as_ref()?;
+    if restart.refreshed_by.is_some() {
+        return Some("the kubelet is updating its mounted files");
+    }
+    (!restart.outdated.is_empty()).then_some("its pods are being replaced")
+}
+
+/// Lists the exposed pods beyond the stage's number, unless they crash. They come and go with drains and autoscalers, and
+/// the soak is timed by the others.
+fn surplus_pods(member: &Member<'_>) -> Vec<String> {
+    let Some(restart) = member
+        .status
+        .restart
+        .as_ref()
+        .filter(|_| member.exposure() == Exposure::Selected)
+    else {
+        return Vec::new();
+    };
+    let mut exposed: Vec<_> = member.pods().iter().filter(|pod| member.has_change(pod)).collect();
+    exposed.sort_by_key(|pod| (!is_recent(restart, pod.created_at), pod.created_at, &pod.name));
+    let surplus = exposed.into_iter().skip(member.quota.max(1));
+    surplus
+        .filter(|pod| pod.state != PodState::Crashing)
+        .map(Pod::short_uid)
+        .collect()
+}
+
+/// Reports pods that were ready, and have lost readiness since they could have got the changes: the only such pod, or else
+/// a quarter and at least two. A pod that is starting, even after a container's restart, has until the deadline.
+fn find_outage(observed: &Observed<'_>, member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> Option<String> {
+    let began_at = to_time(observed.attempt()?.since).as_second();
+    let pods = member.workload.as_ref().ok()?.active_pods();
+    let reached: Vec<_> = pods
+        .filter(|pod| member.evidence(pod) != Evidence::Lacks && !pod.is_in(&own.excluded))
+        .collect();
+    let has_lost_readiness = |pod: &&&Pod| {
+        pod.state == PodState::LostReadiness
+            && pod.changed_at.as_second() >= began_at
+            && pod.started_at < Some(pod.changed_at)
+    };
+    let unready = reached.iter().filter(has_lost_readiness);
+    let count = unready.clone().count();
+    let first = unready.min_by_key(|pod| pod.changed_at)?;
+
+    let is_outage = count >= reached.len().div_ceil(4).max(2).min(reached.len())
+        && now.duration_since(first.changed_at) > MAX_READINESS_LOSS;
+    is_outage.then(|| {
+        format!(
+            "{count} of {} pods have lost readiness with the change, first pod {}",
+            reached.len(),
+            first.name
+        )
+    })
+}
+
+/// Returns `workload` as if it had only the pods that satisfy `counts`. If it `is_whole`, missing pods still count.
+fn with_pods(workload: &Workload, counts: impl Fn(&Pod) -> bool, is_whole: bool) -> Workload {
+    let (counted, others): (Vec<_>, Vec<_>) = workload.active_pods().partition(|pod| counts(pod));
+    let desired = if is_whole {
+        workload.replicas().saturating_sub(others.len())
+    } else {
+        counted.len()
+    };
+    let desired = i32::try_from(desired).unwrap_or(i32::MAX);
+    Workload {
+        desired,
+        available: workload.available.max(desired),
+        evicted: workload.evicted.iter().filter(|pod| counts(pod)).cloned().collect(),
+        pods: Some(workload.pods().iter().filter(|pod| counts(pod)).cloned().collect()),
+        ..workload.clone()
+    }
+}
