@@ -97,7 +97,9 @@ func (a *application) expectAnswer() {
 // undoBadFile publishes a typo, and calls `meanwhile`, if any, once the canary has started.
 func (a *application) undoBadFile(meanwhile func(*application)) *observations {
 	note := ""
-	if a.survivesTypo {
+	// Only the case without --reload waits for the default deadline.
+	isShortened := a.survivesTypo && a.reloads
+	if isShortened {
 		a.step("A canary that runs but is never ready fails at the deadline, so the test shortens that from 10m to 30s.")
 		a.setDeadline("30s")
 		note = ", with a deadline of 30s"
@@ -110,6 +112,11 @@ func (a *application) undoBadFile(meanwhile func(*application)) *observations {
 		a.awaitCanary()
 		meanwhile(a)
 	}
+	if a.survivesTypo && !isShortened {
+		consistently(a.T, "the canary has time to start", 9*time.Minute, func() error {
+			return ensure(a.get(request).Condition("Ready")["reason"] != "Undone", "the request is undone")
+		})
+	}
 	a.await("the request is undone", request, hasCondition("Ready", "False", "Undone"))
 	undone := time.Since(approved)
 	a.awaitPods()
@@ -120,7 +127,7 @@ func (a *application) undoBadFile(meanwhile func(*application)) *observations {
 		a.Name(), seen, undone.Seconds(), recovered.Seconds(), note)
 	a.expectOneCanary(seen)
 	a.check(ensure(!seen.sharedChanged, "the bad file reached the shared ConfigMap"))
-	if a.survivesTypo {
+	if isShortened {
 		a.setDeadline("10m")
 	}
 	return seen

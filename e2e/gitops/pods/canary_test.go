@@ -134,6 +134,24 @@ func interruptAdmission(a *application, request string) {
 	resume()
 }
 
+func TestCanaryIsMissingAndAnOutageIsUndoneAtOnce(t *testing.T) {
+	a := connect(t).newApplication(t, traefik)
+	a.installAndAdopt("5s")
+	a.step("Without pod admission, the kubelet gives the bad file to every pod.")
+	a.kubectl("label", "namespace", a.name, "confman.io/canary-")
+	stop := a.startClient()
+	request := a.publish(a.word, a.typo)
+	eventually(t, "a pod loses readiness", func() error {
+		return ensure(slices.ContainsFunc(a.pods(), func(pod live.Object) bool { return !isReady(pod) }), "all are ready")
+	})
+	began := time.Now()
+	a.await("the request is undone", request, hasCondition("Ready", "False", "Undone"))
+	undone := time.Since(began)
+	eventually(t, "the pods recover", func() error { return a.allServe(a.answer()) })
+	a.Logf("RESULT %s: %v; undone %.0f s after the first pod lost readiness, all serving after %.0f s",
+		a.Name(), stop(), undone.Seconds(), time.Since(began).Seconds())
+}
+
 func TestCanaryBaselineIsAPlainEdit(t *testing.T) {
 	// Nothing undoes the edit. In this time, the kubelet brings the file to the running pods too.
 	const observed = 2 * time.Minute

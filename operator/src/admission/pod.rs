@@ -8,6 +8,7 @@ use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::claims;
+use super::lookup::is_valid_object_name;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use crate::canary::{copy_name, owns};
@@ -17,6 +18,9 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     let references = pod_template::config_maps(&pod.data);
     if request.dry_run || references.is_empty() || pod.owner_references().is_empty() {
         return Ok(Mutation::default());
+    }
+    if !is_valid_object_name(&request.namespace) {
+        return Err(Denial::invalid("the Kubernetes namespace has an invalid name"));
     }
     let to_denial = |error: kube::Error| Denial::internal(error.to_string());
     // A cache could miss an offer that the operator has stored just before it evicted a pod.

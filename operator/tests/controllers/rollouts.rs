@@ -197,7 +197,11 @@ async fn rollout_removal_requires_two_admins() {
         let status = world.api::<ConfigNamespace>().must_get("payments").await.status;
         let names = maps.list(&ListParams::default()).await.expect("a list").items;
         let names: Vec<_> = names.iter().filter_map(|map| map.metadata.name.clone()).collect();
-        let is_clean = !names.iter().any(|name| name.starts_with("shop-"));
+        // The canary's Deployment still uses its `ConfigMap`.
+        let is_clean = names
+            .iter()
+            .filter(|name| name.starts_with("shop-"))
+            .eq(["shop-canary"]);
         ensure(is_clean && status.is_some_and(|it| it.rollouts.is_empty()), names)
     })
     .await;

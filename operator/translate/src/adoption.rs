@@ -150,7 +150,9 @@ pub fn disown_content(metadata: &mut ObjectMeta) -> bool {
         };
         let content = ["data", "binaryData"].map(|name| ("", name));
         let protection = PRUNE_PROTECTION.map(|(name, _)| ("/f:metadata/f:annotations", name));
-        for (parent, name) in content.into_iter().chain(protection) {
+        // Flux would remove it as a field of kubectl.
+        let pause = ("/f:metadata/f:annotations", PAUSED_ANNOTATION);
+        for (parent, name) in content.into_iter().chain(protection).chain([pause]) {
             if let Some(Value::Object(members)) = fields.pointer_mut(parent) {
                 has_changed |= members.remove(&format!("f:{name}")).is_some();
             }

@@ -7,6 +7,10 @@ use serde_json::{Value, json};
 
 use crate::output::suggestion::shell_quote;
 
+/// Manages what the plugin sets on the objects of a team. Flux removes the fields of every manager whose name begins with
+/// `kubectl`, as the default does.
+pub(crate) const FIELD_MANAGER: &str = "confman";
+
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct JsonPatch {
     pub(crate) resource: ApiResource,
@@ -33,13 +37,21 @@ impl JsonPatch {
         })
     }
 
+    /// Confman's own objects keep the default, so that Git still decides their whole spec.
+    fn field_manager(&self) -> Option<String> {
+        (self.resource.group != "confman.io").then(|| FIELD_MANAGER.to_owned())
+    }
+
     /// The command may run much later, so its `test` operations guard it rather than the object's version.
     pub(crate) fn command(&self) -> String {
         format!(
-            "kubectl -n {} patch {} {} --type json -p {}",
+            "kubectl -n {} patch {} {}{} --type json -p {}",
             shell_quote(&self.namespace),
             self.resource.kind.to_lowercase(),
             shell_quote(&self.name),
+            self.field_manager()
+                .map(|name| format!(" --field-manager {name}"))
+                .unwrap_or_default(),
             shell_quote(&json!(self.operations).to_string())
         )
     }
@@ -52,6 +64,7 @@ impl JsonPatch {
         let patch = Patch::Json::<()>(serde_json::from_value(json!(operations)).map_err(kube::Error::SerdeError)?);
         let params = PatchParams {
             dry_run,
+            field_manager: self.field_manager(),
             ..PatchParams::default()
         };
         let api = Api::<DynamicObject>::namespaced_with(client.clone(), &self.namespace, &self.resource);

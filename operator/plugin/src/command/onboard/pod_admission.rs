@@ -10,6 +10,7 @@ use serde_json::json;
 use super::input::Input;
 use crate::client::connection::Connection;
 use crate::failure::{Failure, kube_failure};
+use crate::objects::json_patch::FIELD_MANAGER;
 use crate::output::{self, print_notice};
 
 const WEBHOOK_CONFIGURATION: &str = "confman-workloads";
@@ -55,7 +56,7 @@ impl PodAdmission {
 }
 
 pub(crate) fn label_command(namespace: &str) -> String {
-    format!("kubectl label namespace {namespace} {CANARY_LABEL}=true --overwrite")
+    format!("kubectl label namespace {namespace} {CANARY_LABEL}=true --overwrite --field-manager {FIELD_MANAGER}")
 }
 
 /// Returns false, after a note, if the user may not patch the Namespace.
@@ -63,7 +64,7 @@ pub(super) async fn label_namespace(connection: &Connection) -> Result<bool, Fai
     let name = &connection.namespace;
     let api = Api::<Namespace>::all(connection.client.clone());
     let patch = Patch::Merge(json!({"metadata": {"labels": {CANARY_LABEL: "true"}}}));
-    match api.patch(name, &PatchParams::default(), &patch).await {
+    match api.patch(name, &PatchParams::apply(FIELD_MANAGER), &patch).await {
         Ok(_) => output::write(&format!("namespace/{name} patched\n")).map(|()| true),
         Err(kube::Error::Api(status)) if status.code == 403 => {
             print_notice(&format!(

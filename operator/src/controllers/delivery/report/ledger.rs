@@ -98,9 +98,11 @@ impl ReportBuilder {
         if change.is_none() || progress != Progress::Finished {
             self.add_unwritable(status);
         }
+        let is_unwritable =
+            change.is_none() && covers_all(status) && status.rollouts.iter().any(|mirror| mirror.blocked.is_some());
         if progress == Progress::Unseen {
             self.add_message(DeliveryReason::Queued, "waiting for the operator to start its rollout");
-        } else if progress == Progress::Finished && !is_lost {
+        } else if progress == Progress::Finished && !is_lost && !is_unwritable {
             // The details of the stages and pods describe only the changes that ran last.
             let is_latest = change.is_none_or(|change| rollout.latest.contains(&change.revision));
             self.add_finished(&ledger, &workloads, is_latest);

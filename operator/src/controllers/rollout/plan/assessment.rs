@@ -125,8 +125,8 @@ fn surplus_pods(member: &Member<'_>) -> Vec<String> {
         .collect()
 }
 
-/// Reports pods that were ready, and have lost readiness since they could have got the changes: the only such pod, or else
-/// a quarter and at least two. A pod that is starting, even after a container's restart, has until the deadline.
+/// Reports if a quarter of the pods that could have the changes have lost readiness since. A pod that is starting,
+/// even after a container's restart, has until the deadline.
 fn find_outage(observed: &Observed<'_>, member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> Option<String> {
     let began_at = to_time(observed.attempt()?.since).as_second();
     let pods = member.workload.as_ref().ok()?.active_pods();
@@ -142,8 +142,7 @@ fn find_outage(observed: &Observed<'_>, member: &Member<'_>, own: &ReaderProgres
     let count = unready.clone().count();
     let first = unready.min_by_key(|pod| pod.changed_at)?;
 
-    let is_outage = count >= reached.len().div_ceil(4).max(2).min(reached.len())
-        && now.duration_since(first.changed_at) > MAX_READINESS_LOSS;
+    let is_outage = count >= reached.len().div_ceil(4) && now.duration_since(first.changed_at) > MAX_READINESS_LOSS;
     is_outage.then(|| {
         format!(
             "{count} of {} pods have lost readiness with the change, first pod {}",

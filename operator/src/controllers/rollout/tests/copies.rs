@@ -152,3 +152,16 @@ fn fix_reaches_an_ordered_stateful_set_whose_first_pod_crashes() {
     world.publish("file", "cure");
     world.deliver(&[]);
 }
+
+/// An erasure waits only for the rollout, so no copy may keep a value beyond that.
+#[test]
+fn copy_loses_an_undone_value_even_while_its_pod_stays() {
+    let mut world = admitted(web(DIRECTORY), &json!({"soak": "60s"}));
+    let change = world.publish("colour", "red");
+    world.run_until_status("Soaking", "");
+    world.workloads[0].fault = Some(Fault::Denied);
+    world.nodes.undo(change);
+    world.run(3);
+    let colours: Vec<_> = world.config_maps.keys().map(|name| world.colour_in(name)).collect();
+    assert_eq!(colours, ["blue", "blue"]);
+}

@@ -1,12 +1,14 @@
 //! Tests of what a team's deploys do to a rollout: they disconnect a workload, leave files out, or overwrite a `ConfigMap`.
 
+use confman_crds::PAUSED_ANNOTATION;
 use confman_translate::adoption;
+use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
 use super::nodes::Publish;
 use super::simulation::World;
 use super::workloads::{Reads, at};
-use super::{BAKE, ENV_FROM, WRITE_LIMITS, onboarded, onboarded_spec, web};
+use super::{BAKE, ENV_FROM, WRITE_LIMITS, admitted, onboarded, onboarded_spec, web};
 
 fn deploy_with(world: &mut World, config_map: &'static str) {
     let stale = world.config_maps["shop"].clone();
@@ -78,4 +80,33 @@ fn only_pods_that_started_on_overwritten_values_are_replaced() {
         world.deliver(&[]);
         assert_eq!((world.workloads[0].evictions, world.restarts()), (2, vec![0]));
     }
+}
+
+#[test]
+fn paused_config_map_keeps_its_edit_while_that_rolls_out() {
+    let mut world = admitted(web(ENV_FROM), &Value::Null);
+    let map = world.config_maps.get_mut("shop").expect("it is projected");
+    adoption::adopt(map, "shop");
+    map.annotations_mut()
+        .insert(PAUSED_ANNOTATION.to_owned(), "true".to_owned());
+    map.data = Some([("colour".to_owned(), "red".to_owned())].into());
+    world.run_until_status("RolloutBlocked", "is paused");
+    assert!(!world.delivery.contains("delivered to"), "{}", world.delivery);
+    let change = world.publish("colour", "red");
+    world.run_until(|world| {
+        assert_eq!(world.colour_in("shop"), "red");
+        world.delivery_of(change) == "Delivered"
+    });
+    assert!(world.all_have("red"));
+}
+
+#[test]
+fn status_that_counted_all_files_causes_no_restart() {
+    let mut world = onboarded(ENV_FROM);
+    world.publish("size", "large");
+    world.publish("colour", "red");
+    world.run_until_status("Baking", "");
+    world.workloads[0].spec.visible_keys = [("shop".to_owned(), ["colour".to_owned()].into())].into();
+    world.deliver(&[]);
+    assert_eq!(world.restarts(), [1]);
 }

@@ -145,6 +145,24 @@ fn namespace_has_not_failed_once_every_pod_has_the_fix() {
     world.run_until_status("Baking", "");
 }
 
+#[test]
+fn change_leaves_the_shared_config_map_while_a_workload_is_missing() {
+    let workloads = vec![web(ENV_FROM), FakeWorkload::new(Deployment, "api", ENV_FROM, 3)];
+    let mut world = onboarded_with(workloads, &json!({"soak": "60s"}));
+    world.publish("colour", "red");
+    world.run_until_status("Soaking", "");
+    world.workloads.pop();
+    world.run_until(|world| world.colour_in("shop") == "blue" && world.all_have("blue"));
+}
+
+#[test]
+fn template_without_replicas_is_restarted_for_the_controller_that_runs_it() {
+    let mut world = onboarded_with(vec![FakeWorkload::new(Deployment, "web", ENV_FROM, 0)], &Value::Null);
+    let change = world.publish("colour", "red");
+    world.run_until(|world| world.delivery_of(change) == "Untested");
+    assert_eq!(world.restarts(), [1]);
+}
+
 fn disturb(world: &mut World, random: &mut StdRng) {
     let workload = &mut world.workloads[0];
     let position = random.random_range(0..workload.pods.len());
