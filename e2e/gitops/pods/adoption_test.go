@@ -181,7 +181,10 @@ func (w *web) activate(greeting string, flags ...string) {
 	w.as(reviewer, append([]string{"confman", "activate", w.name}, flags...)...)
 	w.awaitValue("web-env", "GREETING", greeting)
 	w.await("a later revision is delivered", w.configNamespace(), func(namespace live.Object) error {
-		return errors.Join(isDelivered(namespace), ensure(revision(namespace) > before, "deliveredRevision is still %d", before))
+		// Another controller derives the condition from the progress, a moment later.
+		isReturning := contains(toJSON(namespace.At("status", "watchProgress")), `"returning":true`) == nil
+		return errors.Join(isDelivered(namespace), ensure(!isReturning, "pods are being replaced"),
+			ensure(revision(namespace) > before, "deliveredRevision is still %d", before))
 	})
 	w.expectDelivered("file-2", greeting)
 }
