@@ -25,7 +25,8 @@ const CASES: &[(&str, i32, i32, &str)] = &[
     ("submit /shop/web/port 80 --expected-version 7", 0, 3, ""),
     ("submit /shop/web/port 81 --expected-version 7", 3, 3, "expects 7"),
     ("submit /shop/web/gone --delete", 0, 4, ""),
-    ("submit /shop/web/large --file large.txt", 2, 0, ""),
+    ("submit /shop/web/large --file large.txt", 0, 0, ""),
+    ("submit /shop/web/huge --file huge.txt", 2, 2, ""),
     ("submit /shop/web/large --file large.txt --draft", 0, 0, ""),
     ("import /shop/http-only --from-file same.yaml", 3, 0, "+80"),
     ("submit /shop/objects-only/gone --delete", 0, 3, ""),
@@ -68,6 +69,7 @@ async fn prepare(cluster: &Cluster, terminal: &Terminal) {
     send(terminal, "PUT", "config/shop/http-only/pin", r#""marker""#);
     let files = "echo 'rate-limit: 101' >high.yaml && echo 'port: 80' >same.yaml && printf %200000s x >large.txt";
     assert_shows(&terminal.capture(files), 0, &[]);
+    assert_shows(&terminal.capture("printf %1100000s x >huge.txt"), 0, &[]);
 }
 
 /// The key `pin` has no value yet, so only its schema says that it is sensitive.
