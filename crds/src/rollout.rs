@@ -125,7 +125,7 @@ pub struct RolloutStage {
 }
 
 /// A workload in the same Kubernetes namespace.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, Validate)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema, Validate)]
 pub struct WorkloadRef {
     /// Kind of the workload: `Deployment`, `StatefulSet`, `DaemonSet` or `Rollout`.
     #[garde(skip)]
@@ -136,6 +136,26 @@ pub struct WorkloadRef {
     #[schemars(regex(pattern = r"^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$"))]
     #[garde(length(chars, min = 1, max = 253), custom(check_object_name))]
     pub name: String,
+}
+
+// An error inside a flattened field loses that field's name, which admission must report.
+impl<'de> Deserialize<'de> for WorkloadRef {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(rename_all = "camelCase", expecting = "a workload with a kind and a name")]
+        struct Stored {
+            kind: WorkloadKind,
+            #[serde(default)]
+            argo_rollout: bool,
+            name: String,
+        }
+
+        let stored = Stored::deserialize(deserializer)?;
+        Ok(Self {
+            kind: crate::workload_kind::from_stored(stored.kind, stored.argo_rollout),
+            name: stored.name,
+        })
+    }
 }
 
 impl std::fmt::Display for WorkloadRef {

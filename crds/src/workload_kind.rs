@@ -36,9 +36,9 @@ pub(crate) fn serialize<S: Serializer>(kind: &WorkloadKind, serializer: S) -> Re
 
 pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<WorkloadKind, D::Error> {
     let stored = StoredKind::deserialize(deserializer)?;
-    Ok(if stored.argo_rollout {
-        WorkloadKind::Rollout
-    } else {
-        stored.kind
-    })
+    Ok(from_stored(stored.kind, stored.argo_rollout))
+}
+
+pub(crate) fn from_stored(kind: WorkloadKind, argo_rollout: bool) -> WorkloadKind {
+    if argo_rollout { WorkloadKind::Rollout } else { kind }
 }
