@@ -5,8 +5,10 @@ use confman_api::problem::{Problem, ProblemType};
 use confman_api::projection::{ProjectionFormat, ProjectionQuery};
 use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
+use serde_json::json;
 
 use crate::cluster::{Cluster, Settings};
+use crate::inheritance::tree::{Tree, schema};
 use crate::workflow::{APPS, declare_apps, publish};
 
 fn query(path: &str, effective: bool) -> ProjectionQuery {
@@ -80,7 +82,7 @@ async fn each_inherited_folder_can_fill_a_config_map() {
     let node_client = cluster.operator_client(0);
     // JSON escapes each of these bytes.
     let text = "\n".repeat(1 << 20);
-    let json = serde_json::json!(text).to_string();
+    let json = json!(text).to_string();
     let folders = ["a", "b", "c", "web", "web-2"];
     for folder in folders {
         publish(&cluster, &node_client, folder, &format!("{folder}¦file"), &json).await;
@@ -101,4 +103,20 @@ async fn each_inherited_folder_can_fill_a_config_map() {
         .list_publications(&wanted.namespace, true, 0, u64::MAX)
         .await;
     assert_eq!(listed.expect("it is projected")[0].keys[0].as_str(), "a¦file");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn folder_withholds_inherited_secrets() {
+    let rules = json!({"web/pin": {"x-confman-sensitive": true}, "web/token": {"x-confman-encrypted": true}});
+    let viewers = json!({"roles": {"viewer": ["user:system:confman-courier"]}});
+    let tree = Tree::new(schema(json!({"properties": rules})), viewers).await;
+    let values = json!({"web¦pin": "1234", "web¦token": "swordfish", "web¦port": "80"});
+    tree.publish(&tree.parent, values).await;
+
+    let mut wanted = query(&tree.child, true);
+    wanted.folder = Some("web".to_owned());
+    let files = tree.cluster().operator_client(0).get_projection(&wanted).await;
+    let files = files.expect("it is projected");
+    assert_eq!(json!(files.data), json!({"port": "80"}));
+    assert_eq!((files.binary_data.len(), files.withheld), (0, 2));
 }
