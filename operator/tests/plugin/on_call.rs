@@ -2,6 +2,8 @@
 
 use confman_operator_testing::kubernetes;
 use confman_operator_testing::wait::{ensure, eventually};
+use confman_operator_testing::world::World;
+use serde_json::json;
 
 use crate::cluster::Cluster;
 use crate::reviews::{assert_shows, screen_and_code};
@@ -139,4 +141,32 @@ async fn activation_outside_the_named_namespace_asks_or_warns() {
     let ended = terminal.capture(&format!("{} --end", activate(home)));
     assert_shows(&ended, 0, &["has ended"]);
     assert!(!ended.0.contains("outside"), "{ended:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn named_namespace_chooses_among_standby_changes_of_one_name() {
+    let cluster = Cluster::serving().await;
+    let terminal = cluster.terminal();
+    let mut spec = World::payments_spec();
+    spec["path"] = json!("/search");
+    let created = cluster.world.create("platform", "confignamespaces", "search", spec);
+    created.await.expect("platform governs");
+    let ready = "kubectl --context admin wait confignamespace/search --for condition=Ready --timeout 60s";
+    assert_shows(&terminal.capture(ready), 0, &[]);
+    for name in ["search", "payments"] {
+        let submit = format!("kubectl confman submit {name}/enabled false --standby off --expires-after 2h");
+        assert_shows(&terminal.capture(&submit), 0, &[]);
+        let approved = terminal.capture_confirmed("kubectl confman approve --context bob");
+        assert_shows(&approved, 0, &[]);
+    }
+    // The nodes retain /search, which this Kubernetes namespace then no longer declares.
+    let deletion = "kubectl --context platform delete confignamespace search --timeout 60s";
+    assert_shows(&terminal.capture(deletion), 0, &[]);
+
+    let run = |line: &str| terminal.capture(&format!("kubectl confman --context platform {line}"));
+    assert_shows(&run("activate off"), 2, &["more than one standby change"]);
+    let activated = run(&format!("-n {} activate off", cluster.world.namespace));
+    assert_shows(&activated, 0, &["is active"]);
+    assert_shows(&run("get /teams/payments/enabled"), 0, &["false", "is temporary"]);
+    assert_shows(&run("get /search/enabled"), 4, &[]);
 }
