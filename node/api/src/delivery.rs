@@ -33,6 +33,27 @@ pub struct DeliveryView {
     /// For a request that is read alone: the moves of its rollouts, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<DeliveryStep>,
+    /// For a request that is read alone or has just been undone: the other changes that have some of its values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub carriers: Vec<CarrierView>,
+}
+
+/// A later change that has values or lines of an earlier one, and keeps them when that is aborted or undone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct CarrierView {
+    /// The later change: its request's ID, or `write-INDEX`.
+    pub request: String,
+    /// The namespace of the later change.
+    #[schema(value_type = String)]
+    pub namespace: NamespacePath,
+    /// The first key that it has in common with the earlier change.
+    #[schema(value_type = String)]
+    pub key: ConfigKey,
+    /// What it has, for people.
+    pub message: String,
+    /// How the caller can take those values from its readers too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub action: Option<ActionView>,
 }
 
 /// Which applications are served a change.
@@ -47,11 +68,11 @@ pub enum DeliveryState {
     RollingOut,
     /// All of them. It can still fail or be aborted.
     Baking,
-    /// It has failed or was aborted, and is still published.
+    /// It has failed or was aborted, and has not been undone.
     Failed,
     /// All of them, on their next read. No rollout withholds it.
     Delivered,
-    /// Later changes have replaced all of its values.
+    /// Later changes have replaced all of its values and lines, for every application.
     Replaced,
     /// It was undone, or has expired.
     Ended,
@@ -84,7 +105,8 @@ pub struct DeliveryStep {
 pub struct ActionView {
     /// What to do.
     pub action: ActionKind,
-    /// For `abort`, `promote` and `retry`, the namespace that has the rollout. Otherwise that of the request.
+    /// For `abort`, `promote` and `retry`, the namespace that has the rollout. For `revert`, the one to submit it in, which can
+    /// be a descendant that has copied the change. Otherwise that of the request.
     #[schema(value_type = String)]
     pub namespace: NamespacePath,
     /// The change to act on: its request's ID, or `write-INDEX`. Absent if the action must not name one.
@@ -96,6 +118,9 @@ pub struct ActionView {
     /// With `needs: approvals`: at least how many.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub approvals: Option<usize>,
+    /// For `revert`: true if it must be submitted as urgent, to pass a freeze or the changes that it would wait for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub urgent: bool,
     /// The plugin's command for it.
     pub command: String,
 }

@@ -1,7 +1,7 @@
 //! Response types of the history routes: a key's versions, and the diff between two of them.
 
 use confman_core::digest::Digest;
-use confman_core::entry::Version;
+use confman_core::entry::{Version, VersionFailure};
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::value::{ConfigValue, ValueType};
@@ -46,6 +46,9 @@ pub struct VersionView {
     /// True if the value was erased. The version then also counts as sensitive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub erased: bool,
+    /// Present if the version has failed or was aborted, and its value has not been delivered since.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<FailureView>,
     /// Time at which the version was published.
     #[schema(value_type = String, format = DateTime)]
     pub published_at: Timestamp,
@@ -75,9 +78,40 @@ pub struct VersionView {
     pub position: LogPosition,
 }
 
+/// That a version has failed in a rollout, or was aborted. The timeline of its request has the cause.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct FailureView {
+    /// The version that failed.
+    pub version: u64,
+    /// When it failed.
+    #[schema(value_type = String, format = DateTime)]
+    pub at: Timestamp,
+    /// ID of its request. Absent for a direct write, and if the caller may not read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub request_id: Option<RequestId>,
+    /// The namespace in whose rollout it failed, if the caller may read it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub rollout: Option<NamespacePath>,
+}
+
+impl FailureView {
+    /// Shows the `failure` of a version that `owner` stores.
+    pub fn new(owner: &NamespacePath, failure: &VersionFailure, may_read: impl Fn(&NamespacePath) -> bool) -> Self {
+        Self {
+            version: failure.version,
+            at: failure.at,
+            request_id: failure.request_id.clone().filter(|_| may_read(owner)),
+            rollout: may_read(&failure.rollout).then(|| failure.rollout.clone()),
+        }
+    }
+}
+
 impl VersionView {
-    /// Builds the view of `version`, leaving `live`, `pinned`, `author` and `reason` for the caller to set. The value is
-    /// included if `values` is true and the version is not sensitive.
+    /// Builds the view of `version`, leaving `live`, `pinned`, `failure`, `author` and `reason` for the caller to set.
+    /// The value is included if `values` is true and the version is not sensitive.
     pub fn from_version(version: Version, values: bool) -> Self {
         let hidden = is_value_hidden(&version);
         let value = version.value.as_ref().filter(|_| values && !hidden);
@@ -91,6 +125,7 @@ impl VersionView {
             digest: version.digest,
             sensitive: hidden,
             erased: version.is_erased(),
+            failure: None,
             published_at: version.published_at,
             expires_at: version.expires_at(),
             author: None,

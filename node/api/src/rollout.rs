@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 pub use self::observation::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
-use crate::delivery::ActionView;
+use crate::delivery::{ActionView, CarrierView};
 
 /// The header that says which values a response has: `live`, `canary` or `held`. Send it as `live` to get the published
 /// values, as people do.
@@ -43,6 +43,9 @@ pub struct RolloutView {
     /// person is needed, and before cluster version 5.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub decided: Vec<String>,
+    /// In the response to an abort, the other changes that have values of the aborted ones.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub carriers: Vec<CarrierView>,
     /// The stage or bake that is running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempt: Option<AttemptView>,

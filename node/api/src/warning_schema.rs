@@ -10,7 +10,7 @@ pub struct WarningSchema {
     /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
     /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort`,
     /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary`,
-    /// `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
+    /// `DisarmsStandby`, `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
     #[schema(example = "InvalidSyntax")]
     code: String,
     /// The key that the warning is about.

@@ -15,6 +15,7 @@ pub mod assumed;
 mod caller;
 mod commands;
 mod context;
+mod failures;
 mod folders;
 mod governance;
 mod idempotency;

@@ -66,6 +66,16 @@ pub enum Feature {
     /// A projection can render one folder, a value in a Kubernetes object can be as large as a `ConfigMap`, and the
     /// nodes remember which changes a rollout gave to no workload.
     AdoptedConfigMaps,
+    /// A key remembers which of its versions have failed, and a rollout tells a fix from a change that repeats a failure.
+    LastingFailures,
+    /// A change that a temporary one hides does not finish its bake, and can be aborted or undone.
+    HiddenChanges,
+    /// Activating a standby change again extends its activation, which no direct write or `final` key can end.
+    OneActivation,
+    /// A folder's handover changes nothing that a rollout or a temporary change serves.
+    SettledHandover,
+    /// An erasure reaches the descriptions in the history of settings.
+    ErasedDescriptions,
 }
 
 impl Feature {
@@ -96,7 +106,12 @@ impl Feature {
             | Self::SchemaContent
             | Self::SchemaSpellings
             | Self::PublisherAddress => 5,
-            Self::AdoptedConfigMaps => 6,
+            Self::AdoptedConfigMaps
+            | Self::LastingFailures
+            | Self::HiddenChanges
+            | Self::OneActivation
+            | Self::SettledHandover
+            | Self::ErasedDescriptions => 6,
         }
     }
 

@@ -1,9 +1,12 @@
 //! The stored records of a key: its entry, metadata, draft and immutable versions.
 
+mod outcomes;
+
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+pub use self::outcomes::{VersionFailure, VersionOutcomes};
 use crate::digest::Digest;
 use crate::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use crate::principal::Principal;
@@ -25,6 +28,8 @@ pub struct ConfigEntry {
     /// The last version reported as due for rotation; 0 if there was none.
     #[serde(default)]
     pub rotation_noted: u64,
+    #[serde(default, skip_serializing_if = "VersionOutcomes::is_empty")]
+    pub outcomes: VersionOutcomes,
 }
 
 /// A key's user-editable metadata.
@@ -57,6 +62,7 @@ impl ConfigEntry {
             oldest_version: 1,
             meta: EntryMeta::default(),
             rotation_noted: 0,
+            outcomes: VersionOutcomes::default(),
         }
     }
 
@@ -70,8 +76,13 @@ impl ConfigEntry {
             oldest_version,
             meta,
             rotation_noted,
+            outcomes,
         } = self;
-        *live == Some(*last_version) && *oldest_version == 1 && *rotation_noted == 0 && *meta == EntryMeta::default()
+        *live == Some(*last_version)
+            && *oldest_version == 1
+            && *rotation_noted == 0
+            && *meta == EntryMeta::default()
+            && outcomes.is_empty()
     }
 }
 

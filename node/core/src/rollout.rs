@@ -6,7 +6,9 @@
 
 mod batch;
 mod change;
+mod fixes;
 mod held_values;
+mod hidden;
 mod ledger;
 mod legacy;
 mod progress;

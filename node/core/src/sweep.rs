@@ -12,7 +12,7 @@ mod usage;
 
 pub use self::erasure::Erased;
 pub use self::retention::expire;
-pub(crate) use self::retention::prune_versions;
+pub(crate) use self::retention::{base_of_undo, prune_versions};
 pub use self::row::{Row, Table};
 pub use self::search::TextSearch;
 pub use self::usage::Usage;

@@ -6,6 +6,7 @@
 
 mod carried;
 mod ending;
+mod failures;
 mod history;
 mod uncover;
 mod views;
@@ -14,6 +15,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+pub use self::carried::{Carried, ValueChange};
 pub use self::history::{Changed, History, Layer, Stack};
 pub use self::views::{View, combinations};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};

@@ -41,6 +41,8 @@ impl Warning {
     pub const REPLACES_TEMPORARY: &str = "ReplacesTemporary";
     /// Like [`Self::REPLACES_TEMPORARY`], for the value of an active standby change.
     pub const REPLACES_ACTIVATION: &str = "ReplacesActivation";
+    /// After the change, a standby change cannot be activated, or no longer reaches a namespace.
+    pub const DISARMS_STANDBY: &str = "DisarmsStandby";
     /// A rollback publishes a temporary version for good.
     pub const WAS_TEMPORARY: &str = "WasTemporary";
     /// The undo window ends before the rollout or watch does.

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_core::cluster_version::Feature;
-use confman_core::entry::Origin;
+use confman_core::entry::{Origin, VersionFailure};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::RequestedChange;
 use confman_core::rollout::HeldValues;
 use confman_core::snapshot::{Snapshot, inheritance_layers};
-use confman_core::unsettled::{Cause, Changed, History, Layer, Stack, Unsettled, View, Withheld};
+use confman_core::unsettled::{Carried, Cause, Changed, History, Layer, Stack, Unsettled, View, Withheld};
 use confman_core::value::ConfigValue;
 
 use super::{Gate, MayRead};
@@ -18,7 +18,7 @@ use super::{Gate, MayRead};
 /// Looks beneath the unsettled changes that concern one namespace.
 pub struct Baseline<'a, V> {
     pub(crate) gate: &'a Gate<'a, V>,
-    namespace: &'a NamespacePath,
+    pub(crate) namespace: &'a NamespacePath,
     /// The namespace and the ancestors that it inherits from, nearest first.
     providers: Vec<NamespacePath>,
     history: History<'a, V>,
@@ -72,10 +72,11 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         Ok(stacks)
     }
 
-    /// Returns whether any layer in the namespace's own `stack` of `key` is a secret.
+    /// Returns whether any layer in the `stack` of `key` is a secret.
     pub(crate) fn has_secrets(&self, key: &ConfigKey, stack: &Stack) -> Result<bool, V::Error> {
+        let owner = stack.namespace().unwrap_or(self.namespace);
         for layer in stack.layers() {
-            let version = self.gate.view.version(self.namespace, key, layer.number)?;
+            let version = self.gate.view.version(owner, key, layer.number)?;
             if self.gate.has_secrets(&version) {
                 return Ok(true);
             }
@@ -83,7 +84,7 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         Ok(self.gate.is_secret_key(self.namespace, key))
     }
 
-    /// Lists the changes in the namespace's own `stack` whose content `value` repeats ("carries"), oldest first. A
+    /// Lists the changes in `stack` whose content `value` repeats ("carries"), oldest first. A
     /// secret is assumed to carry all of them, since comparing it would confirm a guess of one of its lines.
     pub(crate) fn carried_changes<'s>(
         &self,
@@ -94,7 +95,8 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         if self.has_secrets(key, stack)? {
             return Ok(stack.unsettled.iter().rev().map(|(_, change)| &**change).collect());
         }
-        self.history.carried_changes(self.namespace, key, stack, value)
+        self.history
+            .carried_changes(stack.namespace().unwrap_or(self.namespace), key, stack, value)
     }
 
     /// Returns the namespace's own layer on the old side of the diff of `change`. It lies beneath temporary changes, and
@@ -115,18 +117,23 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         Ok(stack.lasting().clone())
     }
 
-    /// Returns the value that the namespace inherits for `key` once the temporary changes have ended.
+    /// Returns the value that the namespace inherits for `key` without the temporary and failed changes.
     pub(crate) fn permanent_inherited(&mut self, key: &ConfigKey) -> Result<Option<Origin>, V::Error> {
         let ancestors: Vec<_> = self.providers.iter().filter(|path| *path != self.namespace).collect();
-        let mut temporary = Vec::<Arc<Unsettled>>::new();
+        let mut passing = Vec::<Arc<Unsettled>>::new();
         for ancestor in &ancestors {
-            if let Some(stack) = self.history.stack(ancestor, key, &Withheld::default())? {
-                temporary.extend(stack.changes().cloned());
+            if let Some(stack) = self.history.stack(ancestor, key, &self.withheld)? {
+                let changes = stack.changes();
+                passing.extend(
+                    changes
+                        .filter(|unsettled| unsettled.change.is_temporary() || unsettled.change.has_failed())
+                        .cloned(),
+                );
             }
         }
         let view = View {
             providers: ancestors,
-            omitted: temporary.iter().map(|unsettled| &unsettled.change).collect(),
+            omitted: passing.iter().map(|unsettled| &unsettled.change).collect(),
         };
         self.history.effective_value(&view, key, |_, own| own)
     }
@@ -144,6 +151,52 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                 .collect(),
         };
         self.history.effective_value(&view, key, |_, own| own)
+    }
+
+    /// Lists the remembered failures, own and inherited, that `value` repeats in whole or in part, and that no stack has
+    /// any more. What applications already have does not count. A secret is compared only if `value` `is_stored` already.
+    pub(crate) fn past_failures(
+        &mut self,
+        key: &ConfigKey,
+        value: Option<&ConfigValue>,
+        is_stored: bool,
+    ) -> Result<Vec<(NamespacePath, VersionFailure)>, V::Error> {
+        let mut repeated = Vec::new();
+        for provider in self.providers.clone() {
+            let outcomes = self.history.outcomes(&provider, key)?;
+            let is_secret =
+                self.gate.is_secret_key(&provider, key) || value.is_some_and(|value| value.protection().is_some());
+            if !outcomes.failures().is_empty() && (is_stored || !is_secret) {
+                let stack = self.history.stack(&provider, key, &self.withheld)?;
+                let settled = match &stack {
+                    Some(stack) => stack.settled.clone(),
+                    None => self.history.top(&provider, key)?,
+                };
+                let good = self.history.value(&provider, key, settled.number)?;
+                for failure in outcomes.failures() {
+                    let mut unsettled = stack.iter().flat_map(|stack| &stack.unsettled);
+                    if unsettled.any(|(layer, listed)| layer.original == failure.version && listed.change.has_failed())
+                    {
+                        continue;
+                    }
+                    let is_same = value.map(ConfigValue::digest) == failure.digest && failure.digest != settled.digest;
+                    let change = self
+                        .history
+                        .failed_change(&provider, key, failure)?
+                        .filter(|_| !is_secret && value.is_some());
+                    if is_same
+                        || change
+                            .is_some_and(|change| change.beyond(good.as_ref()).carried_by(value) != Carried::Nothing)
+                    {
+                        repeated.push((provider.clone(), failure.clone()));
+                    }
+                }
+            }
+            if value.is_none() || self.gate.view.live_head(&provider, key)?.is_some() {
+                break;
+            }
+        }
+        Ok(repeated)
     }
 
     /// Describes `unsettled`, without naming a descendant that the caller may not read.

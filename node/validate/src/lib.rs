@@ -187,6 +187,12 @@ impl Validator {
                 batch,
                 ..
             }) => *batch = self.validate_withdrawal(view, namespace, changes)?,
+            Command::MoveRollout(MoveRollout {
+                namespace,
+                step: RolloutStep::Advance | RolloutStep::Finish { .. },
+                batch,
+                ..
+            }) => *batch = self.validate_end_of_bake(view, namespace)?,
             Command::DecideRollout(decide) => decide.batch = self.validate_decision(view, decide)?,
             _ => self.prepare_change(view, command)?,
         }

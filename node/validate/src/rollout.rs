@@ -36,20 +36,41 @@ impl Validator {
         let Some(rollout) = view.stored_rollout(path)? else {
             return Ok(None);
         };
+        let is_running = named.is_none_or(|id| rollout.find(id).is_some_and(HeldChange::is_running));
         match command.decision {
-            RolloutDecision::Promote { is_retry, .. } if rollout.attempt.is_none() || named.is_some() => self
-                .choose_batch(
-                    view,
-                    path,
-                    Choice {
-                        is_retry,
-                        is_manual: true,
-                        named,
-                    },
-                ),
-            RolloutDecision::Promote { .. } => Ok(None),
+            RolloutDecision::Promote { .. } if rollout.attempt.is_some() && is_running => {
+                self.validate_end_of_bake(view, path)
+            }
+            RolloutDecision::Promote { is_retry, .. } => self.choose_batch(
+                view,
+                path,
+                Choice {
+                    is_retry,
+                    is_manual: true,
+                    named,
+                },
+            ),
+
             RolloutDecision::Abort => self.validate_withdrawal(view, path, &rollout.changes_to_abort(named)),
         }
+    }
+
+    /// If a temporary change hides others in the bake, returns the changes that are valid without those; none if they are not.
+    pub(super) fn validate_end_of_bake<V: RolloutSnapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+    ) -> Result<Option<Batch>, ValidationError<V::Error>> {
+        let Some(rollout) = view.stored_rollout(path)? else {
+            return Ok(None);
+        };
+        let is_baking = rollout.attempt.as_ref().is_some_and(|attempt| attempt.stage.is_none());
+        let hidden = rollout.hidden(path);
+        // An activation is always valid by itself.
+        if !is_baking || hidden.is_empty() || rollout.after_aborting(&hidden).served().is_empty() {
+            return Ok(None);
+        }
+        self.validate_withdrawal(view, path, &hidden)
     }
 
     /// Returns the changes that may keep running once `withdrawn` have failed.

@@ -5,6 +5,7 @@
 
 mod advisory;
 mod cost;
+mod failures;
 mod folders;
 mod lists;
 mod rendering;
@@ -84,7 +85,8 @@ impl Validator {
                 let gate = Gate::new(view, self);
                 let mut baseline = Baseline::new(&gate, &request.namespace)?;
                 // These come first, so that a long list does not cut them off.
-                warnings.extend(unsettled::request_warnings(&mut baseline, request, effect, may_read)?);
+                warnings.extend(unsettled::request_warnings(&mut baseline, request, effect)?);
+                warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
                 warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read)

@@ -24,8 +24,8 @@ use crate::cluster::{
 use crate::comment::{CommentBody, CommentView};
 use crate::config::{ConfigValueView, KeyView, MetaPatch, PositionView, WrittenView};
 use crate::delivery::{
-    ActionKind, ActionNeeds, ActionView, DeliveryState, DeliveryStep, DeliveryView, NowItem, NowKind, NowView,
-    UnreachedView,
+    ActionKind, ActionNeeds, ActionView, CarrierView, DeliveryState, DeliveryStep, DeliveryView, NowItem, NowKind,
+    NowView, UnreachedView,
 };
 use crate::diff::{BinaryView, DiffEntryView, DiffView, SettingsDiffView};
 use crate::draft::{DraftView, DraftWrittenView};
@@ -33,7 +33,7 @@ use crate::effective::EffectiveValueView;
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::encryption::{EncryptionKeyView, EncryptionKeysView, KeyUsageView, ReencryptionBody};
 use crate::erasure::{CopyView, ErasureBody, ErasureSearchBody, ErasureSearchView, ErasureView, RequestErasureView};
-use crate::history::{VersionDiffView, VersionView};
+use crate::history::{FailureView, VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
 use crate::merge::{MergeBody, MergeOutcome, MergeView};
@@ -93,6 +93,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ActionView>()
         .schema_from::<DeliveryState>()
         .schema_from::<DeliveryStep>()
+        .schema_from::<CarrierView>()
+        .schema_from::<FailureView>()
         .schema_from::<DeliveryView>()
         .schema_from::<NowItem>()
         .schema_from::<NowKind>()

@@ -41,6 +41,13 @@ pub(super) fn stage_changes<V: StateView>(
             settings::follow_settings(context, namespace)?;
         }
     }
+    // These write entries only to record failures.
+    if matches!(
+        command,
+        Command::MoveRollout(_) | Command::DecideRollout(_) | Command::RaiseClusterVersion(_)
+    ) {
+        return Ok(());
+    }
     let ended = ending::find_ended_change(context, command, rows)?;
     // A command writes the keys of one namespace.
     let written = rows.iter().find_map(|row| {

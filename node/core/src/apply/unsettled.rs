@@ -221,13 +221,8 @@ pub(super) fn check_rollout_can_go(namespace: &ConfigNamespace, next: Option<Rol
     if next == Some(rollout.scope) || next == Some(RolloutScope::ReadersAndConfigMaps) {
         return Ok(());
     }
-    let returning = rollout.covered.iter().filter(|change| !change.hidden_by.is_empty());
-    match rollout
-        .changes
-        .iter()
-        .chain(returning)
-        .find(|change| change.has_failed())
-    {
+
+    match rollout.unfinished().find(|change| change.has_failed()) {
         Some(failed) => Err(Unsettled::in_rollout(&namespace.path, failed)
             .refuse("removing the rollout would give a failed change to every application")),
         None => Ok(()),

@@ -10,6 +10,7 @@ pub(super) mod overtaken;
 pub(super) mod publication;
 pub(super) mod publish;
 pub(super) mod reopening;
+pub(super) mod restoration;
 pub(super) mod review;
 pub(super) mod revision;
 pub(super) mod spec;

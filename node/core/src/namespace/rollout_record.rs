@@ -51,6 +51,9 @@ pub struct HeldChange {
     /// all publishes of a merged entry.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub bases: BaseVersions,
+    /// Log indexes of the changes among `needs` of which it also replaces a part, as a fix does.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub corrects: BTreeSet<u64>,
     /// Log index of its last failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_at: Option<u64>,
@@ -76,7 +79,8 @@ pub struct HeldChange {
     pub kept_by: Option<Box<Attempt>>,
     /// Where it was published.
     pub namespace: NamespacePath,
-    /// The earlier changes whose values this one lists or carries, by key and log index. It does not start without them.
+    /// The earlier changes whose values this one lists or carries, by key and log index. An ordinary change does not
+    /// start without them, and an urgent one fails with them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub needs: BTreeSet<(ConfigKey, u64)>,
     pub request_id: Option<RequestId>,

@@ -118,7 +118,17 @@ impl Rollout {
         }
         let mut seen = BTreeSet::from([BTreeSet::new()]);
         let whole = batches.into_iter().map(|batch| self.with_needs_met(batch));
-        whole.filter(|batch| seen.insert(batch.clone())).collect()
+        let named_fix = queued
+            .first()
+            .filter(|change| choice.named.is_some() && !choice.is_retry && !change.corrects.is_empty());
+        let with_fix = named_fix.map(|fix| self.batch_of_fix(fix)).filter(|batch| {
+            let mut members = self.changes.iter().filter(|change| batch.contains(&change.index));
+            members.all(|change| is_released(&change))
+        });
+        whole
+            .chain(with_fix)
+            .filter(|batch| seen.insert(batch.clone()))
+            .collect()
     }
 
     /// Drops the changes from `batch` that need one which it lacks.
@@ -134,7 +144,11 @@ impl Rollout {
     }
 
     /// Finds a withheld change whose value `change` lists or carries, and that `batch` neither includes nor overwrites.
+    /// An urgent change waits for none.
     pub fn unmet_need(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<&HeldChange> {
+        if change.is_urgent {
+            return None;
+        }
         let writes = |other: &HeldChange, key: &ConfigKey| {
             other.namespace == change.namespace && other.versions.contains_key(key)
         };

@@ -23,6 +23,7 @@ impl HeldChange {
             temporary: None,
             bases: BaseVersions::default(),
             needs: BTreeSet::new(),
+            corrects: BTreeSet::new(),
             hidden_by: BTreeSet::new(),
             is_remainder: false,
             failed_at: None,
@@ -100,6 +101,32 @@ impl HeldChange {
         let shares_value = || self.versions.keys().any(|key| other.versions.contains_key(key));
         let shares_flag = || self.finals.keys().any(|key| other.finals.contains_key(key));
         self.namespace == other.namespace && (shares_value() || shares_flag())
+    }
+
+    /// Whether it lists or carries a value of `earlier`.
+    pub fn needs_change(&self, earlier: &Self) -> bool {
+        self.needs
+            .iter()
+            .any(|(_, index)| earlier.overlaps(&self.namespace, *index, *index))
+    }
+
+    /// Whether it lists a value of the change at log `index`, and does not write that key itself.
+    pub(crate) fn lists_value_of(&self, index: u64) -> bool {
+        self.needs
+            .iter()
+            .any(|(key, needed)| *needed == index && !self.bases.contains_key(key))
+    }
+
+    /// Whether it permanently replaces a value of `earlier` with one that lacks some of that change.
+    pub(crate) fn is_fix_of(&self, earlier: &Self) -> bool {
+        let is_later = self.index > earlier.index && !self.is_temporary() && self.shares_key_with(earlier);
+        is_later && (self.corrects.contains(&earlier.index) || !self.needs_change(earlier))
+    }
+
+    /// Lets it start without the changes that it corrects, as far as it has their lines in its own values.
+    pub(crate) fn stop_waiting_for_corrected(&mut self) {
+        self.needs
+            .retain(|(key, index)| !(self.corrects.contains(index) && self.bases.contains_key(key)));
     }
 
     pub fn is_running(&self) -> bool {

@@ -64,6 +64,12 @@ impl Rollout {
     /// activation.
     pub fn changes_to_abort(&self, named: Option<&RequestId>) -> BTreeSet<u64> {
         let is_wanted = |change: &HeldChange| !change.is_activation() && named.is_none_or(|id| change.has_id(id));
+        if let Some(change) = named.and_then(|id| self.find_unfinished(id))
+            && change.is_queued()
+            && !change.is_activation()
+        {
+            return BTreeSet::from([change.index]);
+        }
         let states = [HeldState::Running, HeldState::Paused, HeldState::Queued];
         let mut by_state = states
             .iter()
@@ -83,7 +89,11 @@ impl Rollout {
     #[must_use]
     pub fn after_aborting(&self, changes: &BTreeSet<u64>) -> Self {
         let mut next = self.clone();
-        next.withdraw(changes, &HeldState::Queued, self.revision);
+        next.withdraw(
+            &(changes | &self.urgent_repeats(changes)),
+            &HeldState::Queued,
+            self.revision,
+        );
         next
     }
 
@@ -98,7 +108,7 @@ impl Rollout {
         self.keep_activations();
         let served = self.served();
         let was_served = !served.is_disjoint(changes);
-        for change in self.changes.iter_mut().filter(|change| changes.contains(&change.index)) {
+        for change in self.entries_mut().filter(|change| changes.contains(&change.index)) {
             change.state = state.clone();
             change.failed_at = change.has_failed().then_some(index);
         }
@@ -170,7 +180,8 @@ impl Rollout {
 
     /// Returns the part of `change` that stays in the ledger when `batch` is accepted, so that the end of a later change
     /// does not give it to every reader. That is all of it if no reader has had any of its values. Otherwise it is only
-    /// those hidden values that carry a change which is still withheld, since a request is served whole where it can be.
+    /// those hidden values that have failed, or carry a change which is still withheld, since a request is served whole
+    /// where it can be.
     fn remainder(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<HeldChange> {
         let is_later = |other: &&HeldChange| other.index > change.index && batch.contains(&other.index);
         let later: Vec<_> = self
@@ -197,11 +208,13 @@ impl Rollout {
         let is_suspect = |key: &ConfigKey| {
             let is_hidden =
                 !change.versions.contains_key(key) || later.iter().any(|other| other.versions.contains_key(key));
-            is_hidden
-                && change
-                    .needs
-                    .iter()
-                    .any(|(needed, index)| needed == key && is_withheld(*index))
+            let is_corrected =
+                change.failed_at.is_some() && later.iter().any(|other| other.corrects.contains(&change.index));
+            let carries_withheld = change
+                .needs
+                .iter()
+                .any(|(needed, index)| needed == key && is_withheld(*index));
+            is_hidden && !change.is_activation() && (is_corrected || carries_withheld)
         };
         let mut remainder = change.clone();
         remainder.bases.retain(|key, _| is_untested || is_suspect(key));

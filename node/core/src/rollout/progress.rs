@@ -63,6 +63,7 @@ impl Rollout {
     /// again.
     pub(crate) fn begin(&mut self, batch: &BTreeSet<u64>, index: u64) {
         self.keep_activations();
+        self.release_fixes(batch);
         if let Some(overtaken) = self.attempt.take() {
             for change in self.changes.iter_mut().filter(|it| it.is_running()) {
                 if overtaken.is_for_everyone {

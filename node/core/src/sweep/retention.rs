@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 
 use super::Row;
 use super::usage::{held_versions, unsettled_stack};
+use crate::cluster_version::Feature;
 use crate::entry::{ConfigEntry, Version};
 use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::{HistoryRetention, effective_retention, iter_lineage};
 use crate::publish_request::PublishRequest;
 use crate::state::{Change, StateView};
+use crate::unsettled::History;
 
 /// Maximum versions of a key that one step drops, so that a newly shortened retention cannot stall the log.
 const MAX_PRUNED_VERSIONS: u64 = 16;
@@ -31,6 +33,28 @@ pub(crate) fn prune_versions<V: StateView>(
         newest.min(first_needed.saturating_sub(1)),
         cutoff(retention, now),
     )
+}
+
+/// Returns the version that an undo of the key's permanent value at version `number` would restore, while its undo window
+/// is open. Temporary changes and their endings must not use up the retention of that version.
+pub(crate) fn base_of_undo<V: StateView>(
+    view: &V,
+    entry: &ConfigEntry,
+    number: u64,
+    now: Timestamp,
+) -> Result<Option<u64>, V::Error> {
+    if !view.has(Feature::HiddenChanges)? {
+        return Ok(None);
+    }
+    let mut history = History::new(view);
+    let permanent = history.permanent_up_to(&entry.namespace, &entry.key, number)?;
+    let request = permanent.request_id.map(|id| view.request(&id)).transpose()?.flatten();
+    let deadline = request.and_then(|request| request.undo_deadline(request.terms.undo_window?));
+    if deadline <= Some(now) {
+        return Ok(None);
+    }
+    let base = history.permanent_up_to(&entry.namespace, &entry.key, permanent.original.saturating_sub(1))?;
+    Ok(Some(base.number))
 }
 
 fn prune_up_to<V: StateView>(
@@ -116,6 +140,7 @@ fn expire_versions<V: StateView>(
         let undo = view.permanent_version(namespace, key, previous)?;
         let unsettled = unsettled_stack(view, namespace, key)?.map(|stack| stack.oldest_version());
         let needed = held_versions(view, namespace, key)?.into_iter().chain(unsettled);
+        let needed = needed.chain(base_of_undo(view, &entry, entry.last_version, now)?);
         let first_needed = needed.fold(undo.map_or(0, |it| it.number), u64::min);
         prune_versions(view, &mut entry, retention, first_needed, now)?
     };

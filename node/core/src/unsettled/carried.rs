@@ -1,11 +1,14 @@
 //! Tells whether a value carries part of an earlier change, as the next edit of a file usually does.
 
+use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use super::{History, Layer, Stack, Unsettled};
+use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::state::StateView;
 use crate::value::ConfigValue;
 
@@ -19,43 +22,173 @@ impl<V: StateView> History<'_, V> {
         stack: &'s Stack,
         value: Option<&ConfigValue>,
     ) -> Result<Vec<&'s Unsettled>, V::Error> {
-        let mut carried = Vec::new();
+        let shares = self.carried_shares(namespace, key, stack, value)?.into_iter();
+        let carried = shares.filter(|(_, share)| *share != Carried::Nothing);
+        Ok(carried.map(|(change, _)| change).collect())
+    }
+
+    /// Tells how much `value` carries of each unsettled change in `stack`, oldest first.
+    pub(crate) fn carried_shares<'s>(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        stack: &'s Stack,
+        value: Option<&ConfigValue>,
+    ) -> Result<Vec<(&'s Unsettled, Carried)>, V::Error> {
         if value.map(ConfigValue::digest) == stack.settled.digest {
-            return Ok(carried);
+            let changes = stack.unsettled.iter().rev();
+            return Ok(changes.map(|(_, change)| (change.as_ref(), Carried::Nothing)).collect());
         }
-        let load = |layer: &Layer| {
-            let version = self.view.version(namespace, key, layer.number)?;
-            Ok(count_parts(version.and_then(|version| version.value).as_ref()))
-        };
+        let tells_fixes_apart = self.view.has(Feature::LastingFailures)?;
+        let mut settled = self.value(namespace, key, stack.settled.number)?;
+        if settled.is_none() && tells_fixes_apart {
+            settled = self.inherited_value(namespace, key)?;
+        }
         let later = count_parts(value);
-        let mut before = load(&stack.settled)?;
-        for (layer, change) in stack.unsettled.iter().rev() {
-            let after = load(layer)?;
-            if after == later || carries(&before, &after, &later) {
-                carried.push(change.as_ref());
+        let mut before = count_parts(settled.as_ref());
+        let mut shares = Vec::new();
+        for (layer, unsettled) in stack.unsettled.iter().rev() {
+            let after = count_parts(self.value(namespace, key, layer.number)?.as_ref());
+            let mut change = ValueChange::from_parts(&before, &after);
+            if tells_fixes_apart {
+                change.ignore_structure();
             }
+            let share = if after == later {
+                Carried::All
+            } else {
+                change.share_of(&later)
+            };
+            shares.push((unsettled.as_ref(), share));
             before = after;
         }
-        Ok(carried)
+        Ok(shares)
+    }
+
+    /// Loads the value of version `number`; `None` for a deletion, or if retention has dropped it.
+    pub fn value(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Option<ConfigValue>, V::Error> {
+        Ok(self
+            .view
+            .version(namespace, key, number)?
+            .and_then(|version| version.value))
+    }
+
+    /// Loads the published value that `namespace` would inherit, unless it is a secret. A new override usually starts as
+    /// a copy of it.
+    pub(super) fn inherited_value(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<ConfigValue>, V::Error> {
+        let mut lineage = Vec::new();
+        for path in namespace.self_and_ancestors() {
+            lineage.extend(self.view.namespace(&path)?);
+        }
+        for ancestor in inheritance_chain(iter_lineage(&lineage)).skip(1) {
+            if let Some(live) = self.view.live_head(&ancestor.path, key)? {
+                let version = self.view.version(&ancestor.path, key, live.number)?;
+                return Ok(version
+                    .filter(|version| !version.is_secret())
+                    .and_then(|version| version.value));
+            }
+        }
+        Ok(None)
     }
 }
 
 /// How often a value has each line or member.
 type Parts = BTreeMap<String, usize>;
 
-/// Returns whether `later` keeps any line or member that the change from `before` to `after` added, or lacks one that it
-/// removed without adding any.
-fn carries(before: &Parts, after: &Parts, later: &Parts) -> bool {
-    let count = |parts: &Parts, part: &str| parts.get(part).copied().unwrap_or(0);
-    let mut added = after
-        .keys()
-        .filter(|part| count(after, part) > count(before, part))
-        .peekable();
-    if added.peek().is_some() {
-        return added.any(|part| count(later, part) > count(before, part));
+/// How much of an earlier change a value has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Carried {
+    Nothing,
+    Part,
+    All,
+}
+
+/// The lines or members that a change added to a value or, if it added none, those that it removed.
+pub struct ValueChange {
+    /// How often the value had each of them before.
+    parts: Parts,
+    /// `Greater` if they were added, and `Less` if they were removed.
+    direction: Ordering,
+}
+
+impl ValueChange {
+    /// `None` stands for a key without a value.
+    pub fn between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> Self {
+        let mut change = Self::from_parts(&count_parts(before), &count_parts(after));
+        change.ignore_structure();
+        change
     }
-    let mut removed = before.keys().filter(|part| count(after, part) < count(before, part));
-    removed.any(|part| count(later, part) < count(before, part))
+
+    pub fn carried_by(&self, later: Option<&ConfigValue>) -> Carried {
+        self.share_of(&count_parts(later))
+    }
+
+    /// Leaves out the lines or members that `other` carries.
+    #[must_use]
+    pub fn beyond(mut self, other: Option<&ConfigValue>) -> Self {
+        let other = count_parts(other);
+        self.parts
+            .retain(|part, before| count(&other, part).cmp(before) != self.direction);
+        self
+    }
+
+    fn from_parts(before: &Parts, after: &Parts) -> Self {
+        let has_added = after.iter().any(|(part, times)| *times > count(before, part));
+        let direction = if has_added { Ordering::Greater } else { Ordering::Less };
+        let candidates = if has_added { after } else { before };
+        let mut parts = Parts::new();
+        for part in candidates.keys() {
+            if count(after, part).cmp(&count(before, part)) == direction {
+                parts.insert(part.clone(), count(before, part));
+            }
+        }
+        Self { parts, direction }
+    }
+
+    /// A fix keeps the headings, brackets and comments around the setting that it corrects. They count only in a change
+    /// that has nothing else.
+    fn ignore_structure(&mut self) {
+        if !self.parts.keys().all(|part| is_structure(part)) {
+            self.parts.retain(|part, _| !is_structure(part));
+        }
+    }
+
+    fn share_of(&self, later: &Parts) -> Carried {
+        let parts = self.parts.iter();
+        match parts
+            .filter(|(part, before)| count(later, part).cmp(before) == self.direction)
+            .count()
+        {
+            0 => Carried::Nothing,
+            kept if kept < self.parts.len() => Carried::Part,
+            _ => Carried::All,
+        }
+    }
+}
+
+fn count(parts: &Parts, part: &str) -> usize {
+    parts.get(part).copied().unwrap_or(0)
+}
+
+/// Returns whether `part` is a line of a text that sets nothing by itself.
+fn is_structure(part: &str) -> bool {
+    let Some(line) = part.strip_prefix(':').map(str::trim) else {
+        return false;
+    };
+    let is_section = line.starts_with('[') && line.ends_with(']');
+    let is_comment = line.starts_with('#') || line.starts_with("//");
+    is_section
+        || is_comment
+        || line.ends_with([':', '{', '['])
+        || !line.bytes().any(|byte| byte.is_ascii_alphanumeric())
 }
 
 /// Counts the lines of a text, or the members of a JSON value. An encrypted or binary value is a single part.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::{Unsettled, Withheld};
 use crate::digest::Digest;
-use crate::entry::{Origin, Version};
+use crate::entry::{Origin, Version, VersionOutcomes};
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::rollout::HeldChange;
 use crate::state::StateView;
@@ -47,6 +47,11 @@ pub struct Stack {
 }
 
 impl Stack {
+    /// The namespace that stores the key.
+    pub fn namespace(&self) -> Option<&NamespacePath> {
+        self.changes().next().map(|unsettled| &unsettled.change.namespace)
+    }
+
     /// Lists the layers, newest first.
     pub fn layers(&self) -> impl Iterator<Item = &Layer> {
         let unsettled = self.unsettled.iter().map(|(layer, _)| layer);
@@ -95,6 +100,8 @@ struct Row {
     layer: Layer,
     restores: Option<u64>,
     has_ended: bool,
+    /// The later version that undid it beneath a temporary value.
+    undone_by: Option<u64>,
 }
 
 /// Reads the layers in one state. It loads each version and request only once.
@@ -106,6 +113,7 @@ pub struct History<'v, V> {
     /// The temporary requests that were loaded; `None` for one that has ended.
     temporary: BTreeMap<RequestId, Option<Arc<Unsettled>>>,
     withheld: BTreeMap<NamespacePath, Arc<Withheld>>,
+    outcomes: BTreeMap<(NamespacePath, ConfigKey), Arc<VersionOutcomes>>,
 }
 
 impl<'v, V: StateView> History<'v, V> {
@@ -116,6 +124,7 @@ impl<'v, V: StateView> History<'v, V> {
             rows: BTreeMap::new(),
             temporary: BTreeMap::new(),
             withheld: BTreeMap::new(),
+            outcomes: BTreeMap::new(),
         }
     }
 
@@ -137,6 +146,18 @@ impl<'v, V: StateView> History<'v, V> {
         Ok(withheld)
     }
 
+    /// Returns what has happened to the versions of a key since they were published.
+    pub fn outcomes(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Arc<VersionOutcomes>, V::Error> {
+        let id = (namespace.clone(), key.clone());
+        if let Some(known) = self.outcomes.get(&id) {
+            return Ok(Arc::clone(known));
+        }
+        let entry = self.view.described_entry(namespace, key)?;
+        let outcomes = Arc::new(entry.map(|entry| entry.outcomes).unwrap_or_default());
+        self.outcomes.insert(id, Arc::clone(&outcomes));
+        Ok(outcomes)
+    }
+
     /// Returns the published layer of a key.
     pub fn top(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Layer, V::Error> {
         self.layer_at(namespace, key, self.last_version(namespace, key)?, &[])
@@ -147,11 +168,32 @@ impl<'v, V: StateView> History<'v, V> {
         self.layer_at(namespace, key, number, &[])
     }
 
-    /// Returns the newest layer that is not temporary, among the versions up to `number`.
+    /// Returns the permanent layer that the key had at version `number`, even if that has been undone since.
     pub fn permanent_at(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Layer, V::Error> {
-        let mut layer = self.layer_at(namespace, key, number, &[])?;
+        self.permanent_as_of(namespace, key, number, number)
+    }
+
+    /// Returns the newest layer among the versions up to `number` that is not temporary, and has not been undone beneath a
+    /// temporary one.
+    pub fn permanent_up_to(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Layer, V::Error> {
+        self.permanent_as_of(namespace, key, number, u64::MAX)
+    }
+
+    fn permanent_as_of(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+        as_of: u64,
+    ) -> Result<Layer, V::Error> {
+        let mut layer = self.layer_as_of(namespace, key, number, &[], as_of)?;
         while layer.temporary.is_some() {
-            layer = self.layer_at(namespace, key, layer.original - 1, &[])?;
+            layer = self.layer_as_of(namespace, key, layer.original - 1, &[], as_of)?;
         }
         Ok(layer)
     }
@@ -261,8 +303,20 @@ impl<'v, V: StateView> History<'v, V> {
         &mut self,
         namespace: &NamespacePath,
         key: &ConfigKey,
+        number: u64,
+        entries: &[&HeldChange],
+    ) -> Result<Layer, V::Error> {
+        self.layer_as_of(namespace, key, number, entries, u64::MAX)
+    }
+
+    /// Like [`Self::layer_at`], but ignores the undos that came after version `as_of`.
+    fn layer_as_of(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
         mut number: u64,
         entries: &[&HeldChange],
+        as_of: u64,
     ) -> Result<Layer, V::Error> {
         let mut copy = None::<Layer>;
         while number > 0 {
@@ -271,7 +325,7 @@ impl<'v, V: StateView> History<'v, V> {
             if let Some(original) = row.restores.filter(|original| *original < number && !is_staged) {
                 copy.get_or_insert(row.layer);
                 number = original;
-            } else if row.has_ended {
+            } else if row.has_ended || row.undone_by.is_some_and(|undo| undo <= as_of) {
                 copy = None;
                 number -= 1;
             } else {
@@ -296,6 +350,7 @@ impl<'v, V: StateView> History<'v, V> {
         let mut row = Row::default();
         row.layer.number = number;
         row.layer.original = number;
+        row.undone_by = self.outcomes(namespace, key)?.undone_by(number);
         match self.view.version(namespace, key, number)? {
             Some(version) => self.describe(&version, &mut row)?,
             None => row.layer.is_lost = true,

@@ -14,7 +14,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped};
 use confman_core::safeguards::RolloutScope;
 use confman_core::state::StateView as _;
-use confman_core::unsettled::History;
+use confman_core::unsettled::{Carried, History, Layer, ValueChange};
 use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed, iter_ancestry};
@@ -22,15 +22,14 @@ use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
 
 /// With several rollouts, the first of these states counts. A descendant queues what its ancestor is rolling out.
-const PRECEDENCE: [DeliveryState; 5] = [
+const PRECEDENCE: [DeliveryState; 4] = [
     DeliveryState::Failed,
     DeliveryState::RollingOut,
     DeliveryState::Queued,
     DeliveryState::Baking,
-    DeliveryState::Replaced,
 ];
-/// For this many keys of a change, the history is asked whether an undo or expiry has brought its value back.
-const MAX_TRACED_KEYS: usize = 10;
+/// For this many keys of a change, later values are searched for its lines.
+const MAX_COMPARED_KEYS: usize = 10;
 
 /// Lists the ancestors of `path`, its own namespace and its descendants, each before its own descendants.
 pub(super) fn relatives<'n>(namespaces: &'n Namespaces, path: &'n NamespacePath) -> Vec<&'n ConfigNamespace> {
@@ -128,8 +127,8 @@ pub(super) fn of_change(
             continue;
         };
         let state = state_of(rollout, change);
-        if change.is_remainder && state == DeliveryState::Replaced {
-            // The rollout has accepted all of the change that can still be served.
+        if state == DeliveryState::Replaced {
+            // The applications of another rollout may still have it.
             continue;
         }
         if worst.as_ref().is_some_and(|known| rank(known.state) <= rank(state)) {
@@ -145,8 +144,8 @@ pub(super) fn of_change(
     if worst.is_some() {
         return Ok(worst);
     }
-    if is_replaced(view, source, versions)? {
-        return Ok(Some(plain(DeliveryState::Replaced)));
+    if let Some(replaced) = of_replaced_change(view, source, versions)? {
+        return Ok(Some(replaced));
     }
     let is_known = !owners
         .iter()
@@ -225,21 +224,72 @@ pub(super) fn find_blocked(
         })
 }
 
-fn is_replaced(
+/// Describes the change that wrote `versions` if no application has any of it, or will have it again.
+fn of_replaced_change(
     view: &SnapshotView<'_>,
     source: &NamespacePath,
     versions: &[(&ConfigKey, u64)],
-) -> Result<bool, ReadError> {
-    let mut history = History::new(view);
-    for (position, &(key, number)) in versions.iter().enumerate() {
-        let last = view.entry(source, key)?.map_or(0, |entry| entry.last_version);
-        // The value can be back only after two more versions: a later change, and the undo or expiry of that change.
-        let may_be_back = position < MAX_TRACED_KEYS && last > number + 1;
-        if last == number || (may_be_back && history.top(source, key)?.original == number) {
-            return Ok(false);
+) -> Result<Option<DeliveryView>, ReadError> {
+    for &(key, number) in versions {
+        if view
+            .entry(source, key)?
+            .is_some_and(|entry| entry.last_version == number)
+        {
+            return Ok(None);
         }
     }
-    Ok(!versions.is_empty())
+    let mut history = History::new(view);
+    let mut is_carried = false;
+    for (position, &(key, number)) in versions.iter().enumerate() {
+        let withheld = history.withheld_around(source)?;
+        let layers = history.layers(source, key, &withheld)?;
+        if layers
+            .iter()
+            .any(|layer| layer.original == number || layer.number == number)
+        {
+            return Ok(None);
+        }
+        if history.outcomes(source, key)?.failure_of(number).is_some() {
+            let mut failed = plain(DeliveryState::Failed);
+            failed.message.push_str(", and a later change has replaced it");
+            return Ok(Some(failed));
+        }
+        is_carried = is_carried || (position < MAX_COMPARED_KEYS && has_lines_of(view, source, key, number, &layers)?);
+    }
+    Ok((!is_carried && !versions.is_empty()).then(|| plain(DeliveryState::Replaced)))
+}
+
+/// Returns whether one of `layers` keeps a line or member that version `number` of a file or object has changed.
+fn has_lines_of(
+    view: &SnapshotView<'_>,
+    source: &NamespacePath,
+    key: &ConfigKey,
+    number: u64,
+    layers: &[Layer],
+) -> Result<bool, ReadError> {
+    let history = History::new(view);
+    let Some(written) = history.value(source, key, number)?.filter(has_parts) else {
+        return Ok(false);
+    };
+    let change = ValueChange::between(history.value(source, key, number - 1)?.as_ref(), Some(&written));
+    // A line that a layer in between has is nearly always in the newest or the oldest one too.
+    for layer in layers
+        .first()
+        .into_iter()
+        .chain(layers.iter().skip(1).next_back())
+        .filter(|layer| layer.original > number)
+    {
+        if change.carried_by(history.value(source, key, layer.number)?.as_ref()) != Carried::Nothing {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns whether a later edit can keep some of `value`. A secret is never compared.
+fn has_parts(value: &ConfigValue) -> bool {
+    let is_file = value.value_type() == ValueType::String && value.canonical_bytes().contains(&b'\n');
+    value.protection().is_none() && (is_file || value.value_type() == ValueType::Json)
 }
 
 fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {
@@ -269,6 +319,9 @@ pub(super) fn of_entry(owner: &ConfigNamespace, rollout: &Rollout, change: &Held
     if let Some(attempt) = rollout.attempt.as_ref().filter(|_| change.is_running()) {
         delivery.stage.clone_from(&attempt.stage);
         delivery.ends_at = attempt.ends_at.or_else(|| attempt.planned_end(&owner.rollout_plan()?));
+    }
+    if delivery.state == DeliveryState::Queued && !change.hidden_by.is_empty() {
+        delivery.message.push_str(", and hidden by a temporary value");
     }
     if let Some(stage) = &delivery.stage {
         delivery.message = format!("rolling out in stage {stage}");

@@ -3,7 +3,7 @@
 
 use axum::body::Body;
 use confman_api::diff::DiffView;
-use confman_api::history::{VersionDiffView, VersionView};
+use confman_api::history::{FailureView, VersionDiffView, VersionView};
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::target::{self, KeyTarget};
@@ -63,8 +63,9 @@ async fn list(
     let before = cursor::decode(ctx)?
         .map(|text| parse_version("cursor", &text))
         .transpose()?;
+    let caller = ctx.authenticated()?.clone();
     let page = app
-        .read_values(move |gate| read_versions(gate, &key, before, limit, with_values))
+        .read_values(move |gate| read_versions(gate, &caller, &key, before, limit, with_values))
         .await?
         .ok_or_else(not_found)?;
     let next_cursor = page.next.map(|number| cursor::encode(ctx, &number.to_string()));
@@ -73,6 +74,7 @@ async fn list(
 
 fn read_versions(
     gate: &Gate<'_, '_>,
+    caller: &AuthenticatedCaller,
     KeyTarget { namespace, key }: &KeyTarget,
     before: Option<u64>,
     limit: usize,
@@ -82,6 +84,7 @@ fn read_versions(
     let Some(entry) = view.entry(namespace, key)? else {
         return Ok(None);
     };
+    let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), caller, Action::ReadPublished, path);
     let page = view.list_versions(namespace, key, before, limit)?;
     let (mut items, mut next, mut bytes) = (Vec::<VersionView>::new(), page.next, 0);
     for version in page.items {
@@ -92,7 +95,9 @@ fn read_versions(
         let request = version.request_id.as_ref().map_or(Ok(None), |id| view.request(id))?;
         bytes += request.as_ref().map_or(0, PublishRequest::value_bytes);
         let (author, reason) = author_and_reason(view, &version, request.as_ref())?;
+        let failure = entry.outcomes.failure_of(version.restores.unwrap_or(version.number));
         items.push(VersionView {
+            failure: failure.map(|failure| FailureView::new(namespace, failure, may_read)),
             live: entry.live == Some(version.number),
             pinned: entry.meta.pins.contains(&version.number),
             author: Some(author),

@@ -85,7 +85,7 @@ impl Collector<'_, '_> {
             let Some(rollout) = owner.rollout_or_watch() else {
                 continue;
             };
-            for change in &rollout.changes {
+            for change in rollout.unfinished() {
                 if self.may_read(&owner.path) || self.may_read(&change.namespace) {
                     entries.push((owner, rollout, change));
                 }
@@ -134,7 +134,9 @@ impl Collector<'_, '_> {
             Some(request) => request_item(kind, &request),
             None => new_item(kind, &change.namespace),
         };
-        item.keys = change.keys().take(MAX_KEYS).cloned().collect();
+        if change.keys().next().is_some() {
+            item.keys = change.keys().take(MAX_KEYS).cloned().collect();
+        }
         let mut state = delivery::of_entry(owner, rollout, change);
         if self.may_read(&owner.path) {
             item.namespace.clone_from(&owner.path);
@@ -143,7 +145,7 @@ impl Collector<'_, '_> {
         }
         item.message = state.message;
         item.until = state.ends_at;
-        if change.is_running() && (rollout.promotion.is_some() || is_in_manual_stage(owner, rollout)) {
+        if needs_promotion(owner, rollout, change) {
             let promotion = self.finder.way_forward(self.view, owner, change)?;
             item.action = promotion.filter(|promotion| promotion.needs == ActionNeeds::Nobody);
         }
@@ -152,8 +154,19 @@ impl Collector<'_, '_> {
             item.message.push_str("; waits for you to promote it");
             return Ok(item);
         }
+        if let Some(fix) = rollout
+            .fix_of(change)
+            .filter(|_| change.has_failed() && self.may_read(&owner.path))
+        {
+            item.message = format!("{}; {} replaces it", item.message, fix.id());
+            if needs_promotion(owner, rollout, fix) {
+                item.action = self.finder.way_forward(self.view, owner, fix)?;
+            }
+            return Ok(item);
+        }
         item.action = self.finder.way_back(self.view, owner, change)?;
-        if item.action.is_none() && change.has_failed() {
+        // A failed change is withheld already, so sending it again is never the next step. A switch has yet to spread.
+        if item.action.is_none() && change.has_failed() && change.is_activation() {
             item.action = self.finder.way_forward(self.view, owner, change)?;
         }
         Ok(item)
@@ -237,6 +250,20 @@ impl Collector<'_, '_> {
         let items = self.limit(items);
         self.found.items.extend(items);
     }
+}
+
+/// Returns whether `change` moves on only if a reviewer promotes it.
+fn needs_promotion(owner: &ConfigNamespace, rollout: &Rollout, change: &HeldChange) -> bool {
+    // The operator moves only the rollouts of `ConfigNamespace` objects.
+    let has_operator = owner.claim.is_some();
+    if change.is_running() {
+        return !has_operator || rollout.promotion.is_some() || is_in_manual_stage(owner, rollout);
+    }
+    let keeps_failed_part = rollout
+        .changes
+        .iter()
+        .any(|earlier| earlier.has_failed() && change.corrects.contains(&earlier.index));
+    change.state == HeldState::Queued && change.hidden_by.is_empty() && (!has_operator || keeps_failed_part)
 }
 
 fn is_in_manual_stage(owner: &ConfigNamespace, rollout: &Rollout) -> bool {

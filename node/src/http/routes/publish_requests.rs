@@ -3,6 +3,7 @@
 pub(super) mod actions;
 mod activation;
 mod attention;
+pub(super) mod carriers;
 mod conflicts;
 pub mod decide;
 mod denials;
@@ -10,6 +11,7 @@ mod impact;
 pub mod list;
 pub mod open;
 mod restore;
+mod revert;
 mod review;
 pub(in crate::http) mod revisions;
 mod settings;
@@ -148,6 +150,7 @@ async fn with_delivery(
         };
         shown.delivery = delivery::of_request(view, &finder.caller, &request)?;
         if let Some(found) = &mut shown.delivery {
+            found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;
         }
         shown.unreached = unreached::find(view, &finder.caller, &request)?;

@@ -22,6 +22,7 @@ use http::{Response, StatusCode};
 use self::view::Audience;
 use super::projection::namespace_parameter;
 use super::publish_requests::actions::ActionFinder;
+use super::publish_requests::carriers;
 use super::watch::check_readable;
 use super::write;
 use crate::auth::access::{is_allowed, iter_ancestry};
@@ -97,6 +98,9 @@ pub(in crate::http) async fn decide(app: &App, ctx: &RequestContext, body: Body)
     let mut view = public_view(app, ctx, &path).await?;
     if let Outcome::RolloutMoved { decided, .. } = result.outcome {
         view.decided = decided;
+    }
+    if decision == RolloutDecision::Abort {
+        view.carriers = carriers::after_taking_back(app, ctx, view.decided.clone()).await;
     }
     write::json_response(StatusCode::OK, &view, result.index)
 }

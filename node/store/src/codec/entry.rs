@@ -72,6 +72,7 @@ impl Record for ConfigEntry {
             oldest_version,
             meta,
             rotation_noted,
+            outcomes,
         } = self;
         ConfigEntryBody {
             namespace: namespace.to_string(),
@@ -81,6 +82,7 @@ impl Record for ConfigEntry {
             oldest_version: *oldest_version,
             meta: (*meta != EntryMeta::default()).then(|| DocumentBody::from_value(meta)),
             rotation_noted: *rotation_noted,
+            outcomes: (!outcomes.is_empty()).then(|| DocumentBody::from_value(outcomes)),
         }
     }
 
@@ -93,6 +95,7 @@ impl Record for ConfigEntry {
             oldest_version: body.oldest_version,
             meta: decode_optional_json(body.meta.as_ref(), "entry.meta")?.unwrap_or_default(),
             rotation_noted: body.rotation_noted,
+            outcomes: decode_optional_json(body.outcomes.as_ref(), "entry.outcomes")?.unwrap_or_default(),
         })
     }
 }

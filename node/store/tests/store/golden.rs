@@ -13,7 +13,7 @@ use std::path::PathBuf;
 use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::cluster::{ClusterRecord, Recovery, RecoveryCause};
 use confman_core::digest::Digest;
-use confman_core::entry::{ConfigEntry, Version};
+use confman_core::entry::{ConfigEntry, Version, VersionOutcomes};
 use confman_core::loosening::Loosening;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::Principal;
@@ -290,6 +290,7 @@ fn check_rows(golden: &mut Golden) {
         oldest_version: 2,
         meta: meta(),
         rotation_noted: 0,
+        outcomes: VersionOutcomes::default(),
     };
     golden.check("", &entry);
     let rotation_noted = ConfigEntry {

@@ -20,9 +20,9 @@ use super::super::baseline::Baseline;
 use super::super::view_schemas::ViewSchemas;
 use super::super::violations::{ValidationPurpose, ViolationFinder, forbids_undo};
 use super::super::{Gate, ValidationError, Validator};
+use super::failures::{failure_warnings, has_past_failures};
 use super::lists::{mixed_list_warnings, written_list};
 use super::spellings::other_spelling_warnings;
-use super::unsettled::failure_warnings;
 use super::{MayRead, display_name, summarise_names};
 use crate::large_work;
 
@@ -164,9 +164,9 @@ impl Validator {
             let gate = Gate::new(state, self);
             let mut baseline = Baseline::new(&gate, namespace)?;
             for &(key, value) in values {
-                if let Some(stack) = baseline.own_stack(key)? {
-                    warnings.extend(failure_warnings(&baseline, key, &stack, value, may_read)?);
-                }
+                // A new secret is not protected yet.
+                let is_stored = value.is_some_and(|value| value.protection().is_some());
+                warnings.extend(failure_warnings(&mut baseline, key, value, is_stored, may_read)?);
             }
         }
         Ok(warnings)
@@ -211,7 +211,7 @@ impl Validator {
     }
 }
 
-/// Whether [`Validator::write_warnings`] could return anything for a write to `namespace`. Does no disk I/O.
+/// Whether [`Validator::write_warnings`] could return anything for a write to `namespace`. Loads no value.
 pub fn may_warn_about_write<V: Snapshot>(
     state: &V,
     namespace: &NamespacePath,
@@ -219,7 +219,8 @@ pub fn may_warn_about_write<V: Snapshot>(
     value: Option<&ConfigValue>,
 ) -> Result<bool, V::Error> {
     let is_suspect = |value: &ConfigValue| value.is_encrypted() || key_vault_reference(value).is_some();
-    if written_list(key, value).is_some() || value.is_some_and(is_suspect) {
+    if written_list(key, value).is_some() || value.is_some_and(is_suspect) || has_past_failures(state, namespace, key)?
+    {
         return Ok(true);
     }
     let descendants = inheriting_descendants(state, namespace)?;

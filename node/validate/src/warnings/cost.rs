@@ -70,7 +70,10 @@ impl Validator {
                 .namespaces()
                 .get(namespace)
                 .is_none_or(|own| !own.created_over_keys)
-            && Withheld::around(view, namespace)?.changes().is_empty();
+            && Withheld::around(view, namespace)?.changes().is_empty()
+            && view
+                .described_entry(namespace, change.key)?
+                .is_none_or(|entry| entry.outcomes.is_empty());
         if !is_simple {
             return Ok(None);
         }

@@ -1,4 +1,4 @@
-//! Advisory warnings about what a change does to the temporary and failed values of its keys.
+//! Advisory warnings about what a change does to the temporary values of its keys.
 
 use confman_core::effect::{Effect, ViewEffect};
 use confman_core::ids::ConfigKey;
@@ -16,7 +16,6 @@ pub(super) fn request_warnings<V: Snapshot>(
     baseline: &mut Baseline<'_, V>,
     request: &PublishRequest,
     effect: &Effect,
-    may_read: MayRead<'_>,
 ) -> Result<Vec<Warning>, V::Error> {
     let mut stacks = Vec::new();
     for change in request.effective_changes() {
@@ -27,9 +26,8 @@ pub(super) fn request_warnings<V: Snapshot>(
     for (change, stack) in &stacks {
         if let Some(stack) = stack {
             warnings.extend(replacement_warnings(baseline, request, change, stack, is_staged)?);
-            warnings.extend(failure_warnings(baseline, change.key, stack, change.value, may_read)?);
         }
-        warnings.extend(undone_warning(baseline.gate.view, request, change)?);
+
         warnings.extend(was_temporary_warning(baseline.gate.view, request, change)?);
     }
     Ok(warnings)
@@ -53,29 +51,6 @@ fn repeats_one_change(stacks: &[(RequestedChange<'_>, Option<Stack>)]) -> bool {
     });
     let first = repeated.next().flatten();
     first.is_some() && repeated.all(|index| index == first)
-}
-
-/// Warns about each failed change in `stack` that `value` carries.
-pub(super) fn failure_warnings<V: Snapshot>(
-    baseline: &Baseline<'_, V>,
-    key: &ConfigKey,
-    stack: &Stack,
-    value: Option<&ConfigValue>,
-    may_read: MayRead<'_>,
-) -> Result<Vec<Warning>, V::Error> {
-    let problem = if baseline.has_secrets(key, stack)? {
-        "secrets are not compared, so check that this does not repeat a failed change"
-    } else {
-        "this repeats all or part of a failed change"
-    };
-    let mut warnings = Vec::new();
-    for carried in baseline.carried_changes(key, stack, value)? {
-        if carried.change.has_failed() {
-            let message = format!("{problem}: {}", baseline.describe(carried, may_read));
-            warnings.push(Warning::new(Warning::FAILED_BEFORE, key, message));
-        }
-    }
-    Ok(warnings)
 }
 
 /// Warns about each temporary value on top of `stack`. `is_staged` tells whether the request must pass a rollout.
@@ -128,28 +103,6 @@ fn replacement_warnings<V: Snapshot>(
         ));
     }
     Ok(warnings)
-}
-
-/// Warns about a value that the operator has just undone, as when a manifest in Git still has it. That change has ended,
-/// so it is in no stack.
-fn undone_warning<V: Snapshot>(
-    state: &V,
-    request: &PublishRequest,
-    change: &RequestedChange<'_>,
-) -> Result<Option<Warning>, V::Error> {
-    if change.base_version < 2 || change.is_masked() {
-        return Ok(None);
-    }
-    let undo = state.version(&request.namespace, change.key, change.base_version)?;
-    let Some(undo) = undo.filter(|undo| undo.published_by == Principal::operator()) else {
-        return Ok(None);
-    };
-    let (number, at) = (undo.number - 1, undo.published_at);
-    let failed = state.version(&request.namespace, change.key, number)?;
-    let digest = change.value.map(ConfigValue::digest);
-    let is_repeated = failed.is_some_and(|failed| !failed.is_secret() && failed.digest == digest);
-    let message = format!("this value failed in pods as version {number}, and was undone automatically at {at}");
-    Ok(is_repeated.then(|| Warning::new(Warning::FAILED_BEFORE, change.key, message)))
 }
 
 fn was_temporary_warning<V: Snapshot>(

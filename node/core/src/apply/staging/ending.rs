@@ -1,11 +1,14 @@
 //! Removes a change that has expired or was undone from the ledgers, as if it had never been published.
 
+use std::collections::BTreeSet;
+
 use super::publish::Publish;
 use crate::apply::context::{ApplyError, ApplyResult, Context, load_retained_version};
 use crate::apply::workflow::undo::undo_unavailable;
-use crate::namespace::ConfigNamespace;
+use crate::cluster_version::Feature;
+use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::Command;
-use crate::rollout::{HeldChange, HeldState, Rollout};
+use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
 use crate::safeguards::RolloutScope;
 use crate::state::{Change, StateView};
 use crate::unsettled::History;
@@ -56,7 +59,21 @@ impl Ending<'_> {
             return Ok(());
         }
         let before = rollout.changes.clone();
-        let reveals_untested = self.forget(rollout, index);
+        let reveals_hidden = context.has(Feature::HiddenChanges)
+            && self.ended.is_temporary()
+            && rollout.running().contains(&self.ended.index);
+        let hidden = if reveals_hidden {
+            rollout.hidden(&owner.path)
+        } else {
+            BTreeSet::new()
+        };
+        if context.has(Feature::LastingFailures) {
+            self.stop_incomplete_requests(context, owner, rollout)?;
+        }
+        let mut reveals_untested = self.forget(rollout, index);
+        if !hidden.is_empty() {
+            reveals_untested |= !(&hidden & &rollout.served()).is_subset(&rollout.hidden(&owner.path));
+        }
         let lost = rollout.uncover(history, self.ended).map_err(ApplyError::Storage)?;
         if let Some(key) = lost.filter(|_| !self.ended.is_temporary() && rollout.scope != RolloutScope::Watch) {
             Err(undo_unavailable(format!(
@@ -85,6 +102,34 @@ impl Ending<'_> {
         Ok(())
     }
 
+    /// Stops the requests that list a value of the ended change, since only their other keys would be served.
+    fn stop_incomplete_requests<V: StateView>(
+        &self,
+        context: &Context<'_, V>,
+        owner: &ConfigNamespace,
+        rollout: &mut Rollout,
+    ) -> ApplyResult<(), V> {
+        let incomplete = rollout.indexes(|entry| entry.lists_value_of(self.ended.index) && !entry.has_failed());
+        if incomplete.is_empty() {
+            return Ok(());
+        }
+        let index = context.position.index;
+        // The rest of a running batch was validated only together with them.
+        if !incomplete.is_disjoint(&rollout.served()) {
+            rollout.step_back(index);
+        }
+        // They fail only in the topmost rollout, so that one retry releases them everywhere.
+        let lineage = context.lineage(&owner.path)?;
+        let above = governing_rollout(inheritance_chain(iter_lineage(&lineage)).skip(1));
+        let listed_above = above.map(|(_, above)| above.indexes(|_| true)).unwrap_or_default();
+        let cause = format!(
+            "it lists values of {}, which was undone; a retry delivers only its other keys",
+            self.ended.name()
+        );
+        rollout.withdraw(&(&incomplete - &listed_above), &HeldState::Failed(cause), index);
+        Ok(())
+    }
+
     /// Deletes the ended change's entry, and what other entries say about it. Returns whether it has hidden the value of
     /// another running change from the stages so far.
     fn forget(&self, rollout: &mut Rollout, index: u64) -> bool {
@@ -100,7 +145,8 @@ impl Ending<'_> {
             entry.hidden_by.remove(&ended.index);
             let mut needs = entry.needs.iter();
             let carries_it = needs.any(|(key, needed)| *needed == ended.index && entry.versions.contains_key(key));
-            if carries_it && entry.is_queued() && matches!(state, Some(HeldState::Failed(_))) {
+            if carries_it && entry.is_queued() && !entry.is_activation() && matches!(state, Some(HeldState::Failed(_)))
+            {
                 entry.state = HeldState::Failed(format!("it carries values of {}, which failed", ended.name()));
                 entry.failed_at = Some(index);
             }

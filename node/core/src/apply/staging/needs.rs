@@ -4,39 +4,59 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use crate::apply::context::Context;
+use crate::cluster_version::Feature;
 use crate::entry::Version;
 use crate::ids::ConfigKey;
 use crate::publish_request::PublishRequest;
 use crate::rollout::HeldChange;
 use crate::state::StateView;
-use crate::unsettled::{History, Stack, Withheld};
+use crate::unsettled::{Carried, History, Stack, Withheld};
 
-/// Lists the keys of `request`, each with the log index of a withheld change whose value it lists or carries.
+/// Fills in the `needs` and `corrects` of `entry`, which stands for `request`.
 pub(super) fn find_needs<V: StateView>(
+    context: &Context<'_, V>,
     history: &mut History<'_, V>,
     withheld: &Withheld,
     request: &PublishRequest,
-) -> Result<BTreeSet<(ConfigKey, u64)>, V::Error> {
-    let mut needs = BTreeSet::new();
-    // An urgent request never waits. It writes the withheld values that it lists.
-    if request.is_urgent() || withheld.changes().is_empty() {
-        return Ok(needs);
+    entry: &mut HeldChange,
+) -> Result<(), V::Error> {
+    let tells_fixes_apart = context.has(Feature::LastingFailures);
+    if withheld.changes().is_empty() || (request.is_urgent() && !tells_fixes_apart) {
+        return Ok(());
     }
+    let mut replaced = BTreeSet::new();
     for change in request.changes() {
         let Some(stack) = history.stack(&request.namespace, change.key, withheld)? else {
             continue;
         };
         if change.is_unchanged {
-            let listed = stack.unsettled.iter().find(|(layer, _)| layer.temporary.is_none());
-            needs.extend(listed.map(|(layer, _)| (change.key.clone(), layer.index)));
+            // An urgent request writes the withheld values that it lists, unless it lists every key of a `ConfigSet`.
+            let listed = stack
+                .unsettled
+                .iter()
+                .find(|(layer, _)| layer.temporary.is_none() && !request.is_urgent());
+            entry
+                .needs
+                .extend(listed.map(|(layer, _)| (change.key.clone(), layer.index)));
             continue;
         }
-        for carried in history.carried_changes(&request.namespace, change.key, &stack, change.value)? {
-            let is_approved_again = carried.failed_before_approval_of(request);
-            needs.extend((!is_approved_again).then(|| (change.key.clone(), carried.change.index)));
+        for (earlier, share) in history.carried_shares(&request.namespace, change.key, &stack, change.value)? {
+            if share != Carried::Nothing && !earlier.failed_before_approval_of(request) {
+                entry.needs.insert((change.key.clone(), earlier.change.index));
+            }
+            if share != Carried::All && tells_fixes_apart {
+                replaced.insert(earlier.change.index);
+            }
         }
     }
-    Ok(needs)
+    entry.corrects = entry
+        .needs
+        .iter()
+        .map(|(_, index)| *index)
+        .filter(|index| replaced.contains(index))
+        .collect();
+    Ok(())
 }
 
 /// Like [`find_needs`], for a direct write. Those can be frequent, so it is compared only with what is being served: it

@@ -78,7 +78,7 @@ impl<'a> Publish<'a> {
                 publish.change.request_id = published.request_id;
                 publish.change.is_urgent = published.is_urgent;
                 publish.change.temporary = published.temporary;
-                publish.change.needs = find_needs(history, withheld, request).map_err(ApplyError::Storage)?;
+                find_needs(context, history, withheld, request, &mut publish.change).map_err(ApplyError::Storage)?;
             }
         }
         Ok(publish)
@@ -139,6 +139,14 @@ impl<'a> Publish<'a> {
         if rollout.scope == RolloutScope::Watch {
             change.needs.clear();
             change.hidden_by.clear();
+        }
+        // An ancestor's rollout decides for its descendants too whether a fix goes without the change that it corrects.
+        if self
+            .governor
+            .as_ref()
+            .is_some_and(|governor| owner.path.is_below(governor))
+        {
+            change.stop_waiting_for_corrected();
         }
         if !reach.is_reached {
             if rollout.changes.iter().any(|earlier| earlier.shares_key_with(&change)) {

@@ -1,6 +1,7 @@
 //! Writes the next version of a key, a value or a tombstone, and prunes versions that are past retention.
 
 use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::apply::failures::clear_without_rollout;
 use crate::apply::journal::Journal;
 use crate::apply::unsettled::check_not_final_beneath;
 use crate::apply::validation::schema_revision;
@@ -11,7 +12,7 @@ use crate::namespace::{effective_retention, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::Principal;
 use crate::state::{Change, StateView};
-use crate::sweep::prune_versions;
+use crate::sweep::{base_of_undo, prune_versions};
 use crate::value::ConfigValue;
 
 pub(crate) struct NewVersion<'a> {
@@ -36,6 +37,8 @@ pub(crate) enum Lifetime {
     Restored {
         original: u64,
         expiry: Option<Expiry>,
+        /// If `original` is a temporary value that stays, the version beneath it that is undone.
+        beneath: Option<u64>,
     },
 }
 
@@ -47,14 +50,7 @@ pub(crate) fn publish_version<V: StateView>(
     new: NewVersion<'_>,
 ) -> ApplyResult<VersionHead, V> {
     let before = context.entry_with_live_version(new.namespace, new.key, new.live_version)?;
-    let (last, oldest, meta, rotation_noted) = before.map_or((0, 1, EntryMeta::default(), 0), |entry| {
-        (
-            entry.last_version,
-            entry.oldest_version,
-            entry.meta,
-            entry.rotation_noted,
-        )
-    });
+    let last = before.as_ref().map_or(0, |entry| entry.last_version);
     if new.value.as_ref().is_some_and(ConfigValue::is_erased) {
         Err(invalid_field("value", format!("the value of {} was erased", new.key)))?;
     }
@@ -70,7 +66,7 @@ pub(crate) fn publish_version<V: StateView>(
             let at = period.end_from(context.time);
             (Some(Expiry { at, returns_to }), None)
         }
-        Lifetime::Restored { original, expiry } => (expiry, Some(original)),
+        Lifetime::Restored { original, expiry, .. } => (expiry, Some(original)),
     };
     let version = Version {
         namespace: new.namespace.clone(),
@@ -88,19 +84,24 @@ pub(crate) fn publish_version<V: StateView>(
         expiry,
         restores,
     };
-    let mut entry = ConfigEntry {
-        namespace: version.namespace.clone(),
-        key: version.key.clone(),
-        live: version.value.is_some().then_some(version.number),
-        last_version: version.number,
-        oldest_version: oldest,
-        meta,
-        rotation_noted,
-    };
+    let mut entry = before.unwrap_or_else(|| ConfigEntry::plain(new.namespace, new.key, version.number));
+    entry.live = version.value.is_some().then_some(version.number);
+    entry.last_version = version.number;
+    if let Lifetime::Restored {
+        beneath: Some(undone), ..
+    } = new.lifetime
+    {
+        entry.outcomes.add_undo(undone, version.number, entry.oldest_version);
+    }
+    clear_without_rollout(context.view, &mut entry, &version).map_err(ApplyError::Storage)?;
     let head = version.head();
     journal.put(Change::PutVersion(Box::new(version)));
     if let Some(retention) = retention {
-        let first_needed = expiry.map_or(returns_to, |expiry| expiry.returns_to);
+        let mut first_needed = expiry.map_or(returns_to, |expiry| expiry.returns_to);
+        if !matches!(new.lifetime, Lifetime::Permanent) {
+            let base = base_of_undo(context.view, &entry, restores.unwrap_or(last), context.time);
+            first_needed = first_needed.min(base.map_err(ApplyError::Storage)?.unwrap_or(u64::MAX));
+        }
         let pruned = prune_versions(context.view, &mut entry, retention, first_needed, context.time);
         journal.put_all(pruned.map_err(ApplyError::Storage)?);
     }

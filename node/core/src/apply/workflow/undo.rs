@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use super::restoration::{Restoration, plan_restorations};
 use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::context::{
@@ -127,7 +128,7 @@ pub(crate) fn can_still_be_served<V: StateView>(
     })
 }
 
-/// Rejects undoing version `number` of a key while a later change of that key stands.
+/// Rejects undoing version `number` of a key while a later permanent change of that key stands.
 pub(crate) fn check_unchanged_since<V: StateView>(
     context: &Context<'_, V>,
     history: &mut History<'_, V>,
@@ -146,6 +147,7 @@ pub(crate) fn check_unchanged_since<V: StateView>(
             .map_err(ApplyError::Storage)?
         {
             Changed::No => return Ok(()),
+            Changed::Temporarily(_) if context.has(Feature::HiddenChanges) => return Ok(()),
             Changed::Temporarily(later) => way_out = later.to_string(),
             Changed::Permanently(layer) => {
                 if let Some(id) = layer.request_id {
@@ -284,6 +286,11 @@ fn is_inherited_value_approved<V: StateView>(
         Ok((is_same || !request.inherits_other_value(key, effect), later))
     })?;
     match later {
+        Some(later) if context.has(Feature::LastingFailures) => Err(undo_unavailable(format!(
+            "{key} would inherit a value that is not settled; run `kubectl confman revert {}` to keep the last good \
+             inherited value instead. In the way: {later}",
+            request.id
+        )))?,
         Some(later) => Err(undo_unavailable(format!(
             "{key} would inherit a value that is not settled: {later}"
         )))?,
@@ -443,53 +450,6 @@ fn covered_ending_event<V: StateView>(
     event.for_request(&undo.request).comment(Some(&note))
 }
 
-/// What an undo writes for one key.
-pub(crate) struct Restoration {
-    /// `None` if the key did not exist.
-    pub(crate) version: Option<Version>,
-    pub(crate) lifetime: Lifetime,
-    /// For the audit event's `change.restsOn`.
-    pub(crate) rests_on: Option<u64>,
-}
-
-/// Loads what an undo restores, given each key's version before the undone change.
-pub(crate) fn plan_restorations<'k, V: StateView>(
-    context: &Context<'_, V>,
-    namespace: &NamespacePath,
-    bases: impl Iterator<Item = (&'k ConfigKey, u64)>,
-) -> ApplyResult<Vec<Restoration>, V> {
-    let mut history = History::new(context.view);
-    let mut restorations = Vec::new();
-    let mut is_new_rule = false;
-    for (key, base) in bases {
-        let layer = history.restored(namespace, key, base).map_err(ApplyError::Storage)?;
-        let version = (layer.number > 0).then(|| load_retained_version(context, namespace, key, layer.number));
-        let version = version.transpose()?;
-        version.iter().try_for_each(check_not_erased)?;
-        is_new_rule |= layer.temporary.is_some() || context.last_version(namespace, key)? != base + 1;
-        let lifetime = if context.has(Feature::UnsettledChanges) {
-            let expiry = layer.temporary.and(version.as_ref().and_then(|version| version.expiry));
-            Lifetime::Restored {
-                original: layer.original,
-                expiry,
-            }
-        } else {
-            Lifetime::Permanent
-        };
-        restorations.push(Restoration {
-            version,
-            lifetime,
-            rests_on: Some(layer.original),
-        });
-    }
-    // Leave `restsOn` out if cluster version 4 would have written the same undo, so that released verifiers can still
-    // check it.
-    for restoration in restorations.iter_mut().filter(|_| !is_new_rule) {
-        restoration.rests_on = None;
-    }
-    Ok(restorations)
-}
-
 /// Republishes the version of one key that the request replaced.
 fn restore_key<V: StateView>(
     context: &Context<'_, V>,
@@ -500,11 +460,9 @@ fn restore_key<V: StateView>(
     allows_plain: bool,
 ) -> ApplyResult<AuditChange, V> {
     let (namespace, key) = (&undo.request.namespace, requested.key);
-    let (value, was_sensitive) = restoration
-        .version
-        .map_or((None, false), |it| (it.value, it.is_sensitive));
+
     let rules = rules_for_key(undo.verdict, key);
-    if let Some(value) = &value {
+    if let Some(value) = restoration.version.as_ref().and_then(|version| version.value.as_ref()) {
         check_key_is_not_namespace(context, namespace, key)?;
         check_not_final(context, undo.lineage, key)?;
         if !allows_plain {
@@ -517,16 +475,13 @@ fn restore_key<V: StateView>(
         namespace,
         key,
         live_version: live.map_or(0, |version| version.number),
-        value,
+        value: restoration.written().and_then(|version| version.value.clone()),
         published_by: principal,
         request_id: Some(&undo.request.id),
         approvers: published.approvers,
-        is_sensitive: was_sensitive || rules.is_masked(),
+        is_sensitive: restoration.written().is_some_and(|version| version.is_sensitive) || rules.is_masked(),
         lifetime: restoration.lifetime,
     };
     let version = publish_version(context, journal, undo.lineage, new)?;
-    Ok(AuditChange {
-        rests_on: restoration.rests_on,
-        ..AuditChange::from_versions(live.as_ref(), &version)
-    })
+    Ok(restoration.to_audit_change(live.as_ref(), &version))
 }

@@ -20,7 +20,7 @@ use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
 use super::decide::decision_command;
-use super::restore::plan_revert;
+use super::revert::plan_revert;
 use crate::auth::access::{is_allowed, lineage};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
@@ -95,13 +95,21 @@ impl ActionFinder {
         }
         actions.extend(self.undo(view, request)?);
         let owners = relatives(view.namespaces(), &request.namespace).into_iter();
-        let entries = owners.filter_map(|owner| Some((owner, owner.rollout_or_watch()?.find(&request.id)?)));
+        let entries = owners.filter_map(|owner| Some((owner, owner.rollout_or_watch()?.find_unfinished(&request.id)?)));
+        let mut partial_aborts = Vec::new();
         let mut ways_forward = Vec::new();
         for (owner, change) in entries.take(MAX_ENTRIES) {
-            actions.extend(self.decide(view, owner, change, ActionKind::Abort)?);
+            let abort = self.decide(view, owner, change, ActionKind::Abort)?;
+            // Aborting what a descendant has only queued takes it from nobody.
+            if owner.path.is_below(&request.namespace) && change.state == HeldState::Queued {
+                partial_aborts.extend(abort);
+            } else {
+                actions.extend(abort);
+            }
             ways_forward.extend(self.way_forward(view, owner, change)?);
         }
-        actions.extend(self.revert(view, request)?);
+        actions.extend(self.revert(view, request, &request.namespace)?);
+        actions.extend(partial_aborts);
         actions.extend(ways_forward);
         Ok(actions)
     }
@@ -116,7 +124,7 @@ impl ActionFinder {
         let Some(owner) = view.namespaces().get(path) else {
             return Ok(actions);
         };
-        let mut changes: Vec<_> = owner.rollout.iter().flat_map(|rollout| &rollout.changes).collect();
+        let mut changes: Vec<_> = owner.rollout.iter().flat_map(|rollout| rollout.unfinished()).collect();
         changes.sort_by_key(|change| (!change.is_running(), !change.has_failed()));
         for change in changes.into_iter().take(MAX_ENTRIES) {
             match self.decide(view, owner, change, ActionKind::Abort)? {
@@ -147,7 +155,7 @@ impl ActionFinder {
             return Ok(Some(undo));
         }
         match (self.decide(view, owner, change, ActionKind::Abort)?, request) {
-            (None, Some(request)) => self.revert(view, &request),
+            (None, Some(request)) => self.revert(view, &request, &request.namespace),
             (abort, _) => Ok(abort),
         }
     }
@@ -158,6 +166,12 @@ impl ActionFinder {
         owner: &ConfigNamespace,
         change: &HeldChange,
     ) -> Offer {
+        let has_fix = owner
+            .rollout_or_watch()
+            .is_some_and(|rollout| rollout.fix_of(change).is_some());
+        if change.has_failed() && has_fix {
+            return Ok(None);
+        }
         let kind = if change.has_failed() {
             ActionKind::Retry
         } else {
@@ -209,9 +223,8 @@ impl ActionFinder {
         Ok(works.then(|| offer(kind, request)))
     }
 
-    /// Offers a revert. During a freeze it is an urgent one, since no other would be published.
-    fn revert(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Offer {
-        let path = &request.namespace;
+    /// Offers a revert in the namespace `path`. It is an urgent one if another would wait, for a freeze or in a rollout.
+    pub(super) fn revert(&self, view: &SnapshotView<'_>, request: &PublishRequest, path: &NamespacePath) -> Offer {
         let lineage = lineage(view.namespaces(), path);
         // A dry run does not check the channel.
         let channels = effective_channels(iter_lineage(&lineage));
@@ -220,50 +233,54 @@ impl ActionFinder {
         if !(has_channel && self.may(view, Action::Submit, path)) {
             return Ok(None);
         }
-        let Some((revert, cluster)) = self.rehearse_revert(view, request, false)?.zip(view.cluster()?) else {
+        let changes = plan_revert(&self.gate(view), request, path)?.unwrap_or_default();
+        let Some(mut spec) = RequestSpec::from_changes(path.to_string(), changes) else {
+            return Ok(None);
+        };
+        spec.reason = Some(format!("Reverts {}", request.id));
+        let Some((revert, cluster)) = self.rehearse_submission(view, path, spec.clone())?.zip(view.cluster()?) else {
             return Ok(None);
         };
         let mut action = offer(ActionKind::Revert, request);
+        if *path != request.namespace {
+            action.namespace.clone_from(path);
+            action.command = format!("{} --in {path}", action.command);
+        }
         if revert.state == RequestState::Published {
-            return Ok(Some(action));
+            return Ok(None);
         }
         let effect = revert.compute_effect(view, &lineage)?;
         let is_frozen_below = effect
             .as_ref()
             .is_some_and(|effect| revert.freeze_below(effect, &cluster, now()).is_some());
-        if !is_frozen_below && freeze_at(&lineage, now()).is_none() {
-            let missing = if revert.state == RequestState::PendingReview {
-                count_approvals(&revert, &lineage, &cluster.identity).missing()
-            } else {
-                0
-            };
+        let is_frozen = is_frozen_below || freeze_at(&lineage, now()).is_some();
+        let mut missing = count_approvals(&revert, &lineage, &cluster.identity).missing();
+        if !is_frozen && !may_wait_in_rollout(view, &revert, request)? {
             return Ok(Some(with_approvals(action, missing)));
         }
-        let Some(urgent) = self.rehearse_revert(view, request, true)? else {
-            return Ok(None);
+        spec.terms.urgent = true;
+        let Some(urgent) = self.rehearse_submission(view, path, spec)? else {
+            return Ok((!is_frozen).then(|| with_approvals(action, missing)));
         };
-        let freezes = urgent.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
-        let own = assess_approval(&urgent, &lineage, &cluster.identity, &self.caller.login, &freezes);
+        if is_frozen {
+            let freezes = urgent.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
+            missing = assess_approval(&urgent, &lineage, &cluster.identity, &self.caller.login, &freezes).missing_after;
+        }
+        action.urgent = true;
         action.command.push_str(" --urgent");
-        Ok(Some(with_approvals(action, own.missing_after)))
+        Ok(Some(with_approvals(action, missing)))
     }
 
-    /// Returns the request that a revert would open, unless it would be refused or superseded.
-    fn rehearse_revert(
+    /// Returns the request that `spec` would open, unless it would be refused or superseded.
+    fn rehearse_submission(
         &self,
         view: &SnapshotView<'_>,
-        request: &PublishRequest,
-        is_urgent: bool,
+        path: &NamespacePath,
+        spec: RequestSpec,
     ) -> Result<Option<Box<PublishRequest>>, ReadError> {
-        let changes = plan_revert(view, request)?.unwrap_or_default();
-        let Some(mut spec) = RequestSpec::from_changes(request.namespace.to_string(), changes) else {
-            return Ok(None);
-        };
-        spec.reason = Some(format!("Reverts {}", request.id));
-        spec.terms.urgent = is_urgent;
         let command = Command::OpenRequest(OpenRequest {
             actor: self.caller.login.clone(),
-            namespace: request.namespace.clone(),
+            namespace: path.clone(),
             spec,
             resubmits: None,
             verdict: None,
@@ -325,6 +342,7 @@ impl ActionFinder {
                 ActionNeeds::SecondPublisher
             },
             approvals: None,
+            urgent: false,
             command: format!("kubectl confman {} {path}{flag}", subcommand(kind)),
         }))
     }
@@ -334,10 +352,51 @@ impl ActionFinder {
         self.is_kubernetes_login && request.review_stamp_binding().is_some()
     }
 
+    pub(super) fn gate<'a, 'v>(&'a self, view: &'a SnapshotView<'v>) -> Gate<'a, 'v> {
+        Gate::new(view, &self.validator)
+    }
+
     /// Checks the credential's scope, and spares viewers the cost of validation.
-    fn may(&self, view: &SnapshotView<'_>, action: Action, path: &NamespacePath) -> bool {
+    pub(super) fn may(&self, view: &SnapshotView<'_>, action: Action, path: &NamespacePath) -> bool {
         is_allowed(view.namespaces(), &self.caller, action, path)
     }
+}
+
+/// Returns whether a rollout could keep `revert` queued indefinitely: behind another unfinished change of its keys than
+/// `reverted`, or beneath a descendant's temporary override.
+fn may_wait_in_rollout(
+    view: &SnapshotView<'_>,
+    revert: &PublishRequest,
+    reverted: &PublishRequest,
+) -> Result<bool, ReadError> {
+    let path = &revert.namespace;
+    let keys: BTreeSet<_> = revert.keys().collect();
+    let is_in_the_way = |change: &HeldChange| {
+        let is_other = change.namespace == *path && change.request_id.as_ref() != Some(&reverted.id);
+        is_other && !change.has_failed() && change.bases.keys().any(|key| keys.contains(key))
+    };
+    let mut has_rollout_below = false;
+    for owner in relatives(view.namespaces(), path) {
+        let Some(rollout) = owner.active_rollout() else {
+            continue;
+        };
+        if rollout.unfinished().any(is_in_the_way) {
+            return Ok(true);
+        }
+        has_rollout_below |= owner.path.is_below(path);
+    }
+    if !has_rollout_below {
+        return Ok(false);
+    }
+    for id in view.list_expiring_request_ids()? {
+        if let Some(temporary) = view.request(&id)?
+            && temporary.namespace.is_below(path)
+            && temporary.keys().any(|key| keys.contains(key))
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest) -> ActionView {
@@ -360,6 +419,7 @@ pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest)
         request: Some(id.clone()),
         needs: ActionNeeds::Nobody,
         approvals: None,
+        urgent: false,
         command,
     }
 }

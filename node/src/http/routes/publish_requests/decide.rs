@@ -15,11 +15,12 @@ use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
 
 use super::super::write;
-use super::{activation, begin_write, parse_path, view_after_write};
+use super::{activation, begin_write, carriers, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
+use crate::http::routes::delivery;
 
 fn parse_decision(action: &str) -> Option<Decision> {
     match action {
@@ -64,7 +65,15 @@ pub async fn decide(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     if request.state == RequestState::Superseded {
         return Err(superseded_problem(&request));
     }
-    let view = view_after_write(app, ctx, *request, result.index).await?;
+    let mut view = view_after_write(app, ctx, *request, result.index).await?;
+    if decision == Decision::Undo && shows_delivery(ctx.headers()) {
+        // The undo has taken effect, so ignore a failure to catch up.
+        let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
+        view.delivery = Some(DeliveryView {
+            carriers: Box::pin(carriers::after_taking_back(app, ctx, vec![view.id.to_string()])).await,
+            ..delivery::plain(DeliveryState::Ended)
+        });
+    }
     write::json_response(StatusCode::OK, &view, result.index)
 }
 

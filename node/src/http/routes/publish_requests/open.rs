@@ -18,7 +18,7 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 
 use super::super::write;
-use super::{PREFIX, restore, view_after_write, view_with_review};
+use super::{PREFIX, restore, revert, view_after_write, view_with_review};
 use crate::http::extract::body;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::response::reply;
@@ -37,7 +37,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let mut expected_revision = submission.expected_revision;
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
         (Some(changes), None, None) => resolve_changes(app, &submission.namespace, changes, is_change_set).await?,
-        (None, Some(id), None) => restore::changes_to_revert(app, &submission.namespace, id).await?,
+        (None, Some(id), None) => revert::changes_to_revert(app, ctx, &submission.namespace, id).await?,
         (None, None, Some(time)) => {
             let restore = restore::plan_restore(app, &submission.namespace, time).await?;
             expected_revision = expected_revision.or(restore.revision);

@@ -1,4 +1,4 @@
-//! Computes the changes that revert a published request, or restore a namespace to an earlier time.
+//! Computes the changes that restore a namespace to an earlier time.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -17,65 +17,6 @@ use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView
 use crate::http::App;
 use crate::http::extract::context::storage_problem;
 use crate::validate::baseline::{permanent_layer, superseding_version};
-
-/// Returns the changes that restore the permanent values from before request `id`. Fails if a key that the request
-/// deleted has changed since, which the state machine cannot always detect.
-pub(super) async fn changes_to_revert(
-    app: &App,
-    namespace: &NamespacePath,
-    id: &RequestId,
-) -> Result<Vec<KeyChange>, Problem> {
-    app.read_barrier().await?;
-    let request = app.reader.state().get_request(id);
-    let request = request.map_err(|error| storage_problem(&error))?;
-    let request = request.filter(|request| request.namespace == *namespace);
-    let request =
-        request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
-    if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
-        let detail = format!("publish request {id} has not published any value");
-        return Err(Problem::new(ProblemType::Conflict, detail).field("reverts"));
-    }
-    let checked = app.read_blocking(move |view| plan_revert(view, &request));
-    checked.await?.map_err(|(key, last_version)| {
-        let detail = format!(
-            "{key} has changed since publish request {id}, to version {last_version}; submit the values that you want"
-        );
-        Problem::new(ProblemType::Conflict, detail).field("reverts")
-    })
-}
-
-/// The changes that revert a request, or else a key that has changed since, with its version.
-type RevertPlan = Result<Vec<KeyChange>, (ConfigKey, u64)>;
-
-pub(super) fn plan_revert(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<RevertPlan, ReadError> {
-    let can_expect_deletions = view
-        .cluster()?
-        .is_some_and(|cluster| cluster.version >= EFFECTIVE_VIEWS_VERSION);
-    let mut changes: Vec<KeyChange> = request.inverse_changes().collect();
-    let published = request
-        .effective_changes()
-        .map(|change| (change.key, change.published_version));
-    let published: BTreeMap<_, _> = published.collect();
-    let mut history = History::new(view);
-    for change in &mut changes {
-        let (namespace, key) = (&request.namespace, change.key.clone());
-        let published = published.get(&key).copied().flatten().unwrap_or(0);
-        let is_deleted = change.expected_version == Some(0);
-        // The state machine detects later writes through `expectedVersion`, but treats every deleted key as
-        // version 0. It would miss a key that was recreated and deleted again, so check that here.
-        if is_deleted && let Some(later) = superseding_version(view, namespace, &key, published)? {
-            return Ok(Err((key, later)));
-        }
-        let target = history.permanent_at(namespace, &key, change.to_version.unwrap_or(0))?;
-        let expected = if is_deleted && !can_expect_deletions {
-            0
-        } else {
-            published
-        };
-        *change = KeyChange::for_restore(key, target.number, expected);
-    }
-    Ok(Ok(changes))
-}
 
 /// The changes that return a namespace to an earlier time.
 pub(super) struct RestorePlan {

@@ -108,6 +108,7 @@ pub(super) fn load(
             changes,
             covered: covered_views(state, &lineage, rollout)?,
             decided: Vec::new(),
+            carriers: Vec::new(),
             attempt,
             blocked: rollout.blocked.clone(),
             promoted_by: rollout.promotion.as_ref().map(|it| it.by.to_string()),
@@ -203,6 +204,14 @@ fn explain_wait(lineage: &[Arc<ConfigNamespace>], rollout: &Rollout, change: &He
         .filter(|other| other.state == HeldState::Queued && other.hidden_by.is_empty());
     let startable: BTreeSet<_> = queued.map(|other| other.index).collect();
     if let Some(needed) = rollout.unmet_need(change, &startable) {
+        if needed.has_failed() && change.corrects.contains(&needed.index) {
+            return Some(format!(
+                "it corrects {}, which has failed, and keeps a part of it; if that part is sound, run \
+                 `kubectl confman rollout promote {own} --request {}`",
+                needed.id(),
+                change.id()
+            ));
+        }
         return Some(format!(
             "it includes values of an earlier change: {}",
             Unsettled::in_rollout(own, needed)

@@ -313,6 +313,7 @@ impl Nodes {
                 changes: ledger.changes.iter().map(|change| self.change_view(change)).collect(),
                 covered: Vec::new(),
                 decided: Vec::new(),
+                carriers: Vec::new(),
                 attempt: ledger.attempt.as_ref().map(attempt_view),
                 blocked: ledger.blocked.clone(),
                 promoted_by: None,

@@ -12,11 +12,12 @@ use crate::apply::context::{ApplyResult, Context, authorize, check_length, grant
 use crate::apply::journal::{AuditEventBuilder, name_in_event};
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
+use crate::ids::NamespacePath;
 use crate::namespace::{is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
 use crate::proposal::{DecideRollout, RolloutDecision, RolloutResult};
-use crate::rollout::{Choice, HeldChange, Promotion};
+use crate::rollout::{Choice, HeldChange, Promotion, Rollout};
 use crate::safeguards::RolloutScope;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
@@ -27,7 +28,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &DecideRoll
     let caller = context.authenticated_caller(&command.actor, path)?;
     authorize(&caller.actor, Action::Publish, &context.existing_lineage(path)?, path)?;
     check_length("comment", comment, ReviewStatement::MAX_COMMENT_BYTES)?;
-    let mut moving = MovingRollout::load(context, path)?;
+    let mut moving = MovingRollout::load(context, path)?.with_validated(command.batch.as_ref());
     command.revision.map_or(Ok(()), |it| moving.check_revision(it))?;
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     let is_legacy = !context.has(Feature::UnsettledChanges);
@@ -63,6 +64,12 @@ fn find_named<'m, V: StateView>(
     let Some(id) = &command.request_id else { return Ok(None) };
     if let Some(named) = moving.rollout.find(id) {
         return Ok(Some(named));
+    }
+    if command.decision == RolloutDecision::Abort
+        && moving.context.has(Feature::HiddenChanges)
+        && let Some(hidden) = moving.rollout.find_unfinished(id)
+    {
+        return Ok(Some(hidden));
     }
     let path = &command.namespace;
     Err(refuse(
@@ -173,6 +180,9 @@ fn choose_move<V: StateView>(
     {
         Err(Unsettled::in_rollout(path, running).refuse("another change is being rolled out"))?;
     }
+    if is_retry && named.is_none() && moving.context.has(Feature::LastingFailures) {
+        check_retries_no_replaced_change(rollout, path)?;
+    }
     let choice = Choice {
         is_retry,
         is_manual: true,
@@ -181,6 +191,22 @@ fn choose_move<V: StateView>(
     let changes = moving.check_batch(command.batch.as_ref(), choice)?;
     check_not_frozen(moving, &changes)?;
     Ok(Move::Start(changes))
+}
+
+/// Only a retry that names a failed change sends its values while a fix waits.
+fn check_retries_no_replaced_change(rollout: &Rollout, path: &NamespacePath) -> Result<(), Rejection> {
+    for failed in rollout.changes.iter().filter(|change| change.has_failed()) {
+        if let Some(fix) = rollout.fix_of(failed) {
+            return Err(refuse(format!(
+                "a retry would send {} again, which {} replaces; run `kubectl confman rollout promote {path} --request {}`, \
+                 or name the change to retry with --request",
+                failed.name(),
+                fix.name(),
+                fix.id()
+            )));
+        }
+    }
+    Ok(())
 }
 
 fn promote<V: StateView>(

@@ -32,7 +32,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MoveRollou
     if let RolloutStep::Adopt { up_to } = command.step {
         return adopt(context, &command.namespace, up_to);
     }
-    let mut moving = MovingRollout::load(context, &command.namespace)?;
+    let mut moving = MovingRollout::load(context, &command.namespace)?.with_validated(command.batch.as_ref());
     moving.check_revision(command.revision)?;
     let index = context.position.index;
     let position = moving.position().ok_or_else(|| refuse("no change is being rolled out"));

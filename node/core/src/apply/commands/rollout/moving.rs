@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::outcome;
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
+use crate::apply::failures::FailureRecords;
 use crate::apply::journal::{AuditEventBuilder, Journal, name_in_event};
 use crate::apply::staging::put_rollout;
 use crate::audit::AuditAction;
@@ -44,6 +45,11 @@ pub(super) struct MovingRollout<'a, 'v, V: StateView> {
     /// The changes whose rollout the command ends.
     ended: Vec<RolloutOutcome>,
     decided: Vec<String>,
+    /// The changes that the command blames, and those that it accepts.
+    failed: Vec<HeldChange>,
+    delivered: Vec<HeldChange>,
+    /// False if the served views would violate a schema without the changes that a temporary one hides.
+    can_requeue_hidden: bool,
     /// The webhook to send for the audit event of the move.
     webhook: Option<WebhookEvent>,
 }
@@ -64,8 +70,17 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             stopped: Vec::new(),
             ended: Vec::new(),
             decided: Vec::new(),
+            failed: Vec::new(),
+            delivered: Vec::new(),
+            can_requeue_hidden: context.has(Feature::HiddenChanges),
             webhook: None,
         })
+    }
+
+    /// At the end of a bake, the leader lists the changes that it has `validated` without the hidden ones.
+    pub(super) fn with_validated(mut self, validated: Option<&Batch>) -> Self {
+        self.can_requeue_hidden &= validated.is_none_or(|batch| !batch.changes.is_empty());
+        self
     }
 
     pub(super) fn check_revision(&self, expected: u64) -> Result<(), Rejection> {
@@ -105,6 +120,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         // A bake does not run out while it is blocked, or while pods are still being replaced.
         let is_waiting = self.rollout.blocked.is_some() || (self.plan.restarts_pods() && bake.ends_at.is_none());
         if is_waiting && self.context.has(Feature::OneRollout) {
+            return Ok(());
+        }
+        if self.context.has(Feature::HiddenChanges) && !self.rollout.hidden(&self.namespace.path).is_empty() {
             return Ok(());
         }
         let end = self.plan.bake.end_from(bake.since);
@@ -167,7 +185,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     pub(super) fn describe(&self, indexes: &BTreeSet<u64>) -> String {
-        let changes = self.rollout.changes.iter().filter(|it| indexes.contains(&it.index));
+        let changes = self.rollout.entries().filter(|it| indexes.contains(&it.index));
         let names = changes.take(MAX_NAMED_CHANGES).map(HeldChange::name);
         let more = indexes.len().checked_sub(MAX_NAMED_CHANGES + 1);
         let more = more.map(|more| format!("{} more", more + 1));
@@ -208,6 +226,13 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     pub(super) fn accept(&mut self, batch: &BTreeSet<u64>) -> String {
+        let batch = &if self.can_requeue_hidden {
+            self.rollout
+                .requeue_hidden(&self.namespace.path, batch, self.context.position.index)
+        } else {
+            batch.clone()
+        };
+        self.delivered = self.entries_at(batch);
         let description = format!("delivered {}", self.describe(batch));
         let before = self.rollout.changes.clone();
         if self.context.has(Feature::UnsettledChanges) {
@@ -216,18 +241,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             self.rollout.legacy_accept(batch, self.context.position.index);
         }
         // A change that a temporary one hides is not finished: it is rolled out once the temporary one ends.
-        let returning = self
-            .rollout
-            .covered
-            .iter()
-            .filter(|change| !change.hidden_by.is_empty());
-        let unfinished: BTreeSet<_> = self
-            .rollout
-            .changes
-            .iter()
-            .chain(returning)
-            .map(|change| change.index)
-            .collect();
+
+        let unfinished: BTreeSet<_> = self.rollout.unfinished().map(|change| change.index).collect();
         for change in &before {
             if batch.contains(&change.index) {
                 self.end(change, RolloutResult::Succeeded, "every reader has it");
@@ -240,10 +255,17 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
 
     /// Notes the outcome of the changes at `indexes` for the audit log.
     pub(super) fn end_all(&mut self, indexes: &BTreeSet<u64>, result: RolloutResult, detail: &str) {
-        let changes = self.rollout.changes.clone();
-        for change in changes.iter().filter(|change| indexes.contains(&change.index)) {
+        for change in &self.entries_at(indexes) {
             self.end(change, result, detail);
         }
+    }
+
+    fn entries_at(&self, indexes: &BTreeSet<u64>) -> Vec<HeldChange> {
+        self.rollout
+            .entries()
+            .filter(|change| indexes.contains(&change.index))
+            .cloned()
+            .collect()
     }
 
     fn end(&mut self, change: &HeldChange, result: RolloutResult, detail: &str) {
@@ -261,13 +283,23 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     /// An activation stays with the readers that it has reached.
     pub(super) fn fail(&mut self, changes: &BTreeSet<u64>, cause: &str) -> ApplyResult<String, V> {
         let index = self.context.position.index;
-        let listed = self
-            .rollout
-            .changes
-            .iter()
-            .filter(|change| changes.contains(&change.index));
+        self.failed = self.entries_at(changes);
+        let repeats = self.rollout.urgent_repeats(changes);
+        let repeat_cause = format!("it carries values of {}, which failed", self.describe(changes));
+        self.end_all(&repeats, RolloutResult::Failed, &repeat_cause);
+        if !self.decided.is_empty() {
+            self.note_decided(&(changes | &repeats));
+        }
+        let mut listed = self.entries_at(&(changes | &repeats));
+        if self.context.has(Feature::HiddenChanges) {
+            // A descendant may serve the keys that a temporary change covers here.
+            for change in listed.iter_mut().filter(|change| !change.hidden_by.is_empty()) {
+                change.versions.clone_from(&change.bases);
+            }
+        }
         let stops_descendants = self.rollout.scope.has_readers();
         let failing: Vec<_> = listed
+            .iter()
             .filter(|change| stops_descendants && !change.is_activation())
             .collect();
         let mut history = History::new(self.context.view);
@@ -292,6 +324,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let description = format!("holding back {}: {cause}", self.describe(changes));
         self.rollout
             .withdraw(changes, &HeldState::Failed(cause.to_owned()), index);
+        if !repeats.is_empty() {
+            self.rollout.withdraw(&repeats, &HeldState::Failed(repeat_cause), index);
+        }
         Ok(description)
     }
 
@@ -372,6 +407,14 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             if let Some(request) = outcome::find_request(self.context, path, ended)? {
                 journal.record_event(outcome::to_event(&Principal::nodes(), path, Some(&request), ended));
             }
+        }
+        if self.context.has(Feature::LastingFailures) {
+            let mut records = FailureRecords::new(self.context);
+            for change in &self.failed {
+                records.add(path, change).map_err(ApplyError::Storage)?;
+            }
+            records.clear(path, &self.delivered).map_err(ApplyError::Storage)?;
+            journal.put_all(records.into_rows());
         }
         journal.put(put_rollout(&self.namespace, self.rollout));
         journal.put_all(self.stopped);

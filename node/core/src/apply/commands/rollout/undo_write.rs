@@ -12,7 +12,8 @@ use crate::apply::inheritance::{check_undo_needs_no_approval, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_schemas};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
-use crate::apply::workflow::undo::{check_unchanged_since, plan_restorations, undo_unavailable};
+use crate::apply::workflow::restoration::plan_restorations;
+use crate::apply::workflow::undo::{check_unchanged_since, undo_unavailable};
 use crate::audit::{AuditAction, AuditChange};
 use crate::effect::Edit;
 use crate::namespace::{Channel, effective_workflow, iter_lineage};
@@ -30,7 +31,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     check_is_monitored(context, &lineage, namespace)?;
     let last = load_retained_version(context, namespace, key, context.last_version(namespace, key)?)?;
     let first_undone = last.restores.map_or(last.number - 1, |restored| restored + 1);
-    if last.is_undo_of_direct_write() && (first_undone..last.number).contains(&command.version) {
+    let entry = context.non_plain_entry(namespace, key)?;
+    let is_undone_beneath = entry.is_some_and(|entry| entry.outcomes.undone_by(command.version).is_some());
+    if is_undone_beneath || (last.is_undo_of_direct_write() && (first_undone..last.number).contains(&command.version)) {
         return Ok(StateUpdate::unchanged(written_outcome(&last.head())));
     }
     let window = effective_workflow(iter_lineage(&lineage)).auto_undo_window();
@@ -56,7 +59,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     check_restores_no_secret(context, namespace, key, written.number - 1, verdict)?;
     let restoration = plan_restorations(context, namespace, [(key, written.number - 1)].into_iter())?.pop();
     let restoration = restoration.ok_or_else(|| undo_unavailable("it has no key"))?;
-    let value = restoration.version.and_then(|version| version.value);
+    let value = restoration.version.as_ref().and_then(|version| version.value.as_ref());
     if value.is_some() {
         check_key_is_not_namespace(context, namespace, key)?;
         check_not_final(context, &lineage, key)?;
@@ -68,7 +71,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         channel: Channel::Kubernetes,
         stamp_key_id: None,
     };
-    let effect = effect_of_write(context, &lineage, &Edit::single_value(key, value.as_ref()), verdict)?;
+    let effect = effect_of_write(context, &lineage, &Edit::single_value(key, value), verdict)?;
     check_undo_needs_no_approval(context, effect.as_ref(), &operator)?;
     let live = context.live_head(namespace, key)?;
     let target = ValidationTarget {
@@ -82,11 +85,11 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
         namespace,
         key,
         live_version: target.live_version,
-        value,
+        value: restoration.written().and_then(|version| version.value.clone()),
         published_by: operator.principal(),
         request_id: None,
         approvers: Vec::new(),
-        is_sensitive: false,
+        is_sensitive: restoration.written().is_some_and(|version| version.is_sensitive),
         lifetime: restoration.lifetime,
     };
     let mut journal = Journal::new(context);
@@ -94,10 +97,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     let event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, operator.principal(), namespace)
         .caller(&operator, BTreeSet::new())
         .key(key)
-        .change(AuditChange {
-            rests_on: restoration.rests_on,
-            ..AuditChange::from_versions(live.as_ref(), &version)
-        });
+        .change(restoration.to_audit_change(live.as_ref(), &version));
     journal.record_event(event.comment(Some(&command.cause)));
     journal.index_for_descendants(effect.as_ref());
     journal.enqueue_webhooks(context, &lineage, WebhookEvent::RolledBack)?;

@@ -1,0 +1,123 @@
+//! Records in each key's entry which of its versions have failed, until their values are delivered after all.
+
+use std::collections::BTreeMap;
+
+use super::context::Context;
+use crate::entry::{ConfigEntry, Version, VersionFailure};
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::rollout::HeldChange;
+use crate::state::{Change, StateView};
+use crate::unsettled::{History, rollouts_around};
+
+/// The entries that one command updates.
+pub(super) struct FailureRecords<'v, V> {
+    view: &'v V,
+    history: History<'v, V>,
+    time: Timestamp,
+    updated: BTreeMap<(NamespacePath, ConfigKey), ConfigEntry>,
+}
+
+impl<'v, V: StateView> FailureRecords<'v, V> {
+    pub(super) fn new(context: &Context<'v, V>) -> Self {
+        Self {
+            view: context.view,
+            history: History::new(context.view),
+            time: context.time,
+            updated: BTreeMap::new(),
+        }
+    }
+
+    /// Records that `change` has failed in the rollout of `owner`. An activation stays with its readers, and is left out.
+    pub(super) fn add(&mut self, owner: &NamespacePath, change: &HeldChange) -> Result<(), V::Error> {
+        if change.is_activation() {
+            return Ok(());
+        }
+        let namespace = &change.namespace;
+        for (key, base) in change.bases.iter() {
+            let Some((version, mut entry)) = self
+                .history
+                .written_version(change, key)?
+                .zip(self.load(namespace, key)?)
+            else {
+                continue;
+            };
+            entry.outcomes.add_failure(VersionFailure {
+                version: version.number,
+                base: self.history.permanent_at(namespace, key, *base)?.number,
+                digest: version.digest,
+                request_id: version.request_id,
+                rollout: owner.clone(),
+                at: self.time,
+            });
+            self.updated.insert((namespace.clone(), key.clone()), entry);
+        }
+        Ok(())
+    }
+
+    /// Records the failures that the ledgers have from before cluster version 6, with the time of the upgrade.
+    pub(super) fn add_from_ledgers(&mut self) -> Result<(), V::Error> {
+        for owner in rollouts_around(self.view, &NamespacePath::root())? {
+            let entries = owner.rollout.iter().flat_map(|rollout| rollout.entries());
+            for change in entries.filter(|change| change.has_failed()) {
+                self.add(&owner.path, change)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Forgets the failures in the rollout of `owner` whose values it has now delivered with `batch`, oldest change first.
+    pub(super) fn clear(&mut self, owner: &NamespacePath, batch: &[HeldChange]) -> Result<(), V::Error> {
+        let mut last_writers = BTreeMap::new();
+        for change in batch {
+            last_writers.extend(change.versions.keys().map(|key| ((&change.namespace, key), change)));
+        }
+        for ((namespace, key), change) in last_writers {
+            let outcomes = self.history.outcomes(namespace, key)?;
+            for failure in outcomes.failures().iter().filter(|failure| failure.rollout == *owner) {
+                if let Some(delivered) = self.history.written_version(change, key)?
+                    && delivered.number >= failure.version
+                    && self
+                        .history
+                        .repeats_failure(namespace, key, failure, delivered.value.as_ref())?
+                    && let Some(mut entry) = self.load(namespace, key)?
+                {
+                    entry.outcomes.forget_failure(failure.version);
+                    self.updated.insert((namespace.clone(), key.clone()), entry);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) fn into_rows(self) -> impl Iterator<Item = Change> {
+        self.updated.into_values().map(Change::PutEntry)
+    }
+
+    fn load(&self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Option<ConfigEntry>, V::Error> {
+        match self.updated.get(&(namespace.clone(), key.clone())) {
+            Some(entry) => Ok(Some(entry.clone())),
+            None => self.view.entry(namespace, key),
+        }
+    }
+}
+
+/// Forgets the failures that `published` repeats, if their rollout has been removed. Publishing then delivers a value.
+pub(super) fn clear_without_rollout<V: StateView>(
+    view: &V,
+    entry: &mut ConfigEntry,
+    published: &Version,
+) -> Result<(), V::Error> {
+    let mut delivered = Vec::new();
+    for failure in entry.outcomes.failures() {
+        let owner = view.namespace(&failure.rollout)?;
+        if owner.is_none_or(|owner| owner.rollout_or_watch().is_none())
+            && History::new(view).repeats_failure(&entry.namespace, &entry.key, failure, published.value.as_ref())?
+        {
+            delivered.push(failure.version);
+        }
+    }
+    for version in delivered {
+        entry.outcomes.forget_failure(version);
+    }
+    Ok(())
+}

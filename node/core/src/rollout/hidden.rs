@@ -1,0 +1,82 @@
+//! Keeps a change from finishing its bake while a temporary one hides its values from the applications.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{HeldChange, HeldState, Rollout};
+use crate::ids::{ConfigKey, NamespacePath, RequestId};
+
+impl Rollout {
+    /// Like [`Self::find`], but also finds a change whose keys all have a temporary value.
+    pub fn find_unfinished(&self, id: &RequestId) -> Option<&HeldChange> {
+        self.unfinished().find(|change| change.has_id(id))
+    }
+
+    /// Lists the changes that have yet to pass the stages, now or once a temporary change has ended.
+    pub fn unfinished(&self) -> impl Iterator<Item = &HeldChange> {
+        let returning = self.covered.iter().filter(|change| !change.hidden_by.is_empty());
+        self.changes.iter().chain(returning)
+    }
+
+    /// Lists the served changes of which a running temporary change hides a value from the readers of `owner`.
+    pub fn hidden(&self, owner: &NamespacePath) -> BTreeSet<u64> {
+        self.hiding_changes(owner).into_keys().collect()
+    }
+
+    /// Returns the changes that `batch` hides to the queue, with those that need them. They pass the stages again once
+    /// they are uncovered. Returns what is left of `batch`.
+    pub(crate) fn requeue_hidden(&mut self, owner: &NamespacePath, batch: &BTreeSet<u64>, index: u64) -> BTreeSet<u64> {
+        let mut hidden = self.hiding_changes(owner);
+        hidden.retain(|_, hiding| !hiding.is_disjoint(batch));
+        let indexes = hidden.keys().copied().collect();
+        let remaining = &self.with_needs_met(&self.served() - &indexes) | &self.indexes(HeldChange::is_activation);
+        // A temporary change that needs what it hides cannot be served alone.
+        if hidden.is_empty() || hidden.values().any(|hiding| hiding.is_disjoint(&remaining)) {
+            return batch.clone();
+        }
+        self.withdraw(&indexes, &HeldState::Queued, index);
+        for change in &mut self.changes {
+            let hiding = hidden.remove(&change.index).unwrap_or_default();
+            change.hidden_by.extend(&hiding & &remaining);
+        }
+        batch & &remaining
+    }
+
+    /// Maps the log index of each hidden change to those of the changes that hide it.
+    fn hiding_changes(&self, owner: &NamespacePath) -> BTreeMap<u64, BTreeSet<u64>> {
+        // Of the running changes of a key, readers get the newest one in the nearest namespace.
+        let mut on_top = BTreeMap::<&ConfigKey, &HeldChange>::new();
+        for change in self
+            .changes
+            .iter()
+            .filter(|change| change.is_running() && !change.namespace.is_below(owner))
+        {
+            for key in change.versions.keys() {
+                if on_top
+                    .get(key)
+                    .is_none_or(|other| !other.namespace.is_below(&change.namespace))
+                {
+                    on_top.insert(key, change);
+                }
+            }
+        }
+        on_top.retain(|_, change| change.is_temporary());
+
+        let served = self.served();
+        let mut hidden = BTreeMap::<u64, BTreeSet<u64>>::new();
+        for change in self
+            .changes
+            .iter()
+            .filter(|change| served.contains(&change.index) && !change.namespace.is_below(owner))
+        {
+            for key in change.versions.keys() {
+                if let Some(top) = on_top.get(key)
+                    && top.index != change.index
+                    && !top.needs.contains(&(key.clone(), change.index))
+                {
+                    hidden.entry(change.index).or_default().insert(top.index);
+                }
+            }
+        }
+        hidden
+    }
+}

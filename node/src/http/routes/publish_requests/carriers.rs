@@ -1,0 +1,282 @@
+//! Finds the later changes that have values or lines of a request, and so keep them when it is aborted or undone.
+
+use confman_api::delivery::{ActionView, CarrierView};
+use confman_core::snapshot::descendant_namespaces;
+use confman_core::state::StateView as _;
+use confman_core::unsettled::{Carried, History, Layer, ValueChange};
+
+use super::actions::ActionFinder;
+use super::revert::replaced_version;
+
+const MAX_CARRIERS: usize = 20;
+/// Bounds the keys that are looked up, in all namespaces together.
+const MAX_LOOKUPS: usize = 5_000;
+/// How many of the newest requests are searched, and how many versions of a descendant's key.
+const MAX_SEARCHED: usize = 100;
+
+/// Lists the carriers of the requests `ids`. Those have been taken back already, so a failure here must not fail the call.
+pub(in crate::http::routes) async fn after_taking_back(
+    app: &App,
+    ctx: &RequestContext,
+    ids: Vec<String>,
+) -> Vec<CarrierView> {
+    let Ok(finder) = ActionFinder::new(app, ctx) else {
+        return Vec::new();
+    };
+    let found = app.read_blocking(move |view| {
+        let mut found = Vec::new();
+        for id in ids.iter().take(MAX_CARRIERS).filter_map(|id| RequestId::parse(id).ok()) {
+            if let Some(request) = view
+                .request(&id)?
+                .filter(|request| finder.may(view, Action::ReadPublished, &request.namespace))
+            {
+                found.extend(find(view, &finder, &request)?);
+            }
+        }
+        found.retain(|carrier| !ids.contains(&carrier.request));
+        found.truncate(MAX_CARRIERS);
+        Ok(found)
+    });
+    found.await.unwrap_or_default()
+}
+
+/// The next edit of a file carries the one before as a matter of course, and a revert takes the lines out of it too. So
+/// it is listed only once `request` has failed or ended.
+pub(super) fn find(
+    view: &SnapshotView<'_>,
+    finder: &ActionFinder,
+    request: &PublishRequest,
+) -> Result<Vec<CarrierView>, ReadError> {
+    let Some(index) = request.published_index().filter(|_| request.published_at().is_some()) else {
+        return Ok(Vec::new());
+    };
+    let source = &request.namespace;
+    let mut history = History::new(view);
+    let withheld = history.withheld_around(source)?;
+    let has_failed = withheld
+        .changes()
+        .iter()
+        .any(|listed| listed.change.index == index && listed.change.has_failed());
+    let is_taken_back = has_failed || request.undone.is_some();
+    let later_requests = if is_taken_back {
+        requests_after(view, source, index)?
+    } else {
+        Vec::new()
+    };
+
+    let mut namespaces = vec![source];
+    let descendants = descendant_namespaces(view.namespaces(), source).map(|(path, _)| path);
+    namespaces.extend(descendants.filter(|path| finder.may(view, Action::ReadPublished, path)));
+    let mut search = Search {
+        gate: finder.gate(view),
+        finder,
+        history,
+        request,
+        index,
+        reverts: BTreeMap::new(),
+        found: Vec::new(),
+    };
+    for change in request.effective_changes().take(MAX_LOOKUPS.div_ceil(namespaces.len())) {
+        for &namespace in &namespaces {
+            let mut layers = search.history.layers(namespace, change.key, &withheld)?;
+            let lists_permanent = is_taken_back || namespace != source || request.awaits_expiry();
+            layers.retain(|layer| layer.index > index && (lists_permanent || layer.temporary.is_some()));
+            search.add_layers(namespace, &change, &layers)?;
+        }
+    }
+    search.add_requests(&later_requests)?;
+    Ok(search.found)
+}
+
+/// Loads the requests of `namespace` that were submitted after log `index`, and are open or in effect.
+fn requests_after(
+    view: &SnapshotView<'_>,
+    namespace: &NamespacePath,
+    index: u64,
+) -> Result<Vec<PublishRequest>, ReadError> {
+    let range = RequestRange {
+        below: namespace,
+        only_open: false,
+        before: None,
+    };
+    let mut budget = PageBudget {
+        items: MAX_SEARCHED,
+        bytes: PageBudget::DEFAULT_BYTES,
+    };
+    let page = view.list_requests_in_subtree(range, MAX_SEARCHED, &mut budget, |later| {
+        let is_later = later.steps.first().is_some_and(|step| step.position.index > index);
+        let counts = !later.state.is_final() || (later.published_at().is_some() && later.undone.is_none());
+        (later.namespace == *namespace && is_later && counts).then_some(later)
+    })?;
+    Ok(page.items)
+}
+
+struct Search<'a, 'v> {
+    gate: Gate<'a, 'v>,
+    finder: &'a ActionFinder,
+    history: History<'a, SnapshotView<'v>>,
+    request: &'a PublishRequest,
+    /// The log index at which `request` was published.
+    index: u64,
+    /// One revert serves all permanent carriers of a namespace.
+    reverts: BTreeMap<NamespacePath, Option<ActionView>>,
+    found: Vec<CarrierView>,
+}
+
+impl Search<'_, '_> {
+    /// Adds those of the later `layers` of a key that carry `change`.
+    fn add_layers(
+        &mut self,
+        namespace: &NamespacePath,
+        change: &RequestedChange<'_>,
+        layers: &[Layer],
+    ) -> Result<(), ReadError> {
+        if layers.is_empty() || self.found.len() >= MAX_CARRIERS {
+            return Ok(());
+        }
+        let key = change.key;
+        let mut lines = self.changed_lines(change)?;
+        if *namespace != self.request.namespace
+            && let Some(own) = self.earlier_override(namespace, key)?
+        {
+            lines = lines.map(|lines| lines.beyond(Some(&own)));
+        }
+        for layer in layers {
+            let id = layer
+                .request_id
+                .as_ref()
+                .map_or_else(|| format!("write-{}", layer.index), ToString::to_string);
+            let Some(version) = self
+                .gate
+                .view
+                .version(namespace, key, layer.number)?
+                .filter(|_| self.has_room_for(&id))
+            else {
+                continue;
+            };
+            match lines.as_ref().filter(|_| !self.gate.is_secret(&version)) {
+                Some(lines)
+                    if version.value.is_some() && lines.carried_by(version.value.as_ref()) != Carried::Nothing =>
+                {
+                    let action = self.way_back(namespace, layer)?;
+                    self.add(id, namespace, key, "keeps all or part of it", action);
+                }
+                None if *namespace == self.request.namespace => {
+                    self.add(
+                        id,
+                        namespace,
+                        key,
+                        "may keep part of it; secrets are not compared",
+                        None,
+                    );
+                }
+                Some(_) | None => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the open requests that carry the request, and the published ones that list one of its values.
+    fn add_requests(&mut self, requests: &[PublishRequest]) -> Result<(), ReadError> {
+        let changes: BTreeMap<_, _> = self
+            .request
+            .effective_changes()
+            .map(|change| (change.key, change))
+            .collect();
+        for later in requests {
+            for other in later.changes() {
+                let Some(change) = changes.get(other.key).filter(|_| self.has_room_for(later.id.as_str())) else {
+                    continue;
+                };
+                if other.is_unchanged && Some(other.base_version) == change.published_version {
+                    self.add(
+                        later.id.to_string(),
+                        &later.namespace,
+                        other.key,
+                        "was submitted with that value, and is incomplete without it",
+                        None,
+                    );
+                } else if !later.state.is_final()
+                    && !other.is_masked()
+                    && self
+                        .changed_lines(change)?
+                        .is_some_and(|lines| lines.carried_by(other.value) != Carried::Nothing)
+                {
+                    self.add(
+                        later.id.to_string(),
+                        &later.namespace,
+                        other.key,
+                        "would publish all or part of it again",
+                        None,
+                    );
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns `None` for a secret.
+    fn changed_lines(&mut self, change: &RequestedChange<'_>) -> Result<Option<ValueChange>, ReadError> {
+        let replaced = replaced_version(self.gate.view, &mut self.history, self.request, change)?;
+        if change.is_masked()
+            || self.gate.has_secrets(&replaced)
+            || self.gate.is_secret_key(&self.request.namespace, change.key)
+        {
+            return Ok(None);
+        }
+        Ok(Some(ValueChange::between(
+            replaced.and_then(|version| version.value).as_ref(),
+            change.value,
+        )))
+    }
+
+    /// Loads the value that a descendant had before the request. The lines that it had then are no copies.
+    fn earlier_override(
+        &mut self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<ConfigValue>, ReadError> {
+        let mut layer = self.history.top(namespace, key)?;
+        for _ in 0..MAX_SEARCHED {
+            if layer.index < self.index {
+                return self.history.value(namespace, key, layer.number);
+            }
+            layer = self.history.at(namespace, key, layer.original - 1)?;
+        }
+        Ok(None)
+    }
+
+    fn way_back(&mut self, namespace: &NamespacePath, layer: &Layer) -> Result<Option<ActionView>, ReadError> {
+        let view = self.gate.view;
+        if layer.temporary.is_some()
+            && let Some(id) = &layer.request_id
+            && let Some(temporary) = view.request(id)?
+        {
+            return self.finder.undo(view, &temporary);
+        }
+        if let Some(known) = self.reverts.get(namespace) {
+            return Ok(known.clone());
+        }
+        let revert = self.finder.revert(view, self.request, namespace)?;
+        self.reverts.insert(namespace.clone(), revert.clone());
+        Ok(revert)
+    }
+
+    fn has_room_for(&self, id: &str) -> bool {
+        self.found.len() < MAX_CARRIERS && self.found.iter().all(|carrier| carrier.request != id)
+    }
+
+    fn add(&mut self, id: String, namespace: &NamespacePath, key: &ConfigKey, what: &str, action: Option<ActionView>) {
+        self.found.push(CarrierView {
+            message: format!(
+                "{} changed {}, and {id} in {namespace} {what}",
+                self.request.id,
+                key.shown()
+            ),
+            request: id,
+            namespace: namespace.clone(),
+            key: key.clone(),
+            action,
+        });
+    }
+}

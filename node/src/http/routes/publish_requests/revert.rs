@@ -1,0 +1,302 @@
+//! Computes the changes that revert a published request: today's values without that request, and without the failed
+//! changes that it had replaced.
+
+use confman_core::state::StateView as _;
+use confman_core::unsettled::{Carried, History, Layer, ValueChange, Withheld};
+
+use crate::merge::merge_inverse;
+
+/// Returns the changes that revert request `id` in `namespace`, which is its own or a descendant that has copied its lines.
+pub(super) async fn changes_to_revert(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: &NamespacePath,
+    id: &RequestId,
+) -> Result<Vec<KeyChange>, Problem> {
+    app.read_barrier().await?;
+    let caller = ctx.authenticated()?;
+    let state = app.reader.state();
+    let is_reachable = |source: &NamespacePath| {
+        source == namespace
+            || (namespace.is_below(source) && is_allowed(&state.namespaces(), caller, Action::ReadPublished, source))
+    };
+    let request = state.get_request(id).map_err(|error| storage_problem(&error))?;
+    let request = request.filter(|request| is_reachable(&request.namespace));
+    let request =
+        request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
+    let conflict = |detail: String| Problem::new(ProblemType::Conflict, detail).field("reverts");
+    if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
+        return Err(conflict(format!("publish request {id} has not published any value")));
+    }
+    let namespace = namespace.clone();
+    app.read_values(move |gate| plan_revert(gate, &request, &namespace))
+        .await?
+        .map_err(conflict)
+}
+
+/// The changes that revert a request, or else why there are none.
+type RevertPlan = Result<Vec<KeyChange>, String>;
+
+pub(super) fn plan_revert(
+    gate: &Gate<'_, '_>,
+    request: &PublishRequest,
+    namespace: &NamespacePath,
+) -> Result<RevertPlan, ReadError> {
+    let view = gate.view;
+    if !view.has(Feature::UnsettledChanges)? && *namespace == request.namespace {
+        return plan_exact_inverse(view, request);
+    }
+    let mut planner = Planner {
+        gate,
+        history: History::new(view),
+        withheld: Withheld::around(view, namespace)?,
+        request,
+        namespace,
+    };
+    let mut changes = Vec::new();
+    for change in request.effective_changes() {
+        match planner.revert_key(&change)? {
+            Reverted::To(target) => changes.push(planner.change_to(change.key, target)?),
+            Reverted::NothingLeft => {}
+            Reverted::Conflict => {
+                return Ok(Err(format!(
+                    "later changes of {} conflict with reverting publish request {}; submit the values that you want",
+                    change.key, request.id
+                )));
+            }
+        }
+    }
+    if !changes.is_empty() {
+        Ok(Ok(changes))
+    } else if *namespace == request.namespace {
+        plan_exact_inverse(view, request)
+    } else {
+        Ok(Err(format!(
+            "{namespace} has no copy of publish request {}; revert it in {}",
+            request.id, request.namespace
+        )))
+    }
+}
+
+/// Expects each key at the version that `request` wrote, so that the state machine refuses the plan if one has changed.
+fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<RevertPlan, ReadError> {
+    let can_expect_deletions = view.has(Feature::EffectiveViews)?;
+    let mut history = History::new(view);
+    let mut changes = Vec::new();
+    for change in request.effective_changes() {
+        let Some(published) = change.published_version.filter(|number| *number > change.base_version) else {
+            continue;
+        };
+        let key = change.key;
+        let is_deleted = change.value.is_none();
+        // The state machine treats every deleted key as version 0. It would miss a key that was recreated and deleted
+        // again, so check that here.
+        if is_deleted && let Some(later) = superseding_version(view, &request.namespace, key, published)? {
+            return Ok(Err(format!(
+                "{key} has changed since publish request {}, to version {later}; submit the values that you want",
+                request.id
+            )));
+        }
+        let target = history.last_good_at(&request.namespace, key, change.base_version)?;
+        let expected = if is_deleted && !can_expect_deletions {
+            0
+        } else {
+            published
+        };
+        changes.push(KeyChange::for_restore(key.clone(), target.number, expected));
+    }
+    Ok(Ok(changes))
+}
+
+/// Loads the permanent version, own or inherited, that `change` of the published `request` replaced.
+pub(super) fn replaced_version<'v>(
+    view: &SnapshotView<'v>,
+    history: &mut History<'_, SnapshotView<'v>>,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<Option<Version>, ReadError> {
+    let key = change.key;
+    let own = history.permanent_at(&request.namespace, key, change.base_version)?;
+    let inherited = request
+        .inheritance
+        .as_ref()
+        .and_then(|recorded| recorded.inherited.get(key));
+    match inherited.filter(|_| own.digest.is_none() && !own.is_lost) {
+        Some(origin) => {
+            let permanent = history.permanent_at(&origin.namespace, key, origin.version)?;
+            view.version(&origin.namespace, key, permanent.number)
+        }
+        None => view.version(&request.namespace, key, own.number),
+    }
+}
+
+/// What a revert publishes for one key.
+enum Target {
+    /// An earlier state of the key, whose value need not be readable.
+    Earlier(Layer),
+    Merged(ConfigValue),
+}
+
+enum Reverted {
+    To(Target),
+    /// Later changes have replaced all that the request did to the key.
+    NothingLeft,
+    Conflict,
+}
+
+struct Planner<'a, 'g, 'v> {
+    gate: &'a Gate<'g, 'v>,
+    history: History<'g, SnapshotView<'v>>,
+    withheld: Withheld,
+    request: &'a PublishRequest,
+    /// Where the revert is submitted.
+    namespace: &'a NamespacePath,
+}
+
+impl Planner<'_, '_, '_> {
+    /// Starts from the value that readers are expected to end up with or, if a rollout has yet to deliver that and it
+    /// lacks the request, from the one that they have.
+    fn revert_key(&mut self, change: &RequestedChange<'_>) -> Result<Reverted, ReadError> {
+        let Some(stack) = self.history.stack(self.namespace, change.key, &self.withheld)? else {
+            let top = self.history.top(self.namespace, change.key)?;
+            return self.revert_in(&top, change);
+        };
+        let own_index = self.request.published_index();
+        let newest = stack.unsettled.iter().find(|(layer, unsettled)| {
+            Some(layer.index) == own_index || (layer.temporary.is_none() && !unsettled.change.has_failed())
+        });
+        match newest.map(|(layer, _)| self.revert_in(layer, change)).transpose()? {
+            None | Some(Reverted::NothingLeft) => self.revert_in(&stack.settled, change),
+            Some(reverted) => Ok(reverted),
+        }
+    }
+
+    fn revert_in(&mut self, layer: &Layer, change: &RequestedChange<'_>) -> Result<Reverted, ReadError> {
+        let key = change.key;
+        if let Some(beneath) = self.beneath_same_value(layer, change)? {
+            return Ok(Reverted::To(Target::Earlier(beneath)));
+        }
+        if Some(layer.index) < self.request.published_index() || layer.digest == change.value.map(ConfigValue::digest) {
+            return Ok(Reverted::NothingLeft);
+        }
+        let current = self.gate.view.version(self.namespace, key, layer.number)?;
+        let replaced = replaced_version(self.gate.view, &mut self.history, self.request, change)?;
+        if change.is_masked() || self.gate.has_secrets(current.iter().chain(&replaced)) {
+            return Ok(Reverted::Conflict);
+        }
+        let before = replaced.and_then(|version| version.value);
+        let Some((current, after)) = current.and_then(|version| version.value).zip(change.value) else {
+            return Ok(Reverted::NothingLeft);
+        };
+        if ValueChange::between(before.as_ref(), Some(after)).carried_by(Some(&current)) == Carried::Nothing {
+            return Ok(Reverted::NothingLeft);
+        }
+        let merged = before
+            .and_then(|before| merge_inverse(&before, after, &current))
+            .filter(|merged| *merged != current);
+        Ok(merged.map_or(Reverted::Conflict, |value| Reverted::To(Target::Merged(value))))
+    }
+
+    /// If the key has had only the request's value from its publication up to `layer`, returns the layer beneath.
+    fn beneath_same_value(&mut self, layer: &Layer, change: &RequestedChange<'_>) -> Result<Option<Layer>, ReadError> {
+        let digest = change.value.map(ConfigValue::digest);
+        let is_own = |layer: &Layer| {
+            *self.namespace == self.request.namespace && Some(layer.original) == change.published_version
+        };
+        let mut beneath = layer.clone();
+        while is_own(&beneath) || Some(beneath.index) > self.request.published_index() {
+            if beneath.digest != digest {
+                return Ok(None);
+            }
+            beneath = self
+                .history
+                .permanent_up_to(self.namespace, change.key, beneath.original - 1)?;
+        }
+        Ok((beneath != *layer).then_some(beneath))
+    }
+
+    fn change_to(&mut self, key: &ConfigKey, target: Target) -> Result<KeyChange, ReadError> {
+        let mut target = self.without_failures(key, target)?;
+        if matches!(&target, Target::Earlier(layer) if layer.digest.is_none() && !layer.is_lost)
+            && let Some(value) = self.last_good_inherited(key)?
+        {
+            target = Target::Merged(value);
+        }
+        let last = self
+            .gate
+            .view
+            .entry(self.namespace, key)?
+            .map_or(0, |entry| entry.last_version);
+        Ok(match target {
+            Target::Earlier(layer) => KeyChange::for_restore(key.clone(), layer.number, last),
+            Target::Merged(value) => KeyChange {
+                key: key.clone(),
+                operation: Operation::Put,
+                value: Some(value),
+                expected_version: Some(last),
+                to_version: None,
+                draft: None,
+            },
+        })
+    }
+
+    /// Takes the failed changes out of `target`, newest first. Reviewers are warned of any that cannot be taken out.
+    fn without_failures(&mut self, key: &ConfigKey, mut target: Target) -> Result<Target, ReadError> {
+        let namespace = self.namespace;
+        let outcomes = self.history.outcomes(namespace, key)?;
+        for failure in outcomes.failures().iter().rev() {
+            let value = match &target {
+                Target::Earlier(layer) if layer.original < failure.version => continue,
+                Target::Earlier(layer) if layer.original == failure.version => {
+                    target = Target::Earlier(self.history.permanent_up_to(namespace, key, failure.base)?);
+                    continue;
+                }
+                Target::Earlier(layer) => self.plain_value(namespace, key, layer.number)?,
+                Target::Merged(value) => Some(value.clone()),
+            };
+            if let Some(value) = value
+                && self.history.repeats_failure(namespace, key, failure, Some(&value))?
+                && let Some(before) = self.plain_value(namespace, key, failure.base)?
+                && let Some(failed) = self.plain_value(namespace, key, failure.version)?
+                && let Some(merged) = merge_inverse(&before, &failed, &value)
+            {
+                target = Target::Merged(merged);
+            }
+        }
+        Ok(target)
+    }
+
+    /// An override cannot be deleted above an unsettled value. In that case, returns the settled value to keep instead.
+    fn last_good_inherited(&mut self, key: &ConfigKey) -> Result<Option<ConfigValue>, ReadError> {
+        let own = self.history.layers(self.namespace, key, &self.withheld)?;
+        if own.iter().any(|layer| layer.digest.is_none()) {
+            return Ok(None);
+        }
+        let mut is_unsettled = false;
+        for ancestor in inheritance_layers(self.gate.view.namespaces(), self.namespace)
+            .iter()
+            .skip(1)
+        {
+            let layers = self.history.layers(ancestor, key, &self.withheld)?;
+            is_unsettled |= layers.len() > 1;
+            if let Some(settled) = layers.last().filter(|settled| settled.digest.is_some()) {
+                return Ok(self
+                    .plain_value(ancestor, key, settled.number)?
+                    .filter(|_| is_unsettled));
+            }
+        }
+        Ok(None)
+    }
+
+    fn plain_value(
+        &self,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+        number: u64,
+    ) -> Result<Option<ConfigValue>, ReadError> {
+        let version = self.gate.view.version(namespace, key, number)?;
+        Ok(version
+            .filter(|version| !self.gate.is_secret(version))
+            .and_then(|version| version.value))
+    }
+}

@@ -1,0 +1,122 @@
+//! Warns about a value that repeats a change which has failed.
+
+use confman_core::entry::VersionFailure;
+use confman_core::snapshot::descendant_namespaces;
+
+use crate::MayRead;
+use crate::baseline::Baseline;
+
+pub(super) fn request_warnings<V: Snapshot>(
+    baseline: &mut Baseline<'_, V>,
+    request: &PublishRequest,
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, V::Error> {
+    let mut warnings = Vec::new();
+    for change in request.effective_changes() {
+        match undone_warning(baseline.gate.view, request, &change)? {
+            Some(warning) => warnings.push(warning),
+            None => warnings.extend(failure_warnings(
+                baseline,
+                change.key,
+                change.value,
+                change.to_version.is_some(),
+                may_read,
+            )?),
+        }
+    }
+    Ok(warnings)
+}
+
+/// Warns about each failed change that `value` carries. It `is_stored` if it is that of an earlier version.
+pub(super) fn failure_warnings<V: Snapshot>(
+    baseline: &mut Baseline<'_, V>,
+    key: &ConfigKey,
+    value: Option<&ConfigValue>,
+    is_stored: bool,
+    may_read: MayRead<'_>,
+) -> Result<Vec<Warning>, V::Error> {
+    const REPEATS: &str = "this repeats all or part of a failed change";
+    let mut messages = Vec::new();
+    for stack in baseline.stacks(key)? {
+        let is_own = stack.namespace() == Some(baseline.namespace);
+        if (value.is_none() && !is_own) || !stack.changes().any(|unsettled| unsettled.change.has_failed()) {
+            continue;
+        }
+        let problem = if baseline.has_secrets(key, &stack)? {
+            "secrets are not compared, so check that this does not repeat a failed change"
+        } else {
+            REPEATS
+        };
+        for carried in baseline.carried_changes(key, &stack, value)? {
+            if carried.change.has_failed() {
+                messages.push(format!("{problem}: {}", baseline.describe(carried, may_read)));
+            }
+        }
+    }
+    for (owner, failure) in baseline.past_failures(key, value, is_stored)? {
+        let may_name = |path: &NamespacePath| path == baseline.namespace || may_read(path);
+        messages.push(format!("{REPEATS}: {}", describe_failure(&owner, &failure, &may_name)));
+    }
+    Ok(messages
+        .into_iter()
+        .map(|message| Warning::new(Warning::FAILED_BEFORE, key, message))
+        .collect())
+}
+
+fn describe_failure(owner: &NamespacePath, failure: &VersionFailure, may_name: MayRead<'_>) -> String {
+    let request = failure.request_id.as_ref().filter(|_| may_name(owner));
+    let request = request.map(|id| format!(" (request {id})")).unwrap_or_default();
+    let rollout = if may_name(&failure.rollout) {
+        failure.rollout.as_str()
+    } else {
+        "another namespace"
+    };
+    format!(
+        "version {} in {owner}{request} failed or was aborted in the rollout of {rollout} at {}",
+        failure.version, failure.at
+    )
+}
+
+/// Returns whether `key` remembers a failure in `namespace` or an ancestor. Without a rollout nearby, it reads no row.
+pub(super) fn has_past_failures<V: Snapshot>(
+    state: &V,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+) -> Result<bool, V::Error> {
+    let ancestry = || iter_ancestry(state.namespaces(), namespace);
+    let mut descendants = descendant_namespaces(state.namespaces(), namespace);
+    if ancestry().all(|ancestor| ancestor.rollout.is_none())
+        && descendants.all(|(_, descendant)| descendant.rollout.is_none())
+    {
+        return Ok(false);
+    }
+    for ancestor in ancestry() {
+        let entry = state.described_entry(&ancestor.path, key)?;
+        if entry.is_some_and(|entry| !entry.outcomes.failures().is_empty()) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Warns about a value that the operator has just undone, as when a manifest in Git still has it. That change has ended,
+/// so it is in no stack.
+fn undone_warning<V: Snapshot>(
+    state: &V,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<Option<Warning>, V::Error> {
+    if change.base_version < 2 || change.is_masked() {
+        return Ok(None);
+    }
+    let undo = state.version(&request.namespace, change.key, change.base_version)?;
+    let Some(undo) = undo.filter(|undo| undo.published_by == Principal::operator()) else {
+        return Ok(None);
+    };
+    let (number, at) = (undo.number - 1, undo.published_at);
+    let failed = state.version(&request.namespace, change.key, number)?;
+    let digest = change.value.map(ConfigValue::digest);
+    let is_repeated = failed.is_some_and(|failed| !failed.is_secret() && failed.digest == digest);
+    let message = format!("this value failed in pods as version {number}, and was undone automatically at {at}");
+    Ok(is_repeated.then(|| Warning::new(Warning::FAILED_BEFORE, change.key, message)))
+}
