@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::{History, Layer, Stack, Unsettled};
+use super::{History, Stack, Unsettled};
 use crate::cluster_version::Feature;
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{inheritance_chain, iter_lineage};

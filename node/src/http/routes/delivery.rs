@@ -15,6 +15,7 @@ use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped};
 use confman_core::safeguards::RolloutScope;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{Carried, History, Layer, ValueChange};
+use confman_core::value::{ConfigValue, ValueType};
 use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed, iter_ancestry};

@@ -10,6 +10,7 @@ use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::audit::AuditAction;
 use confman_core::entry::Version;
+use confman_core::ids::NamespacePath;
 use confman_core::principal::Principal;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
@@ -17,6 +18,7 @@ use confman_store::{PageBudget, ReadError, SnapshotView};
 use http::Response;
 
 use crate::auth::access::{Namespaces, is_allowed};
+use crate::auth::caller::AuthenticatedCaller;
 use crate::budget::large_work::diff;
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter, not_found, reject_parameters};

@@ -11,7 +11,7 @@ use confman_core::ids::NamespacePath;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::assess_approval;
-use confman_core::rollout::{HeldChange, Rollout};
+use confman_core::rollout::{HeldChange, HeldState, Rollout};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};

@@ -106,13 +106,6 @@ async fn urgent_fix_that_needs_failed_change_is_told_which_keys_to_include() {
     assert_eq!(site.served("port").await, [2, 2]);
 }
 
-/// Lets the operator deliver everything that it can start in the parent.
-async fn deliver_all(site: &Site) {
-    while site.operate(PARENT, RolloutStep::Advance).await.is_ok()
-        || site.operate(PARENT, RolloutStep::Start).await.is_ok()
-    {}
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn end_of_fix_does_not_deliver_edit_that_carries_aborted_line() {
     let file = |mode: &str, pool: u32| format!("mode={mode}\npool={pool}\n");
@@ -129,12 +122,12 @@ async fn end_of_fix_does_not_deliver_edit_that_carries_aborted_line() {
         let fix = site
             .publish_body(PARENT, with_terms(json!({"app.conf": file("fix", 1)}), terms))
             .await;
-        deliver_all(&site).await;
+        site.deliver_all(PARENT).await;
         if is_urgent {
             site.deliver(PARENT, &carrying).await;
         }
         site.undo(&fix).await;
-        deliver_all(&site).await;
+        site.deliver_all(PARENT).await;
         assert_eq!(site.served("app.conf").await, [file("good", 1), file("good", 1)]);
     }
 }
@@ -144,10 +137,10 @@ async fn value_that_its_own_batch_overwrote_passes_the_stages_later() {
     let site = Site::staged(json!({"mode": "good"}), json!({})).await;
     site.publish(PARENT, json!({"mode": "untested"})).await;
     let later = site.publish_body(PARENT, temporary(json!({"mode": "later"}))).await;
-    deliver_all(&site).await;
+    site.deliver_all(PARENT).await;
     site.undo(&later).await;
     assert_eq!(site.served("mode").await, ["good", "good"]);
-    deliver_all(&site).await;
+    site.deliver_all(PARENT).await;
     assert_eq!(site.served("mode").await, ["untested", "untested"]);
 }
 
@@ -159,7 +152,7 @@ async fn abort_of_temporary_value_also_stops_its_permanent_copy() {
     site.publish(PARENT, json!({"mode": "bad"})).await;
     site.decide(PARENT, "abort", &bad).await;
     site.undo(&bad).await;
-    deliver_all(&site).await;
+    site.deliver_all(PARENT).await;
     assert_eq!(site.served("mode").await, ["good", "good"]);
 }
 
@@ -176,10 +169,10 @@ async fn direct_write_that_carries_line_waits_once_that_line_is_aborted() {
     site.operate(PARENT, RolloutStep::Start).await.expect("it starts");
     write(file("bad", 2)).await.assert_status(200);
     site.operate(PARENT, crate::rollouts::fail()).await.expect("it fails");
-    deliver_all(&site).await;
+    site.deliver_all(PARENT).await;
     assert_eq!(site.served("app.conf").await[1], file("good", 1));
     write(file("good", 2)).await.assert_status(200);
-    deliver_all(&site).await;
+    site.deliver_all(PARENT).await;
     assert_eq!(site.served("app.conf").await[1], file("good", 2));
 }
 

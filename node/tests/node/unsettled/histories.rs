@@ -1,10 +1,13 @@
-//! Seeded random histories. `twins` checks laws 1 and 2, and `oracle` checks laws 3 to 6 after every step.
+//! Seeded random histories. `twins` checks laws 1 and 2, and `oracle` checks laws 3 to 6 after every step. `on_call`
+//! takes a harmful change back by doing only what the nodes offer.
 //!
 //! `CONFMAN_UNSETTLED_SEEDS=500` runs that many seeds; `CONFMAN_UNSETTLED_SEEDS=17..18` runs a range. A failing seed
 //! prints its history, in which levels 0, 1 and 2 are the parent, production and its region, and step N writes `vN`.
 
 mod command;
 mod generator;
+mod incident;
+mod on_call;
 mod oracle;
 mod twins;
 mod world;
@@ -55,4 +58,9 @@ async fn unsettled_change_lifts_no_rule_and_leaves_no_trace() {
 #[tokio::test(flavor = "multi_thread")]
 async fn applications_get_only_what_was_reviewed() {
     run_seeds(oracle::run, oracle::REQUIRED_CASES).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn following_the_advice_ends_the_incident() {
+    run_seeds(on_call::run, on_call::REQUIRED_CASES).await;
 }

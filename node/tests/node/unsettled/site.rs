@@ -9,6 +9,7 @@ use confman_api::rollout::{MoveRollout, RolloutState, RolloutStep};
 use serde_json::{Map, Value, json};
 use tokio::sync::Mutex;
 
+use crate::bodies::request_path;
 use crate::cluster::{Cluster, Settings};
 use crate::http::{ApiClient, HttpResponse};
 use crate::identity::{TokenIssuer, bootstrap_with_admins};
@@ -267,6 +268,45 @@ impl Site {
         Box::pin(self.operator.move_rollout(&command)).await.map(drop)
     }
 
+    /// Takes the operator's next step in a healthy rollout, and returns whether there was one.
+    pub(super) async fn advance(&self, level: usize) -> bool {
+        let state = self.operator_state(level).await;
+        (state.can_start && self.operate(level, RolloutStep::Start).await.is_ok())
+            || (state.view.attempt.is_some() && self.operate(level, RolloutStep::Advance).await.is_ok())
+    }
+
+    /// Lets the operator deliver everything that it can start.
+    pub(super) async fn deliver_all(&self, level: usize) {
+        while self.advance(level).await {}
+    }
+
+    /// Reads `request` as Pat, who is on call.
+    pub(super) async fn on_screen(&self, request: &Value) -> Value {
+        self.tree.user("pat").get(&request_path(request)).await.json()
+    }
+
+    /// Takes an `action` that the node has offered to Pat, with the other people that it needs. Returns what Pat is shown.
+    pub(super) async fn take(&self, action: &Value) -> Answer {
+        let request = self.on_screen(&json!({"id": action["request"]})).await;
+        let level = self
+            .paths
+            .iter()
+            .position(|path| action["namespace"] == path.as_str())
+            .expect("one of the namespaces");
+        match action["action"].as_str().expect("an action") {
+            "undo" => self.try_undo(&request).await,
+            "deactivate" => answer(&activate(&self.tree, "pat", &request, json!({"end": true})).await),
+            "revert" => {
+                let body = json!({"namespace": action["namespace"], "reverts": request["id"], "urgent": action["urgent"] == true});
+                let revert = answer(&self.tree.user("pat").post("/publish-requests", body).await)?;
+                let shown = self.on_screen(&revert).await;
+                self.approve_as(revert, &REVIEWERS[1..]).await?;
+                Ok(shown)
+            }
+            decision => self.try_decide(level, decision, &request).await,
+        }
+    }
+
     /// Runs the command that `refusal` names. If that is refused in turn, the way out of that refusal comes first.
     pub(super) async fn follow(&self, refusal: &Value) {
         let mut refusals = vec![refusal.clone()];
@@ -401,4 +441,18 @@ pub(super) fn diff_replaces(request: &Value, value: &Value) -> bool {
     items(&request["review"]["diff"]["entries"])
         .iter()
         .any(|entry| entry["before"] == *value)
+}
+
+/// Returns the first action that takes `request` back, or else one that takes its values out of another change.
+pub(super) fn way_back(request: &Value) -> Option<&Value> {
+    let of_carriers = items(&request["delivery"]["carriers"])
+        .iter()
+        .map(|carrier| &carrier["action"]);
+    let mut offered = items(&request["actions"]).iter().chain(of_carriers);
+    offered.find(|action| {
+        matches!(
+            action["action"].as_str(),
+            Some("undo" | "deactivate" | "abort" | "revert")
+        )
+    })
 }

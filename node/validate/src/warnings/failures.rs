@@ -1,7 +1,12 @@
 //! Warns about a value that repeats a change which has failed.
 
 use confman_core::entry::VersionFailure;
-use confman_core::snapshot::descendant_namespaces;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::principal::Principal;
+use confman_core::publish_request::{PublishRequest, RequestedChange};
+use confman_core::snapshot::{Snapshot, descendant_namespaces, iter_ancestry};
+use confman_core::value::ConfigValue;
+use confman_core::warning::Warning;
 
 use crate::MayRead;
 use crate::baseline::Baseline;

@@ -1,15 +1,12 @@
 //! Advisory warnings about what a change does to the temporary values of its keys.
 
 use confman_core::effect::{Effect, ViewEffect};
-use confman_core::ids::ConfigKey;
-use confman_core::principal::Principal;
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Cause, Stack};
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
-use super::super::MayRead;
 use super::super::baseline::Baseline;
 
 pub(super) fn request_warnings<V: Snapshot>(

@@ -6,7 +6,7 @@ use crate::apply::journal::Journal;
 use crate::apply::unsettled::check_not_final_beneath;
 use crate::apply::validation::schema_revision;
 use crate::digest::Digest;
-use crate::entry::{ConfigEntry, EntryMeta, Expiry, Version, VersionHead};
+use crate::entry::{ConfigEntry, Expiry, Version, VersionHead};
 use crate::ids::{ConfigKey, NamespacePath, Period, RequestId};
 use crate::namespace::{effective_retention, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;

@@ -20,7 +20,6 @@ use crate::audit::wording::ENDED_EARLY;
 use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, Effect};
-use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 use crate::namespace::{effective_workflow, inheritance_chain, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
@@ -32,7 +31,7 @@ use crate::unsettled::{Changed, History};
 use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
-use super::publish::{Lifetime, NewVersion, check_not_final, publish_version};
+use super::publish::{NewVersion, check_not_final, publish_version};
 
 const REVERT_HINT: &str = "submit a revert for review instead";
 

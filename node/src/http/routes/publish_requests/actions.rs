@@ -1,6 +1,8 @@
 //! Finds what the caller can do with a request or a rollout. It has no rules of its own: each command is tried against
 //! the state machine, and nothing is stored.
 
+use std::collections::BTreeSet;
+
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
 use confman_api::problem::Problem;
 use confman_api::publish_request::{RefusalView, ReviewView};
@@ -15,7 +17,7 @@ use confman_core::proposal::{
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, RequestState};
 use confman_core::reviewers::{assess_approval, count_approvals};
-use confman_core::rollout::HeldChange;
+use confman_core::rollout::{HeldChange, HeldState};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
@@ -27,7 +29,7 @@ use crate::http::App;
 use crate::http::extract::context::{Caller, RequestContext};
 use crate::http::routes::delivery::relatives;
 use crate::time::now;
-use crate::validate::Validator;
+use crate::validate::{Gate, Validator};
 
 /// The most ledger entries for which one response offers actions.
 const MAX_ENTRIES: usize = 10;

@@ -1,12 +1,22 @@
 //! Finds the later changes that have values or lines of a request, and so keep them when it is aborted or undone.
 
+use std::collections::BTreeMap;
+
 use confman_api::delivery::{ActionView, CarrierView};
+use confman_core::access::Action;
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{Carried, History, Layer, ValueChange};
+use confman_core::value::ConfigValue;
+use confman_store::{PageBudget, ReadError, RequestRange, SnapshotView};
 
 use super::actions::ActionFinder;
 use super::revert::replaced_version;
+use crate::http::App;
+use crate::http::extract::context::RequestContext;
+use crate::validate::Gate;
 
 const MAX_CARRIERS: usize = 20;
 /// Bounds the keys that are looked up, in all namespaces together.

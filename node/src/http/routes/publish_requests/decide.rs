@@ -1,8 +1,10 @@
 //! Handles decisions on a publish request: approve, reject, withdraw, publish and undo, and the dismissal of an approval.
 
 use axum::body::Body;
+use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::{DecisionBody, DismissalBody};
+use confman_api::reading::Consistency;
 use confman_api::temporary::ActivationBody;
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
@@ -19,6 +21,7 @@ use super::{activation, begin_write, carriers, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
+use crate::http::released_clients::shows_delivery;
 use crate::http::response::reply;
 use crate::http::routes::delivery;
 

@@ -7,16 +7,14 @@ use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::audit::AuditEvent;
 use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
-use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
-use confman_core::outcome::Rejection;
-use confman_core::publish_request::{KeyChange, PublishRequest, RequestState};
+use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::publish_request::KeyChange;
 use confman_core::state::StateView as _;
 use confman_core::unsettled::History;
 use confman_store::{AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
 
 use crate::http::App;
-use crate::http::extract::context::storage_problem;
-use crate::validate::baseline::{permanent_layer, superseding_version};
+use crate::validate::baseline::permanent_layer;
 
 /// The changes that return a namespace to an earlier time.
 pub(super) struct RestorePlan {

@@ -1,10 +1,24 @@
 //! Computes the changes that revert a published request: today's values without that request, and without the failed
 //! changes that it had replaced.
 
+use confman_api::problem::{Problem, ProblemType};
+use confman_core::access::Action;
+use confman_core::cluster_version::Feature;
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
+use confman_core::outcome::Rejection;
+use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestState, RequestedChange};
 use confman_core::state::StateView as _;
 use confman_core::unsettled::{Carried, History, Layer, ValueChange, Withheld};
+use confman_core::value::ConfigValue;
+use confman_store::{ReadError, SnapshotView};
 
+use crate::auth::access::{inheritance_layers, is_allowed};
+use crate::http::App;
+use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::merge::merge_inverse;
+use crate::validate::Gate;
+use crate::validate::baseline::superseding_version;
 
 /// Returns the changes that revert request `id` in `namespace`, which is its own or a descendant that has copied its lines.
 pub(super) async fn changes_to_revert(
@@ -176,7 +190,7 @@ impl Planner<'_, '_, '_> {
         if let Some(beneath) = self.beneath_same_value(layer, change)? {
             return Ok(Reverted::To(Target::Earlier(beneath)));
         }
-        if Some(layer.index) < self.request.published_index() || layer.digest == change.value.map(ConfigValue::digest) {
+        if Some(layer.index) < self.request.published_index() || change.value.is_none() {
             return Ok(Reverted::NothingLeft);
         }
         let current = self.gate.view.version(self.namespace, key, layer.number)?;

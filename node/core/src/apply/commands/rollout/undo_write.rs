@@ -14,7 +14,7 @@ use crate::apply::validation::{ValidationTarget, check_schemas};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
 use crate::apply::workflow::restoration::plan_restorations;
 use crate::apply::workflow::undo::{check_unchanged_since, undo_unavailable};
-use crate::audit::{AuditAction, AuditChange};
+use crate::audit::AuditAction;
 use crate::effect::Edit;
 use crate::namespace::{Channel, effective_workflow, iter_lineage};
 use crate::principal::{Actor, Principal};
