@@ -28,7 +28,7 @@ pub use evidence::{CoveringPullRequest, Evidence, Fallback, ForgeApproval, PullR
 pub use governance::{ClusterChange, GovernanceChange, SettingsChange, SettingsScope};
 pub use inheritance::Inheritance;
 pub use requirements::{RequiredRule, Requirements};
-pub use temporary::TemporaryState;
+pub use temporary::{StandbyProblem, TemporaryState};
 pub use terms::Terms;
 pub use undo::UndoRecord;
 

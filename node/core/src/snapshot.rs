@@ -52,6 +52,14 @@ pub trait Snapshot: StateView<Error: ReadFailure> {
     fn list_open_requests(&self, namespace: &NamespacePath, limit: usize) -> Result<Vec<PublishRequest>, Self::Error>;
     /// The IDs of the published requests that have yet to expire.
     fn list_expiring_request_ids(&self) -> Result<Vec<RequestId>, Self::Error>;
+    /// The IDs of the open standby changes in `namespace`. Every write asks this, so a store should answer from memory.
+    fn standby_ids(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Self::Error> {
+        let open = self.list_open_requests(namespace, usize::MAX)?.into_iter();
+        Ok(open
+            .filter(PublishRequest::is_standby)
+            .map(|standby| standby.id)
+            .collect())
+    }
 }
 
 /// A snapshot that can also show what a rollout serves.

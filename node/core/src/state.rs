@@ -236,7 +236,8 @@ pub enum Change {
     },
     /// Stores a key's entry under its namespace and key.
     PutEntry(ConfigEntry),
-    /// Stores a version under its namespace, key and number. Only a sweep overwrites one, and keeps its digest.
+    /// Stores a version under its namespace, key and number. Only a sweep or the extension of an activation overwrites
+    /// one, and keeps its digest.
     PutVersion(Box<Version>),
     /// Stores a publish request under its ID.
     PutRequest(Box<PublishRequest>),

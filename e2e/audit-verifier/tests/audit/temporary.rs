@@ -165,6 +165,19 @@ fn undo_never_restores_a_temporary_value() {
 }
 
 #[test]
+fn extended_activation_expires_later() {
+    let mut world = start();
+    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 6 });
+    world.apply(raise).expect("a supported version");
+    approved(&mut world, "s", BOTH, "2", standby());
+    let id = activate(&mut world, "s");
+    world.now = seconds(20);
+    assert_eq!(activate(&mut world, "s"), id);
+    trigger(&mut world, &id, 50);
+    valid_export(&world, 2);
+}
+
+#[test]
 fn activation_needs_an_available_standby_change() {
     for keys in [&["rate"][..], BOTH] {
         let mut world = start();

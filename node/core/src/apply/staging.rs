@@ -48,6 +48,12 @@ pub(super) fn stage_changes<V: StateView>(
     ) {
         return Ok(());
     }
+    // An extension writes its versions again, with the same values.
+    let is_rewritten =
+        |row: &Change| matches!(row, Change::PutVersion(version) if version.position != context.position);
+    if matches!(command, Command::ActivateStandby(_)) && rows.iter().any(is_rewritten) {
+        return Ok(());
+    }
     let ended = ending::find_ended_change(context, command, rows)?;
     // A command writes the keys of one namespace.
     let written = rows.iter().find_map(|row| {

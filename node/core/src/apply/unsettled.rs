@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::cluster_version::Feature;
-use crate::effect::Edit;
+use crate::effect::{Edit, inheriting_descendants};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
@@ -85,6 +85,14 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
                     .is_some_and(|entry| entry.meta.is_final) =>
         {
             search(context, path, |history, withheld| {
+                if *is_final
+                    && context.has(Feature::OneActivation)
+                    && let Some(change) = find_temporary_override(context.view, history, withheld, path, key)?
+                {
+                    return Ok(Some(
+                        change.refuse(format!("final would hide a temporary value of {key}")),
+                    ));
+                }
                 let stack = history.stack(path, key, withheld)?;
                 let newest = stack.as_ref().and_then(|stack| stack.changes().next());
                 Ok(newest.map(|change| {
@@ -100,6 +108,26 @@ pub(super) fn check_reveals_settled_values<V: StateView>(
         Edit::Values(_) | Edit::Final(..) | Edit::Create => None,
     };
     refusal.map_or(Ok(()), |refusal| Err(refusal.into()))
+}
+
+fn find_temporary_override<V: StateView>(
+    view: &V,
+    history: &mut History<'_, V>,
+    withheld: &Withheld,
+    path: &NamespacePath,
+    key: &ConfigKey,
+) -> Result<Option<Arc<Unsettled>>, V::Error> {
+    for descendant in inheriting_descendants(view, path)? {
+        let stack = history.stack(&descendant.path, key, withheld)?;
+        let temporary = stack
+            .iter()
+            .flat_map(Stack::layers)
+            .find_map(|layer| layer.temporary.clone());
+        if temporary.is_some() {
+            return Ok(temporary);
+        }
+    }
+    Ok(None)
 }
 
 /// Without inheritance, the ancestors' rollouts no longer withhold anything from `path`, and its readers lose the keys
@@ -207,6 +235,22 @@ pub(super) fn check_replaces_no_activation<V: StateView>(
         .find(|unsettled| unsettled.change.is_activation())
     {
         Some(activation) => Err(activation.refuse(format!("only a reviewed change can replace {key}")))?,
+        None => Ok(()),
+    }
+}
+
+/// Rejects a direct write that adds an override of a key which an ancestor's active standby change has set.
+pub(super) fn check_overrides_no_activation<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    key: &ConfigKey,
+) -> ApplyResult<(), V> {
+    if !context.has(Feature::OneActivation) {
+        return Ok(());
+    }
+    let inherited = History::new(context.view).inherited_activation(lineage, key);
+    match inherited.map_err(ApplyError::Storage)? {
+        Some(activation) => Err(activation.refuse(format!("only a reviewed change can override {key}")))?,
         None => Ok(()),
     }
 }

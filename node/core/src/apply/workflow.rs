@@ -4,6 +4,7 @@ pub(super) mod activation;
 pub(super) mod approval;
 mod composition;
 pub(super) mod decide;
+pub(super) mod extension;
 mod machine_review;
 pub(super) mod opening;
 pub(super) mod overtaken;

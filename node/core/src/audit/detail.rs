@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::kind::AuditKind;
 use super::wording::{
-    DISMISSAL, ENDED_EARLY, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE, REPLACEMENTS, SEPARATOR, is_system, unescape_name,
+    DISMISSAL, ENDED_EARLY, EXTENDED, MACHINE_APPROVAL, MACHINES_PASSED, QUOTE, REPLACEMENTS, SEPARATOR, is_system,
+    unescape_name,
 };
 use super::{AuditAction, AuditEvent, AuditWorkflow};
 use crate::erasure::Erasure;
@@ -253,6 +254,12 @@ fn remark(event: &AuditEvent, comment: &str) -> Option<AuditDetail> {
     if comment.starts_with(ENDED_EARLY) {
         return Some(AuditDetail::with_text(
             AuditKind::RequestUndone,
+            after_own_words(comment),
+        ));
+    }
+    if comment.starts_with(EXTENDED) {
+        return Some(AuditDetail::with_text(
+            AuditKind::StandbyExtended,
             after_own_words(comment),
         ));
     }

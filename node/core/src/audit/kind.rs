@@ -102,6 +102,8 @@ pub enum AuditKind {
     ConfigWriteUndone,
     #[strum(serialize = "standby.activated")]
     StandbyActivated,
+    #[strum(serialize = "standby.extended")]
+    StandbyExtended,
     #[strum(serialize = "standby.blocked")]
     StandbyBlocked,
     #[strum(serialize = "standby.unblocked")]

@@ -12,6 +12,8 @@ pub(super) const MACHINE_APPROVAL: &str = "approved as a machine";
 pub(crate) const MACHINES_PASSED: &str = "urgent, and passed without";
 /// Starts the nodes' remark on a temporary change that someone has ended while later changes covered all of its keys.
 pub(crate) const ENDED_EARLY: &str = "ended early by ";
+/// Starts the nodes' remark on an activation that someone has extended.
+pub(crate) const EXTENDED: &str = "extended by ";
 /// The nodes withdraw a request with these words, in the name of the person who replaces it.
 pub(super) const REPLACEMENTS: [&str; 2] = ["amended as ", "newer settings were asked for"];
 

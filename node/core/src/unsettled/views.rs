@@ -118,6 +118,29 @@ impl<V: StateView> History<'_, V> {
         Ok(found)
     }
 
+    /// Finds the activation that the first namespace of `lineage` would lose by overriding `key`.
+    pub fn inherited_activation(
+        &mut self,
+        lineage: &[Arc<ConfigNamespace>],
+        key: &ConfigKey,
+    ) -> Result<Option<Arc<Unsettled>>, V::Error> {
+        for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
+            let Some(entry) = self.view.entry(&ancestor.path, key)? else {
+                continue;
+            };
+            if let Some(stack) = self.stack(&ancestor.path, key, &Withheld::by(lineage.iter().rev()))? {
+                let mut temporary = stack.layers().filter_map(|layer| layer.temporary.as_ref());
+                let activation = temporary.find(|unsettled| unsettled.change.is_activation());
+                if activation.is_some() || !stack.may_lack_value() {
+                    return Ok(activation.cloned());
+                }
+            } else if entry.live.is_some() {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
     /// Returns the change that deleted a key, if some reader has the key or will have it again.
     pub(crate) fn unsettled_deletion(
         &mut self,

@@ -4,6 +4,7 @@ use crate::apply::context::{ApplyResult, Context, Lineage};
 use crate::apply::inheritance::effect_of_request;
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestState};
 use crate::reviewers::{count_approvals, required_in_confman};
@@ -35,6 +36,9 @@ pub(crate) fn reopen_if_unapproved<V: StateView>(
         return Ok(false);
     }
     (request.state, request.is_held) = (RequestState::PendingReview, false);
+    if request.is_standby() && context.has(Feature::OneActivation) {
+        request.temporary.get_or_insert_default().was_reopened = true;
+    }
     // Released clients and verifiers know no action for this, and accept a comment in any state.
     let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), &request.namespace);
     let note = format!("returned to review: the number of missing approvals is {missing}");

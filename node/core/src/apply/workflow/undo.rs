@@ -463,7 +463,10 @@ fn restore_key<V: StateView>(
     let rules = rules_for_key(undo.verdict, key);
     if let Some(value) = restoration.version.as_ref().and_then(|version| version.value.as_ref()) {
         check_key_is_not_namespace(context, namespace, key)?;
-        check_not_final(context, undo.lineage, key)?;
+        // A final key hides the restored value as it hid the temporary one, and must not keep the other keys from ending.
+        if !(undo.request.awaits_expiry() && context.has(Feature::OneActivation)) {
+            check_not_final(context, undo.lineage, key)?;
+        }
         if !allows_plain {
             check_protected(&rules, key, value)?;
         }

@@ -9,7 +9,9 @@ use crate::apply::context::{
 use crate::apply::folders::check_folder_owners;
 use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
-use crate::apply::unsettled::{check_replaces_no_activation, check_reveals_settled_values};
+use crate::apply::unsettled::{
+    check_overrides_no_activation, check_replaces_no_activation, check_reveals_settled_values,
+};
 use crate::apply::validation::{ValidationTarget, check_protected, check_verdict};
 use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final, publish_version};
 use crate::apply::workflow::terms::reject_hold;
@@ -146,6 +148,9 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     let (namespace, key) = (new.namespace, new.key);
     check_folder_owners(context, namespace, [(key, new.value.as_ref())])?;
     check_reveals_settled_values(context, lineage, &Edit::single_value(key, new.value.as_ref()))?;
+    if live.is_none() && new.value.is_some() {
+        check_overrides_no_activation(context, lineage, key)?;
+    }
     let version = publish_version(context, &mut journal, lineage, new)?;
     check_replaces_no_activation(context, namespace, key, version.number - 1)?;
     let change = AuditChange::from_versions(live, &version);

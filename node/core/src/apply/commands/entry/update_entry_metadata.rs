@@ -11,12 +11,13 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::check_reveals_settled_values;
 use crate::apply::validation::check_governance_verdict;
 use crate::audit::AuditAction;
+use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::{Edit, Effect};
 use crate::entry::{ConfigEntry, EntryMeta};
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::UpdateEntryMetadata;
-use crate::publish_request::GovernanceChange;
+use crate::publish_request::{GovernanceChange, RequestState};
 use crate::state::StateView;
 
 use super::put_entry::check_precondition;
@@ -41,7 +42,8 @@ pub(crate) fn apply<V: StateView>(
     enact::check_entry_meta(context, &entry, &command.meta)?;
     let mut journal = Journal::new(context);
     let effect = effect_of_final_change(context, command, &entry, &lineage)?;
-    if is_loosening(&entry.meta, &command.meta, effect.as_ref()) {
+    if is_loosening(&entry.meta, &command.meta, effect.as_ref()) || disarms_standby(context, command, effect.as_ref())?
+    {
         let change = GovernanceChange::Entry {
             key: command.key.clone(),
             meta: command.meta.clone(),
@@ -79,6 +81,33 @@ fn effect_of_final_change<V: StateView>(
         // approval at every version.
         None => Effect::compute(context.view, lineage, &edit).map_err(ApplyError::Storage),
     }
+}
+
+/// Returns whether the key becomes final above a standby change that sets it. Like overriding a value, that needs review.
+fn disarms_standby<V: StateView>(
+    context: &Context<'_, V>,
+    command: &UpdateEntryMetadata,
+    effect: Option<&Effect>,
+) -> ApplyResult<bool, V> {
+    let Some(effect) = effect.filter(|_| command.meta.is_final && context.has(Feature::OneActivation)) else {
+        return Ok(false);
+    };
+    for descendant in effect.descendants() {
+        for id in context
+            .view
+            .open_requests_in(descendant.path())
+            .map_err(ApplyError::Storage)?
+        {
+            let request = context.load_request(&id)?;
+            if request.is_standby()
+                && request.state == RequestState::Approved
+                && request.keys().any(|key| *key == command.key)
+            {
+                return Ok(true);
+            }
+        }
+    }
+    Ok(false)
 }
 
 fn is_loosening(before: &EntryMeta, after: &EntryMeta, effect: Option<&Effect>) -> bool {

@@ -1,14 +1,20 @@
-//! Activates a standby change for one publisher, or ends its activation early. Its reviewers have approved both.
+//! Activates a standby change for one publisher, or extends or ends its activation. Its reviewers have approved that.
 
 use crate::access::Action;
 use crate::apply::StateUpdate;
-use crate::apply::context::{ApplyResult, Context, authorize, check_length, granting_groups, invalid_field};
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, authorize, check_length, granting_groups, invalid_field,
+};
 use crate::apply::inheritance::{check_not_frozen, effect_of_request};
 use crate::apply::journal::{Journal, name_in_event};
 use crate::apply::workflow::activation::publish_activation;
+use crate::apply::workflow::decide::require_approvals;
+use crate::apply::workflow::extension::Extension;
 use crate::apply::workflow::publication::Publisher;
+use crate::apply::workflow::teams::check_reading_is_recent;
 use crate::apply::workflow::terms::reject_hold;
 use crate::apply::workflow::undo::{UndoInput, apply_undo, undo_unavailable};
+use crate::audit::wording::EXTENDED;
 use crate::cluster_version::Feature;
 use crate::ids::{Period, StandbyName, Timestamp};
 use crate::outcome::{Outcome, Rejection};
@@ -60,6 +66,18 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         .map(|approver| name_in_event(context, approver))
         .collect();
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
+    if let Some(extension) = Extension::find(context.view, &standby, &lineage).map_err(ApplyError::Storage)? {
+        // Readers have the values already, so it does not matter what has happened beneath them.
+        require_approvals(context, &mut standby, &lineage, effect.as_ref())?;
+        check_reading_is_recent(context, &standby, &lineage)?;
+        let end = period.end_from(context.time);
+        let note = format!(
+            "{EXTENDED}{}, {name} is active until {end}, approved by {}{reason}",
+            name_in_event(context, caller.principal()),
+            approvers.join(", ")
+        );
+        return extension.apply(context, &lineage, end, &note);
+    }
     let note = format!(
         "activates {name} for {period}, approved by {}{reason}",
         approvers.join(", ")
@@ -79,15 +97,15 @@ fn check_available(
     requested: Option<Period>,
     now: Timestamp,
 ) -> Result<Period, Rejection> {
-    if standby.state != RequestState::Approved {
-        let detail = format!("{name} is {}; only an approved one can be activated", standby.state);
-        return Err(invalid_field("standby", detail));
-    }
     if let Some(end) = standby.available_until().filter(|end| *end <= now) {
         return Err(invalid_field(
             "standby",
             format!("{name} was available until {end}; submit it again"),
         ));
+    }
+    if standby.state != RequestState::Approved {
+        let detail = format!("{name} is {}; only an approved one can be activated", standby.state);
+        return Err(invalid_field("standby", detail));
     }
     let longest = standby.terms.expires_after.unwrap_or(Period::ZERO);
     let period = Some(requested.unwrap_or(longest)).filter(|it| *it > Period::ZERO && *it <= longest);
