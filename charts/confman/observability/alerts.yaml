@@ -141,3 +141,10 @@ groups:
         annotations:
           summary: An approved standby change can no longer be activated.
           description: See docs/operations/monitoring.md#confmanstandbychangeinvalid for the runbook.
+      - alert: ConfmanStandbyChangeExpiring
+        expr: max by (cluster, namespace, job) (confman_standby_changes_expiring) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A standby change is available for less than 14 days.
+          description: See docs/operations/monitoring.md#confmanstandbychangeexpiring for the runbook.

@@ -8,14 +8,14 @@ use utoipa::ToSchema;
 /// Something that happened to a request, and that its authors have not dealt with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AttentionView {
-    /// `question`, `outdated`, `rejected`, `superseded`, `rolloutFailed` or `undone`.
+    /// `question`, `outdated`, `rejected`, `superseded`, `rolloutFailed`, `undone` or `standby`.
     #[schema(example = "question")]
     pub kind: String,
     /// Who asked, rejected or undid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub by: Option<Principal>,
-    /// When it happened; absent for `outdated`.
+    /// When it happened; absent for `outdated` and `standby`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub at: Option<Timestamp>,

@@ -235,7 +235,7 @@ pub struct NowItem {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum NowKind {
-    /// A change has failed or was aborted, or cannot expire; or an idle rollout is blocked.
+    /// A change has failed or was aborted, or cannot expire; an idle rollout is blocked; or a standby change is unusable.
     Failure,
     /// A rollout waits for a reviewer, and the caller can promote it.
     Promotion,
@@ -245,7 +245,7 @@ pub enum NowKind {
     Rollout,
     /// A request waits for the caller to approve or publish it.
     Review,
-    /// A change will expire.
+    /// A change will expire, or a standby change is available for less than 14 days.
     Temporary,
     /// A namespace is frozen.
     Freeze,

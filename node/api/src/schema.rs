@@ -86,7 +86,7 @@ pub struct SchemaReport {
     pub live: Vec<Violation>,
     /// Open publish requests that violate the schema, and so could no longer be published.
     pub requests: Vec<BrokenRequestView>,
-    /// The keywords that would not apply.
+    /// The keywords that would not apply. For roles, the standby changes that would return to review.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,

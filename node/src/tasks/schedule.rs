@@ -58,6 +58,8 @@ struct WaitingRequest {
     retry_at: Option<Instant>,
     /// When its approvals were last counted, and the `rules_revision` at that time.
     counted: Option<(Instant, Digest)>,
+    /// When it was last chosen for counting, even if the resulting proposal failed.
+    last_turn: Option<Instant>,
 }
 
 impl WaitingRequest {
@@ -71,6 +73,7 @@ impl WaitingRequest {
             namespace: request.namespace,
             retry_at: None,
             counted: None,
+            last_turn: None,
         }
     }
 }
@@ -147,13 +150,8 @@ impl Schedule {
         Ok(in_order.collect())
     }
 
-    /// Returns the cached requests that no longer have enough approvals, and the standby changes whose state has changed,
-    /// as the state machine would decide.
-    fn unapproved_requests(&mut self, validator: &Validator) -> Result<Vec<RequestId>, ReadError> {
-        if self.waiting.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
-            return Ok(Vec::new());
-        }
-        let revision = rules_revision(&validator.state);
+    /// Chooses the requests that have waited longest for a recount, so that each gets its turn.
+    fn next_to_count(&mut self, revision: Digest) -> Vec<(&RequestId, &mut WaitingRequest)> {
         let unchecked = self.waiting.iter_mut().filter(|(_, waiting)| {
             waiting.counted.is_none_or(|(at, counted)| {
                 let interval = if waiting.is_standby {
@@ -164,8 +162,24 @@ impl Schedule {
                 counted != revision || (waiting.is_manual && at.elapsed() > interval)
             })
         });
+        let mut chosen: Vec<_> = unchecked.collect();
+        chosen.sort_by_key(|(_, waiting)| waiting.last_turn);
+        chosen.truncate(MAX_RECOUNTS);
+        for (_, waiting) in &mut chosen {
+            waiting.last_turn = Some(Instant::now());
+        }
+        chosen
+    }
+
+    /// Returns the cached requests that no longer have enough approvals, and the standby changes whose state has changed,
+    /// as the state machine would decide.
+    fn unapproved_requests(&mut self, validator: &Validator) -> Result<Vec<RequestId>, ReadError> {
+        if self.waiting.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
+            return Ok(Vec::new());
+        }
+        let revision = rules_revision(&validator.state);
         let mut unapproved = Vec::new();
-        for (id, waiting) in unchecked.take(MAX_RECOUNTS) {
+        for (id, waiting) in self.next_to_count(revision) {
             waiting.counted = Some((Instant::now(), revision));
             let mut command = publish_command(id);
             if validator.prepare(&mut command).is_ok()
@@ -279,4 +293,38 @@ pub(crate) async fn run(
         }
     };
     stop.run_until_cancelled(publishing).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_standby_change_gets_its_turn_although_all_stay_due() {
+        let mut schedule = Schedule::default();
+        for number in 1..=3 * MAX_RECOUNTS {
+            let waiting = WaitingRequest {
+                namespace: NamespacePath::root(),
+                publish_at: None,
+                submitted_at: None,
+                is_manual: true,
+                is_standby: true,
+                waits_for_freeze: true,
+                retry_at: None,
+                counted: None,
+                last_turn: None,
+            };
+            let id = RequestId::parse(&format!("pr-{number}")).expect("an ID");
+            schedule.waiting.insert(id, waiting);
+        }
+        let mut reached = BTreeSet::new();
+        for revision in 0..3_u8 {
+            for (id, _) in schedule.next_to_count(Digest::of_canonical(&revision)) {
+                reached.insert(id.clone());
+            }
+        }
+        assert_eq!(reached.len(), schedule.waiting.len());
+    }
 }

@@ -36,6 +36,7 @@ mod replica_hash;
 mod rewrite;
 pub mod snapshot;
 mod snapshot_dir;
+mod standby_index;
 mod state;
 mod state_machine;
 mod stats;

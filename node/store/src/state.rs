@@ -27,6 +27,7 @@ use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
+use crate::standby_index::StandbyIndex;
 
 /// All config namespaces by path. Kept in memory, because every request needs some of them.
 pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
@@ -40,12 +41,14 @@ pub(crate) struct VisibleState {
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     /// No request was opened or closed after this position. Not stored, so it starts as the applied position.
     pub(crate) open_requests_changed_at: Option<LogPosition>,
+    pub(crate) standby: Arc<StandbyIndex>,
     pub(crate) applied: AppliedRow,
 }
 
 impl VisibleState {
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.read_applied_row()?;
+        let standby = Arc::new(StandbyIndex::load(&generation)?);
         let mut namespaces = NamespaceMap::new();
         let mut rows = generation
             .database()
@@ -69,6 +72,7 @@ impl VisibleState {
             namespaces: Arc::new(namespaces),
             cluster,
             api_keys: Arc::default(),
+            standby,
             open_requests_changed_at: applied.last_applied.as_ref().map(to_log_position),
             applied,
         })

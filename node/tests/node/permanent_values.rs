@@ -74,7 +74,12 @@ async fn reviewer_sees_what_becomes_of_active_switch() {
 
     let kept = plan(&tree, changes(json!({"auth": false, "pool": 2}))).await;
     assert_eq!(diff(&kept), json!([["/auth", true, false], ["/pool", 1, 2]]));
-    assert_warns(&kept, "ReplacesActivation", "makes a temporary value permanent");
+    assert_eq!(warnings(&kept), ["DisarmsStandby", "ReplacesActivation"]);
+    assert!(
+        kept["warnings"]
+            .to_string()
+            .contains("makes a temporary value permanent")
+    );
     let ended = plan(&tree, changes(json!({"auth": true}))).await;
     assert_warns(&ended, "ReplacesActivation", "ends a temporary value");
     let beside = plan(&tree, changes(json!({"auth": true, "pool": 2}))).await;

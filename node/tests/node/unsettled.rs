@@ -10,4 +10,5 @@ mod moves;
 mod reviews;
 mod shields;
 mod site;
+mod standby;
 mod switches;

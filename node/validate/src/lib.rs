@@ -68,7 +68,10 @@ use self::secret_schemas::SecretSchemaCache;
 use self::spec::{http_reviewer, reject_plain_secrets};
 use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
-pub use self::warnings::{may_warn_about_write, projection_layout, shared_folder_warnings};
+pub use self::warnings::{
+    may_warn_about_write, projection_layout, shared_folder_warnings, standby_warnings_for_final,
+    standby_warnings_for_settings,
+};
 use crate::large_work::{InputMeter, json_bytes};
 
 /// Maximum keys per namespace that a cross-key schema can validate.

@@ -10,6 +10,7 @@ mod folders;
 mod lists;
 mod rendering;
 mod spellings;
+mod standby;
 mod unsettled;
 
 use std::borrow::Cow;
@@ -29,6 +30,7 @@ use confman_formats::check_syntax;
 pub use self::advisory::may_warn_about_write;
 pub use self::folders::shared_folder_warnings;
 pub use self::rendering::projection_layout;
+pub use self::standby::{standby_warnings_for_final, standby_warnings_for_settings};
 use super::baseline::Baseline;
 use super::verdict::validates_effective_views;
 use super::{Gate, MayRead, ValidationError, Validator};
@@ -68,7 +70,8 @@ impl Validator {
         effect: Option<&Effect>,
         may_read: MayRead<'_>,
     ) -> Result<Vec<Warning>, V::Error> {
-        let mut warnings = Vec::new();
+        let gate = Gate::new(view, self);
+        let mut warnings = standby::request_warnings(&gate, request, may_read)?;
         if let Some(effect) = effect {
             let warning = advisory::unprotected_descendant_warning(
                 view,
@@ -82,7 +85,6 @@ impl Validator {
         let advisory = match (&request.subject, effect) {
             (Subject::Key(_), Some(effect)) => {
                 let edit = request.to_value_edit();
-                let gate = Gate::new(view, self);
                 let mut baseline = Baseline::new(&gate, &request.namespace)?;
                 // These come first, so that a long list does not cut them off.
                 warnings.extend(unsettled::request_warnings(&mut baseline, request, effect)?);

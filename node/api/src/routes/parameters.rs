@@ -149,7 +149,7 @@ pub(super) const WRITE_DRAFT_PARAMS: &[Parameter] = &[
 ];
 pub(super) const WRITE_NAMESPACE_PARAMS: &[Parameter] = &[parameter(
     "dryRun",
-    "for `:schema`: true reports the violations that the schema would cause, and changes nothing",
+    "for `:schema` and `:roles`: true reports the violations and warnings that the write would cause, and changes nothing",
 )];
 pub(super) const SUBMIT_PARAMS: &[Parameter] = &[parameter(
     "dryRun",

@@ -13,6 +13,7 @@ const KINDS: Record<string, { what: string; next: string } | undefined> = {
   outdated: { what: "Another change came first", next: "Update or withdraw it." },
   superseded: { what: "Closed without publishing", next: "Resubmit it, or comment to clear this." },
   rolloutFailed: { what: "Its rollout stopped", next: "Retry, undo or fix it, or comment to clear this." },
+  standby: { what: "It may not work in an incident", next: "Withdraw it if you no longer need it." },
   undone: { what: "Undone automatically", next: "Submit a fix, or comment to clear this." },
 };
 

@@ -11,6 +11,7 @@ use confman_api::listing::Page;
 use confman_api::namespaces::{CreateNamespaceBody, NamespaceView, NamespaceWrittenView};
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::reading::Consistency;
+use confman_api::schema::SchemaReport;
 use confman_api::target;
 use confman_core::access::Action;
 use confman_core::cluster::ClusterRecord;
@@ -22,6 +23,7 @@ use confman_core::proposal::{Command, DeleteNamespace, PutNamespace};
 use confman_core::schema_access::readable_bindings;
 use confman_core::schema_text::load_referenced;
 use confman_core::state::{StateView as _, StoredSchema};
+use confman_core::warning::Warning;
 use http::header::LOCATION;
 use http::{HeaderValue, Response, StatusCode};
 
@@ -125,7 +127,7 @@ pub async fn create(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Govern, &path).await?;
     let result = propose_put_namespace(app, incoming, &path, settings, Some(0)).await?;
     let location = HeaderValue::try_from(format!("{PREFIX}{path}"));
-    let mut response = respond_to_write(app, ctx, &path, result, StatusCode::CREATED).await?;
+    let mut response = respond_to_write(app, ctx, &path, result, StatusCode::CREATED, Vec::new()).await?;
     if let Ok(location) = location {
         response.headers_mut().insert(LOCATION, location);
     }
@@ -154,16 +156,24 @@ pub async fn write(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
             (settings, Some(expected.unwrap_or(current.revision)))
         }
     };
+    let disarmed = warnings::disarmed_standby_changes(app, ctx.authenticated()?, &path, &settings).await?;
+    if dry_run && subresource == Subresource::Roles {
+        return reply::json(&SchemaReport {
+            live: Vec::new(),
+            requests: Vec::new(),
+            warnings: disarmed,
+        });
+    }
     if dry_run {
         if subresource != Subresource::Schema {
-            let detail = "only a schema supports a dry run: PUT …:schema?dryRun=true";
+            let detail = "only a schema and roles support a dry run: PUT …:schema?dryRun=true";
             return Err(Problem::new(ProblemType::InvalidParameter, detail).field("dryRun"));
         }
         check_may_read_schema(app, ctx, &path, &settings)?;
         return subresource::dry_run_schema(app, &path, &settings).await;
     }
     let result = propose_put_namespace(app, incoming, &path, settings, expected).await?;
-    respond_to_write(app, ctx, &path, result, StatusCode::OK).await
+    respond_to_write(app, ctx, &path, result, StatusCode::OK, disarmed).await
 }
 
 /// Reports a referenced schema that the caller may not read as missing, as the state machine does for a real write.
@@ -226,13 +236,14 @@ async fn respond_to_write(
     path: &NamespacePath,
     result: AcceptedWrite,
     status: StatusCode,
+    mut warnings: Vec<Warning>,
 ) -> Result<Response<Body>, Problem> {
     // The write has succeeded, so ignore a failure to catch up and compute the warnings from the local state.
     let _ = app.reader.wait_for(Consistency::AtLeast(result.index)).await;
     let (validator, caller) = (app.validator().clone(), ctx.authenticated()?.clone());
     let (written, index) = (path.clone(), result.index);
-    let warnings = app.read_blocking(move |view| warnings::after_write(view, &validator, &caller, &written, index));
-    let warnings = warnings.await?;
+    let later = app.read_blocking(move |view| warnings::after_write(view, &validator, &caller, &written, index));
+    warnings.extend(later.await?);
     let Outcome::NamespaceDeclared { path, revision } = result.outcome else {
         return write::pending_response_with(result, warnings);
     };

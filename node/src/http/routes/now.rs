@@ -1,6 +1,9 @@
 //! Lists what is going on in the namespaces that the caller may read, each item with its next action.
 
+mod standby;
+
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use axum::body::Body;
 use confman_api::delivery::{ActionKind, ActionNeeds, NowItem, NowKind, NowView};
@@ -52,6 +55,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, Re
     collector.add_rollouts()?;
     collector.add_idle_blocked_rollouts();
     collector.add_temporary_changes()?;
+    collector.add_standby_problems()?;
     collector.add_reviews()?;
     collector.add_freezes();
     collector
@@ -185,12 +189,21 @@ impl Collector<'_, '_> {
         }
         items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
         let mut history = History::new(view);
+        let mut switches = BTreeMap::new();
         for (id, mut item) in self.limit(items) {
             let withheld = history.withheld_around(&item.namespace)?;
             // Requests can be large, so each is read again rather than kept.
             if let Some(request) = view.request(&id)?
                 && request.can_be_served(&mut history, &withheld)?
             {
+                if let Some(name) = request.terms.standby.filter(|_| item.kind == NowKind::Switch) {
+                    let first = switches.entry((item.namespace.clone(), name.to_string()));
+                    let position: usize = *first.or_insert(self.found.items.len());
+                    if let Some(switch) = self.found.items.get_mut(position) {
+                        standby::merge_activation(view, switch, &request)?;
+                        continue;
+                    }
+                }
                 item.action = self.finder.undo(view, &request)?;
                 if item.kind == NowKind::Switch
                     && let Some(blocked) =

@@ -1,7 +1,8 @@
 //! Object counts from the replicated state, limited to those that are cheap to compute.
 
 use confman_core::causes::with_causes;
-use confman_core::publish_request::{PublishRequest, RequestState};
+use confman_core::publish_request::{PublishRequest, RequestState, StandbyProblem};
+use confman_core::snapshot::Snapshot as _;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
@@ -18,6 +19,7 @@ pub(super) struct StateMetrics {
     api_keys: IntGauge,
     overdue_expiries: IntGauge,
     invalid_standby_changes: IntGauge,
+    lapsing_standby_changes: IntGauge,
     pending_sweeps: IntGauge,
     purge_missing_bytes: IntGauge,
 }
@@ -34,8 +36,9 @@ impl StateMetrics {
             overdue_expiries: builder.gauge("expiries_overdue", "Expired changes that have not been taken back."),
             invalid_standby_changes: builder.gauge(
                 "standby_changes_invalid",
-                "Approved standby changes that cannot be activated.",
+                "Standby changes that were approved, and cannot be activated.",
             ),
+            lapsing_standby_changes: builder.gauge("standby_changes_expiring", "Standby changes whose availability ends within 14 days."),
             pending_sweeps: builder.gauge(
                 "sweeps_pending",
                 "Unfinished erasures and re-encryptions, plus 1 while this node's files have what the last one replaced.",
@@ -60,27 +63,38 @@ impl StateMetrics {
             Err(error) => tracing::warn!(error = with_causes(&error), "open requests cannot be counted"),
         }
         match state.read(count_stuck_requests) {
-            Ok([overdue, invalid]) => {
+            Ok([overdue, invalid, lapsing]) => {
                 set(&self.overdue_expiries, overdue);
                 set(&self.invalid_standby_changes, invalid);
+                set(&self.lapsing_standby_changes, lapsing);
             }
             Err(error) => tracing::warn!(error = with_causes(&error), "temporary changes cannot be counted"),
         }
     }
 }
 
-/// Counts the overdue expiries and the invalid standby changes.
-fn count_stuck_requests(view: &SnapshotView<'_>) -> Result<[u64; 2], ReadError> {
-    let lists = [
-        view.list_expiring_request_ids()?,
-        view.list_request_ids(RequestState::Approved)?,
-    ];
-    let (mut counts, now) = ([0; 2], crate::time::now());
-    for (count, ids) in counts.iter_mut().zip(lists) {
-        for id in ids.iter().take(MAX_LOADED_REQUESTS) {
-            let is_stuck = |it: PublishRequest| it.failure().is_some() || it.expires_at().is_some_and(|end| end < now);
-            *count += u64::from(view.request(id)?.is_some_and(is_stuck));
+/// Counts the overdue expiries, and the standby changes that are invalid or about to lapse.
+fn count_stuck_requests(view: &SnapshotView<'_>) -> Result<[u64; 3], ReadError> {
+    let now = crate::time::now();
+    let [mut overdue, mut invalid, mut lapsing] = [0_u64; 3];
+    for id in view.list_expiring_request_ids()?.iter().take(MAX_LOADED_REQUESTS) {
+        let is_stuck = |it: PublishRequest| it.failure().is_some() || it.expires_at().is_some_and(|end| end < now);
+        overdue += u64::from(view.request(id)?.is_some_and(is_stuck));
+    }
+    let mut ids = Vec::new();
+    for path in view.namespaces().keys() {
+        ids.append(&mut view.standby_ids(path)?);
+    }
+    for id in ids.iter().take(MAX_COUNTED_REQUESTS) {
+        match view
+            .request(id)?
+            .as_ref()
+            .and_then(|standby| standby.standby_problem(now))
+        {
+            Some(StandbyProblem::Invalid(_) | StandbyProblem::BackInReview) => invalid += 1,
+            Some(StandbyProblem::Lapsing(_)) => lapsing += 1,
+            None => {}
         }
     }
-    Ok(counts)
+    Ok([overdue, invalid, lapsing])
 }

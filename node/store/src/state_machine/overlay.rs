@@ -22,6 +22,7 @@ use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateReco
 use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::replica_hash::RowHash;
+use crate::standby_index::StandbyIndex;
 use crate::state::VisibleState;
 use crate::view::rows::{RowSource, View};
 
@@ -35,6 +36,7 @@ pub(crate) struct Overlay {
     /// The namespaces that this batch changed; `None` marks a deleted one.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     cluster: Option<Arc<ClusterRecord>>,
+    standby: Arc<StandbyIndex>,
     changes_api_keys: bool,
     changes_open_requests: bool,
     /// The new head of the audit chain, if an event was appended. Its row is written once, at commit.
@@ -115,6 +117,7 @@ impl View<Overlay> {
     pub(crate) fn with_overlay(base: Arc<VisibleState>) -> Self {
         Self(Overlay {
             cluster: base.cluster.clone(),
+            standby: Arc::clone(&base.standby),
             base,
             rows: RowChanges::new(),
             staged_bytes: 0,
@@ -270,6 +273,9 @@ impl View<Overlay> {
         } else if before.is_some_and(|before| before.awaits_expiry()) {
             self.delete_row(keys::expiring_request_index_key(&request.id));
         }
+        if request.is_standby() && previous_state != Some(request.state) {
+            Arc::make_mut(&mut self.0.standby).update(&request);
+        }
         let open = keys::open_request_index_key(&request.namespace, &request.id);
         if request.state.is_final() {
             self.delete_row(open);
@@ -349,6 +355,7 @@ impl View<Overlay> {
             namespaces,
             cluster,
             rows,
+            standby,
             changes_api_keys,
             changes_open_requests,
             ..
@@ -372,6 +379,7 @@ impl View<Overlay> {
             generation: Arc::clone(&base.generation),
             namespaces,
             cluster,
+            standby,
             api_keys: if changes_api_keys {
                 Arc::default()
             } else {

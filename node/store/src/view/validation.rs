@@ -1,4 +1,4 @@
-//! Lets the validator read a snapshot. Each call goes to an inherent method, which takes precedence over the trait's.
+//! Lets the validator read a snapshot. Most calls go to an inherent method, which takes precedence over the trait's.
 
 use std::sync::Arc;
 
@@ -69,6 +69,10 @@ impl Snapshot for SnapshotView<'_> {
 
     fn list_expiring_request_ids(&self) -> Result<Vec<RequestId>, ReadError> {
         Self::list_expiring_request_ids(self)
+    }
+
+    fn standby_ids(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
+        Ok(self.0.state.standby.ids_in(namespace))
     }
 }
 

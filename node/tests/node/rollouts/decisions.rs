@@ -180,7 +180,7 @@ async fn activations_of_withdrawn_standby_change_are_listed_and_ended_by_name() 
     let new = approve_switch(&staged).await;
     let path = format!("/publish-requests?state=active&namespace={}", staged.path);
     let listed = tree.user("pat").get(&path).await.json();
-    assert_eq!(listed["items"].as_array().map(Vec::len), Some(2), "{listed}");
+    assert_eq!(listed["items"].as_array().map(Vec::len), Some(1), "{listed}");
     assert_eq!(tree.read(&new).await["temporary"]["isActive"], true);
 
     activate(tree, "eve", &new, json!({"end": true}))

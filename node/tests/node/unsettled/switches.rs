@@ -143,11 +143,12 @@ async fn baking_change_steps_back_from_switch_that_is_invalid_beside_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn extension_of_switch_moves_with_the_activation_that_is_named() {
+async fn extended_switch_is_delivered_and_ended_as_one() {
     let (site, standby) = with_switch(json!({})).await;
     let first = site.activate(&standby).await;
     site.activate(&standby).await;
     site.deliver(PARENT, &first).await;
-    site.undo(&first).await;
     assert_eq!(site.served("payments").await, [false, false]);
+    site.undo(&first).await;
+    assert_eq!(site.served("payments").await, [true, true]);
 }

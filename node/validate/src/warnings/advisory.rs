@@ -23,7 +23,7 @@ use super::super::{Gate, ValidationError, Validator};
 use super::failures::{failure_warnings, has_past_failures};
 use super::lists::{mixed_list_warnings, written_list};
 use super::spellings::other_spelling_warnings;
-use super::{MayRead, display_name, summarise_names};
+use super::{MayRead, display_name, standby, summarise_names};
 use crate::large_work;
 
 /// Warns if `effect` changes inherited values in descendants without `workflow.protectInherited` that are frozen or
@@ -162,6 +162,12 @@ impl Validator {
         warnings.extend(self.client_warnings(state, edit, &effect, may_read)?);
         if let Edit::Values(values) = edit {
             let gate = Gate::new(state, self);
+            warnings.extend(standby::value_warnings(
+                &gate,
+                namespace,
+                &values.iter().copied().collect(),
+                may_read,
+            )?);
             let mut baseline = Baseline::new(&gate, namespace)?;
             for &(key, value) in values {
                 // A new secret is not protected yet.
@@ -225,6 +231,7 @@ pub fn may_warn_about_write<V: Snapshot>(
     }
     let descendants = inheriting_descendants(state, namespace)?;
     if iter_ancestry(state.namespaces(), namespace).any(has_failed_change)
+        || standby::may_disarm(state, namespace, key)?
         || descendants.iter().any(|descendant| has_failed_change(descendant))
     {
         return Ok(true);

@@ -66,6 +66,7 @@ impl Validator {
             && self.cached_schemas(view.namespaces(), namespace).is_some()
             && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
             && view.namespaces_below(namespace)?.is_empty()
+            && view.standby_ids(namespace)?.is_empty()
             && view
                 .namespaces()
                 .get(namespace)

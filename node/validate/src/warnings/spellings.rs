@@ -25,7 +25,7 @@ const MAX_SEARCHED_BYTES: usize = 1 << 20;
 const MAX_PREFIXES: usize = 4;
 
 /// Spring's naming with nesting at `:` covers whatever any client merges.
-fn setting_name(text: &str) -> SettingName {
+pub(super) fn setting_name(text: &str) -> SettingName {
     SettingName::parse(Naming::Spring, &text.replace(':', "."))
 }
 

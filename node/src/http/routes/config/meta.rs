@@ -7,13 +7,17 @@ use confman_api::target::{self, KeyTarget};
 use confman_core::access::Action;
 use confman_core::digest::Digest;
 use confman_core::entry::EntryMeta;
+use confman_core::ids::NamespacePath;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, Precondition, UpdateEntryMetadata};
 use confman_core::state::StateView as _;
+use confman_core::warning::Warning;
+use confman_validate::standby_warnings_for_final;
 use http::{Response, StatusCode};
 
 use super::super::write;
 use super::PREFIX;
+use crate::auth::access::is_allowed;
 pub use crate::compat::http_routes_config_meta::*;
 use crate::http::App;
 use crate::http::extract::body;
@@ -34,6 +38,15 @@ fn load_meta(app: &App, KeyTarget { namespace, key }: &KeyTarget) -> Result<Entr
     let entry = app.reader.state().read(|view| view.entry(namespace, key));
     let entry = entry.map_err(|error| storage_problem(&error))?;
     Ok(entry.ok_or_else(not_found)?.meta)
+}
+
+async fn final_warnings(app: &App, ctx: &RequestContext, target: &KeyTarget) -> Result<Vec<Warning>, Problem> {
+    let (caller, target) = (ctx.authenticated()?.clone(), target.clone());
+    app.read_blocking(move |view| {
+        let may_read = |path: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, path);
+        standby_warnings_for_final(view, &target.namespace, &target.key, &may_read)
+    })
+    .await
 }
 
 /// Applies a JSON merge patch (RFC 7396) to a key's metadata. Clearing `final` or a pin requires approval.
@@ -64,6 +77,9 @@ pub async fn patch(app: &App, ctx: &RequestContext, body: Body) -> Result<Respon
         match write::propose(app, incoming.clone(), command).await {
             Ok(result) if matches!(result.outcome, Outcome::EntryDescribed) => {
                 return write::json_response(StatusCode::OK, &patched, result.index);
+            }
+            Ok(result) if patched.is_final => {
+                return write::pending_response_with(result, final_warnings(app, ctx, &target).await?);
             }
             Ok(result) => return write::pending_response(result),
             Err(problem) if problem.kind() == Some(ProblemType::PreconditionFailed) => {}

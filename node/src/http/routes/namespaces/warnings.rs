@@ -13,7 +13,7 @@ use confman_core::obstacles::find_obstacles;
 use confman_core::state::StateView as _;
 use confman_core::warning::Warning;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView};
-use confman_validate::shared_folder_warnings;
+use confman_validate::{shared_folder_warnings, standby_warnings_for_settings};
 
 use crate::auth::access::{is_allowed, lineage};
 use crate::auth::caller::AuthenticatedCaller;
@@ -45,6 +45,21 @@ pub(in crate::http::routes) async fn binding_warnings(
     let schema = settings.governance.schema.clone();
     app.read_blocking(move |view| validator.binding_warnings(view, &path, schema.as_ref()))
         .await
+}
+
+/// The standby changes that `settings` would return to review. Call it before the write.
+pub(super) async fn disarmed_standby_changes(
+    app: &App,
+    caller: &AuthenticatedCaller,
+    path: &NamespacePath,
+    settings: &NamespaceSettings,
+) -> Result<Vec<Warning>, Problem> {
+    let (caller, path, settings) = (caller.clone(), path.clone(), Box::new(settings.clone()));
+    app.read_blocking(move |view| {
+        let may_read = |other: &NamespacePath| is_allowed(view.namespaces(), &caller, Action::ReadPublished, other);
+        standby_warnings_for_settings(view, &path, &settings, &may_read)
+    })
+    .await
 }
 
 /// The warnings for `caller`, who changed the settings of `path` at log `index`.

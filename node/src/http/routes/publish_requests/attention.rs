@@ -143,6 +143,13 @@ impl OwnRequests {
         let setback = setback.filter(|it| it.at > answered_at && it.at >= Some(self.since));
         let mut found: Vec<_> = setback.into_iter().chain(question).collect();
         found.retain(|it| !self.is_followed_up(request, it.at));
+        let problem = request.standby_problem(now()).filter(|_| !is_outdated);
+        found.extend(problem.map(|problem| AttentionView {
+            kind: "standby".to_owned(),
+            by: None,
+            at: None,
+            text: Some(problem.to_string()),
+        }));
         found.extend(is_outdated.then(|| AttentionView {
             kind: "outdated".to_owned(),
             by: None,

@@ -161,6 +161,9 @@ impl Oracle {
 
     pub(super) fn check(&mut self, step: &Step<'_>) -> CheckResult {
         self.record_review(step);
+        if self.record_extension(step) {
+            return Ok(());
+        }
         self.record_activation(step)?;
         let activation = || &self.requests[&request_id(step.outcome).expect("an activation")];
         let authority = match step.action {

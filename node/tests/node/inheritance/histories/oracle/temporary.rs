@@ -18,6 +18,21 @@ impl Oracle {
         ids.into_iter().cloned().collect()
     }
 
+    /// Moves the end of a known activation, and returns whether `step` has extended one.
+    pub(super) fn record_extension(&mut self, step: &Step<'_>) -> bool {
+        if let Action::Activate(_, _, period) = step.action
+            && let Some(id) = request_id(step.outcome)
+            && let Some(activation) = self.requests.get_mut(&id)
+            && let Some(end) = activation.expires_at()
+            && let RequestContent::Values(submission, _) = &mut activation.subject
+            && let Some(duration) = &mut submission.terms.expires_after
+        {
+            *duration += end.max(step.now + *period) - end;
+            return true;
+        }
+        false
+    }
+
     /// Tracks an activation as an expiring request with the values and approvals of its standby change.
     pub(super) fn record_activation(&mut self, step: &Step<'_>) -> CheckResult {
         let Action::Activate(standby, person, period) = step.action else {
