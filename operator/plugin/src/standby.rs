@@ -55,9 +55,11 @@ impl Standby {
     }
 }
 
-/// Lists the standby changes that the caller can read in `namespace` and below, without the details that
-/// [`list_with_details`] adds.
-pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath>) -> Result<Vec<Standby>, Failure> {
+/// Like [`list`], without asking for the activations.
+pub(crate) async fn list_approved(
+    nodes: &NodeConnection,
+    namespace: Option<NamespacePath>,
+) -> Result<Vec<Standby>, Failure> {
     let filter = RequestFilter {
         namespace,
         state: Some(RequestState::Approved),
@@ -65,8 +67,14 @@ pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath
     };
     let items = collect_pages(async |paging| nodes.client.list_publish_requests(&filter, &paging).await).await;
     let items = items.map_err(|error| nodes.to_failure("list the standby changes", &error))?;
-    let mut all: Vec<_> = items.into_iter().filter_map(Standby::from_item).collect();
-    let within = filter.namespace.as_ref();
+    Ok(items.into_iter().filter_map(Standby::from_item).collect())
+}
+
+/// Lists the standby changes that the caller can read in `namespace` and below, without the details that
+/// [`list_with_details`] adds.
+pub(crate) async fn list(nodes: &NodeConnection, namespace: Option<NamespacePath>) -> Result<Vec<Standby>, Failure> {
+    let mut all = list_approved(nodes, namespace.clone()).await?;
+    let within = namespace.as_ref();
     let activations = match collect_pages(async |paging| nodes.client.list_activations(within, &paging).await).await {
         Ok(items) => items,
         Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => Vec::new(),

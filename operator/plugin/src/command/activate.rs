@@ -54,8 +54,11 @@ pub(crate) async fn run(options: &Options, args: &Activate) -> Result<(), Failur
             format!("{table}\nActivate one: {KUBECTL_CONFMAN} activate NAME --for DURATION\n")
         });
     };
-    let mut all = Box::pin(standby::list(&nodes, within.clone())).await?;
-    all.retain(|standby| args.end || standby.available_until.is_some());
+    let mut all = if args.end {
+        Box::pin(standby::list(&nodes, within.clone())).await?
+    } else {
+        Box::pin(standby::list_approved(&nodes, within.clone())).await?
+    };
     let mut is_elsewhere = false;
     if within.is_none()
         && let Some(paths) = Box::pin(declared_paths(options)).await
@@ -194,7 +197,8 @@ fn select<'a>(
     match found.as_slice() {
         [only] => Ok(*only),
         [] => Err(FailureKind::NotFound.with_message(format!(
-            "there is no approved standby change {wanted} that you can read.\n`{KUBECTL_CONFMAN} activate` lists those there are"
+            "there is no approved standby change {wanted} that you can read.\n`{KUBECTL_CONFMAN} activate` lists those there are, \
+             and `{KUBECTL_CONFMAN} status` those that are back in review"
         ))),
         several => Err(FailureKind::Usage.with_message(format!(
             "more than one standby change is called {wanted}: choose with --in NAMESPACE, or give an ID: {}",

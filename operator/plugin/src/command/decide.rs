@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::internal::RequestState;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest, Review};
 use kube::ResourceExt as _;
@@ -260,6 +261,10 @@ async fn run_on_nodes(
     } else if decision != Decision::Withdraw {
         print_effective_changes(&view.diff.effective);
         warnings::print_all(&view.warnings);
+    } else if request.state == RequestState::Approved
+        && let Some(switch) = request.temporary.as_ref().and_then(|temporary| temporary.standby)
+    {
+        withdraw::confirm_standby(input, &name, switch.as_str())?;
     }
     if ends_activation {
         return undo::end_activation(options, nodes, &request, input.comment).await;

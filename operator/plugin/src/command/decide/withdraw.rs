@@ -8,9 +8,12 @@ use super::{CommentArgs, DecisionInput, submit_decision};
 use crate::candidates;
 use crate::client::connection::Connection;
 use crate::client::user::KubernetesUser;
-use crate::failure::Failure;
+use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::{confirm, print_notice};
 use crate::request::outcome::Decision;
-use crate::request::{requester, select, status_digest};
+use crate::request::{requester, select, standby, status_digest};
+use crate::text::sanitize;
 
 /// Arguments of `withdraw`.
 #[derive(Clone, Debug, clap::Args)]
@@ -35,7 +38,7 @@ impl Withdraw {
     }
 }
 
-/// Withdraws without showing the diff or prompting, because the request is the caller's own.
+/// Withdraws without showing the diff, because the request is the caller's own.
 pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
     let is_own = |request: &PublishRequest, user: &KubernetesUser| requester(request) == user.name;
     let object = select::find_open_request(connection, input.name, "of yours is open", is_own).await?;
@@ -45,5 +48,21 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
         let message = || format!("{}: deleted; the cluster had not accepted it\n", object.name_any());
         return connection.print(&object, message);
     }
+    if let Some(switch) = standby::approved_name(&object) {
+        confirm_standby(input, &object.name_any(), switch)?;
+    }
     submit_decision(connection, &object, &digest, input).await
+}
+
+/// Asks before withdrawing the approved standby change `switch`. A caller who has named `request` is only warned, so that
+/// scripts keep working.
+pub(super) fn confirm_standby(input: &DecisionInput<'_>, request: &str, switch: &str) -> Result<(), Failure> {
+    print_notice(&sanitize(&format!(
+        "warning: {request} is the approved standby change {switch}; nobody can activate it once it is withdrawn"
+    )));
+    let advice = format!("To withdraw it, give its name: {KUBECTL_CONFMAN} withdraw {request}");
+    if input.name.is_none() && !confirm("Withdraw it?", &advice)? {
+        return Err(FailureKind::Rejected.with_message("nothing was withdrawn"));
+    }
+    Ok(())
 }
