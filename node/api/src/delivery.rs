@@ -76,7 +76,8 @@ pub enum DeliveryState {
     Replaced,
     /// It was undone, or has expired.
     Ended,
-    /// No workload of its rollouts: its keys are secrets, or none uses them. HTTP readers can get it.
+    /// No workload of its rollouts: its keys are secrets, or none uses them. HTTP readers can get it. Or not Consul's
+    /// readers, because an ancestor has yet to hand the folder over.
     Skipped,
     /// Perhaps not all of them: nothing withholds it, but a rollout is blocked, as by a disconnected workload.
     Blocked,

@@ -18,6 +18,7 @@ mod context;
 mod failures;
 mod folders;
 mod governance;
+mod handover;
 mod idempotency;
 mod inheritance;
 mod journal;

@@ -5,14 +5,20 @@
 //! waits until the ancestor has deleted them all. So creating it changes nothing for readers, and the handover is an
 //! ordinary change of the ancestor's values, with its reviews, rollout and undo.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use crate::ids::{ConfigKey, NamespacePath};
-use crate::namespace::ConfigNamespace;
+use crate::namespace::{ConfigNamespace, iter_lineage};
+use crate::outcome::Rejection;
+use crate::rollout::{HeldChange, governing_rollout};
 use crate::setting_name::{FOLDER_SEPARATOR, parse_folder, to_stored};
 use crate::snapshot::NamespaceMap;
 use crate::state::StateView;
+use crate::unsettled::{Cause, History, Unsettled, Withheld};
+
+/// Deleted keys, each with the change that deleted it.
+type Deletions = BTreeMap<ConfigKey, Arc<Unsettled>>;
 
 /// An ancestor that still answers for the folder of a namespace below it.
 #[derive(Debug)]
@@ -100,6 +106,17 @@ impl Folder {
         Ok(self.namespace.created_over_keys && view.has_key_with_prefix(holder, &self.prefix)?)
     }
 
+    /// Lists the deleted keys through which `holder` still answers some readers of this folder, or can do so again.
+    pub(crate) fn withheld_deletions<V: StateView>(
+        &self,
+        view: &V,
+        holder: &NamespacePath,
+    ) -> Result<Deletions, V::Error> {
+        let mut deletions = withheld_deletions(view, holder)?;
+        deletions.retain(|key, _| self.namespace.created_over_keys && key.as_str().starts_with(&self.prefix));
+        Ok(deletions)
+    }
+
     /// The name of the ancestor's `key` in the folder's namespace. A folder's own entry has none.
     pub fn inner_key(&self, key: &ConfigKey) -> Option<ConfigKey> {
         ConfigKey::parse(key.as_str().strip_prefix(&self.prefix)?).ok()
@@ -131,4 +148,78 @@ pub fn find_overlaps<'k, V: StateView>(
         }
     }
     Ok(overlaps.into_values().collect())
+}
+
+/// Lists the ancestors that have yet to hand the folder of `path` over for all readers, with their keys in it.
+pub fn awaited_folders<V: StateView>(
+    view: &V,
+    path: &NamespacePath,
+) -> Result<Vec<(NamespacePath, Overlap)>, V::Error> {
+    let mut awaited = Vec::new();
+    if view.namespace(path)?.is_none_or(|own| !own.created_over_keys) {
+        return Ok(awaited);
+    }
+    for holder in path.ancestors() {
+        let mut keys = view.list_keys(&holder, usize::MAX)?;
+        keys.extend(withheld_deletions(view, &holder)?.into_keys());
+        for overlap in find_overlaps(view, &holder, &keys)? {
+            if overlap.folder.namespace.path == *path {
+                awaited.push((holder.clone(), overlap));
+            }
+        }
+    }
+    Ok(awaited)
+}
+
+/// Lists the deletions in `holder` that the rollout of its readers has not delivered. No other rollout decides who answers.
+fn withheld_deletions<V: StateView>(view: &V, holder: &NamespacePath) -> Result<Deletions, V::Error> {
+    let mut lineage = Vec::new();
+    for path in holder.self_and_ancestors() {
+        lineage.extend(view.namespace(&path)?);
+    }
+    let mut deletions = Deletions::new();
+    let Some((owner, rollout)) = governing_rollout(iter_lineage(&lineage)) else {
+        return Ok(deletions);
+    };
+    let withheld = Withheld::by(lineage.iter().filter(|namespace| namespace.path == owner.path));
+    let own = rollout.entries().filter(|change| change.namespace == *holder);
+    let keys: BTreeSet<_> = own.flat_map(HeldChange::keys).collect();
+    let mut history = History::new(view);
+    for key in keys {
+        if let Some(deletion) = history.unsettled_deletion(holder, key, &withheld)?
+            && matches!(deletion.cause, Cause::Rollout(_))
+        {
+            deletions.insert(key.clone(), deletion);
+        }
+    }
+    Ok(deletions)
+}
+
+/// Refuses to retry a failed handover after its namespace has written into the folder again. It would keep the folder, and
+/// readers would lose the other keys.
+pub fn refuse_partial_handover<V: StateView>(view: &V, failed: &HeldChange) -> Result<Option<Rejection>, V::Error> {
+    let holder = &failed.namespace;
+    for Overlap { folder, .. } in find_overlaps(view, holder, failed.keys())? {
+        let deletions = folder.withheld_deletions(view, holder)?;
+        if deletions.values().all(|deletion| deletion.change.index != failed.index) {
+            continue;
+        }
+        let mut written_at = BTreeSet::new();
+        for key in view.list_keys(holder, usize::MAX)? {
+            if key.as_str().starts_with(&folder.prefix) {
+                written_at.extend(view.live_head(holder, &key)?.map(|head| head.position.index));
+            }
+        }
+        if written_at.first().is_some_and(|oldest| *oldest > failed.index) {
+            let detail = format!(
+                "{holder} has written into the folder of {} since {}, so a retry would only take keys from its readers; \
+                 run `kubectl confman revert {}`, then hand the folder over again",
+                folder.namespace.path,
+                failed.name(),
+                failed.id()
+            );
+            return Ok(Some(Rejection::RolloutRefused { detail }));
+        }
+    }
+    Ok(None)
 }

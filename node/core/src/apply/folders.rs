@@ -1,15 +1,17 @@
 //! Keeps every Consul path with one [owner](crate::folder_owner): a new namespace takes no keys from their readers, and
 //! an ancestor writes no key into a folder that is not its own.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use super::handover::{check_handover, check_unchanged_by_owner, may_take_back};
 use super::unsettled::search;
 use crate::cluster_version::Feature;
 use crate::folder_owner::{Folder, folder_paths};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 use crate::namespace::{inheritance_chain, iter_lineage};
 use crate::outcome::Rejection;
+use crate::publish_request::Terms;
 use crate::setting_name::{FOLDER_SEPARATOR, to_shown};
 use crate::state::StateView;
 use crate::value::ConfigValue;
@@ -106,21 +108,30 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
     context: &Context<'_, V>,
     holder: &NamespacePath,
     changes: impl IntoIterator<Item = (&'c ConfigKey, Option<&'c ConfigValue>)>,
+    terms: Terms,
 ) -> ApplyResult<(), V> {
     if !context.has(Feature::FolderOwners) {
         return Ok(());
     }
     let mut deleted = BTreeSet::new();
-    let mut shrinking_folders = BTreeSet::new();
-    for (key, value) in changes.into_iter().filter(|(key, _)| is_nested(key)) {
+    let mut shrinking_folders = BTreeMap::new();
+    let mut writable_folders = BTreeSet::new();
+    let nested: Vec<_> = changes.into_iter().filter(|(key, _)| is_nested(key)).collect();
+    let written: BTreeSet<_> = nested.iter().filter_map(|(key, value)| value.map(|_| *key)).collect();
+    for (key, value) in nested {
         if value.is_some() {
-            check_written_key(context, holder, key)?;
+            for folder in folders_around(context, holder, key)?.into_iter().rev() {
+                if writable_folders.insert(folder.prefix.clone()) && !may_write(context, holder, &folder, &written)? {
+                    Err(invalid_field("key", explain_owner(holder, key, &folder)))?;
+                }
+            }
+            check_name_is_free(context, holder, key)?;
             continue;
         }
         deleted.insert(key);
         for folder in folders_around(context, holder, key)? {
             if folder.namespace.created_over_keys {
-                shrinking_folders.insert(folder.prefix);
+                shrinking_folders.insert(folder.prefix.clone(), folder);
             }
         }
     }
@@ -132,22 +143,24 @@ pub(super) fn check_folder_owners<'c, V: StateView>(
         .list_keys(holder, usize::MAX)
         .map_err(ApplyError::Storage)?;
     remaining.retain(|key| !deleted.contains(key));
-    for prefix in &shrinking_folders {
-        if !remaining.iter().any(|key| key.as_str().starts_with(prefix)) {
-            check_no_key_returns(context, holder, prefix)?;
+    for (prefix, folder) in &shrinking_folders {
+        if remaining.iter().any(|key| key.as_str().starts_with(prefix)) {
+            continue;
+        }
+        check_no_key_returns(context, holder, prefix)?;
+        if context.has(Feature::SettledHandover) && !written.iter().any(|key| key.as_str().starts_with(prefix)) {
+            let is_temporary = terms.expires_after.is_some() || terms.standby.is_some();
+            check_handover(context, holder, folder, &deleted, is_temporary)?;
         }
     }
     Ok(())
 }
 
-fn check_written_key<V: StateView>(
+fn check_name_is_free<V: StateView>(
     context: &Context<'_, V>,
     holder: &NamespacePath,
     key: &ConfigKey,
 ) -> ApplyResult<(), V> {
-    if let Some(folder) = find_foreign_folder(context, holder, key)? {
-        Err(invalid_field("key", explain_owner(holder, key, &folder)))?;
-    }
     if let Ok(path) = NamespacePath::parse(&to_shown(&holder.join(key)))
         && context.namespace(&path)?.is_some()
         && context.live_head(holder, key)?.is_none()
@@ -210,6 +223,9 @@ pub(super) fn check_restored_keys<'k, V: StateView>(
                     detail: explain_owner(holder, key, &folder),
                 })?;
             }
+            if folder.namespace.created_over_keys && context.has(Feature::SettledHandover) {
+                check_unchanged_by_owner(context, holder, &folder, index)?;
+            }
         }
     }
     Ok(())
@@ -235,18 +251,14 @@ fn has_later_deletion<V: StateView>(
     Ok(false)
 }
 
-/// Finds the deepest folder of `key` that `holder` does not own.
-fn find_foreign_folder<V: StateView>(
+fn may_write<V: StateView>(
     context: &Context<'_, V>,
     holder: &NamespacePath,
-    key: &ConfigKey,
-) -> ApplyResult<Option<Folder>, V> {
-    for folder in folders_around(context, holder, key)?.into_iter().rev() {
-        if !folder.is_kept_by(context.view, holder).map_err(ApplyError::Storage)? {
-            return Ok(Some(folder));
-        }
-    }
-    Ok(None)
+    folder: &Folder,
+    written: &BTreeSet<&ConfigKey>,
+) -> ApplyResult<bool, V> {
+    let is_kept = folder.is_kept_by(context.view, holder).map_err(ApplyError::Storage)?;
+    Ok(is_kept || (context.has(Feature::SettledHandover) && may_take_back(context, holder, folder, written)?))
 }
 
 fn explain_owner(holder: &NamespacePath, key: &ConfigKey, folder: &Folder) -> String {

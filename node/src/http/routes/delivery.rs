@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use confman_api::delivery::{DeliveryState, DeliveryView};
 use confman_core::access::Action;
+use confman_core::folder_owner::awaited_folders;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::{PublishRequest, RequestState};
@@ -147,6 +148,12 @@ pub(super) fn of_change(
     }
     if let Some(replaced) = of_replaced_change(view, source, versions)? {
         return Ok(Some(replaced));
+    }
+    if !versions.is_empty() && !awaited_folders(view, source)?.is_empty() {
+        return Ok(Some(DeliveryView {
+            message: "not delivered to Consul's readers until an ancestor has handed the folder over".to_owned(),
+            ..plain(DeliveryState::Skipped)
+        }));
     }
     let is_known = !owners
         .iter()

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use confman_core::folder_owner::{Overlap, find_overlaps};
+use confman_core::folder_owner::{self, Overlap, find_overlaps};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::publish_request::PublishRequest;
 use confman_core::setting_name::to_shown;
@@ -37,26 +37,14 @@ fn live_overlaps<V: Snapshot>(view: &V, holder: &NamespacePath) -> Result<Vec<Ov
     find_overlaps(view, holder, &view.list_keys(holder, usize::MAX)?)
 }
 
-/// Lists the ancestors that have yet to hand over the folder of `path`, with their keys in it.
+/// Lists the readable ancestors that have yet to hand over the folder of `path`, with their keys in it.
 fn awaited_folders<V: Snapshot>(
     view: &V,
     path: &NamespacePath,
     may_read: MayRead<'_>,
 ) -> Result<Vec<(NamespacePath, Overlap)>, V::Error> {
-    let mut awaited = Vec::new();
-    if view.namespaces().get(path).is_some_and(|own| own.created_over_keys) {
-        let layers = inheritance_layers(view.namespaces(), path);
-        for holder in path
-            .ancestors()
-            .filter(|holder| layers.contains(holder) || may_read(holder))
-        {
-            for overlap in live_overlaps(view, &holder)? {
-                if overlap.folder.namespace.path == *path {
-                    awaited.push((holder.clone(), overlap));
-                }
-            }
-        }
-    }
+    let mut awaited = folder_owner::awaited_folders(view, path)?;
+    awaited.retain(|(holder, _)| inheritance_layers(view.namespaces(), path).contains(holder) || may_read(holder));
     Ok(awaited)
 }
 
@@ -67,7 +55,7 @@ fn overlap_warning(holder: &NamespacePath, overlap: &Overlap) -> Option<Warning>
     let message = if overlap.folder.namespace.created_over_keys {
         format!(
             "{holder} still answers Consul's readers of {child}, because it has {keys}; to hand the folder over, publish \
-             its keys in {child}, then delete them all from {holder} in one request"
+             its keys in {child}, then delete them all from {holder} in one request, and let any rollout deliver that"
         )
     } else {
         format!(

@@ -421,7 +421,7 @@ fn validate_changes<V: StateView>(
         effect: effect.as_ref(),
     };
     let changes = changed_keys(keys).map(|key| (&key.change.key, key.value()));
-    check_folder_owners(context, submission.namespace, changes)?;
+    check_folder_owners(context, submission.namespace, changes, terms)?;
     check_verdict(context, &target, submission.verdict)?;
     for (key, value) in changed_keys(keys).filter_map(|key| Some((&key.change.key, key.value()?))) {
         check_not_final(context, submission.lineage, key)?;

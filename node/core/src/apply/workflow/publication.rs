@@ -122,7 +122,7 @@ fn publish_keys<V: StateView>(
     check_replaces_nothing_unseen(context, request)?;
     check_urgent_carries_no_new_failure(context, request)?;
     let values = request.effective_changes().map(|change| (change.key, change.value));
-    check_folder_owners(context, &request.namespace, values)?;
+    check_folder_owners(context, &request.namespace, values, request.terms)?;
     record_passed_rules(journal, request, lineage, &context.cluster()?.identity);
     let reviewed_bases = bases_for_audit(context, request)?;
     rebase(context, request)?;
