@@ -5,6 +5,7 @@ mod delivery;
 mod folders;
 mod histories;
 mod joined;
+mod last_good;
 mod observations;
 mod outcomes;
 mod reads;

@@ -1,5 +1,6 @@
 //! Validates whole namespaces, against either their current schemas or one that is about to be bound.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use confman_core::access::Action;
@@ -8,12 +9,15 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::namespace::{ConfigNamespace, Governance, SchemaBinding, grants_new_right};
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::Command;
+use confman_core::rollout::HeldChange;
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::{Snapshot, inheritance_layers, lineage};
+use confman_core::unsettled::combinations;
 use confman_core::warning::Warning;
 use confman_schema::{SchemaSet, limit_violations};
 
 use super::plain_secrets::{self, PlainSecret};
+use super::served::ServedViews;
 use super::verdict::validates_effective_views;
 use super::view_object::ViewObject;
 use super::view_schemas::ViewSchemas;
@@ -39,10 +43,44 @@ impl Validator {
         schema: Option<&SchemaBinding>,
     ) -> Result<SchemaImpact, ValidationError<V::Error>> {
         let lineage = lineage_with_schema(view, path, schema, self.host.cluster_version())?;
+        let schema_set = self.compile_schema_set(view, &lineage)?;
+        let mut live = self.live_violations(view, path, &schema_set)?;
+        let remaining = MAX_VIOLATIONS.saturating_sub(live.len());
+        live.extend(
+            self.returning_violations(view, path, &schema_set)?
+                .into_iter()
+                .take(remaining),
+        );
         Ok(SchemaImpact {
-            live: self.live_violations(view, path, &self.compile_schema_set(view, &lineage)?)?,
+            live,
             requests: self.invalidated_requests(view, path, &lineage)?,
         })
+    }
+
+    /// Returns the violations of `schema_set` that the view of `path` gains when temporary changes end.
+    fn returning_violations<V: Snapshot>(
+        &self,
+        view: &V,
+        path: &NamespacePath,
+        schema_set: &SchemaSet,
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let layers = validated_layers(view, path)?;
+        let mut served = ServedViews::new(self, view);
+        let temporary = served.temporary_changes(&Vec::from_iter(&layers))?;
+        let changes: Vec<_> = temporary.iter().map(|unsettled| &unsettled.change).collect();
+        let mut seen = BTreeSet::new();
+        let mut violations = Vec::new();
+        for ended in combinations(&changes) {
+            let mut found = served.added_violations(schema_set, &layers, &[], &ended)?;
+            self.mask_violations(view, &layers, schema_set, &mut found)?;
+            found.retain(|violation| seen.insert(violation.clone()));
+            let names: Vec<_> = ended.into_iter().map(HeldChange::id).collect();
+            for violation in found {
+                let message = format!("after the end of {}: {}", names.join(" and "), violation.message);
+                violations.push(Violation { message, ..violation });
+            }
+        }
+        Ok(violations)
     }
 
     /// Returns the open requests that would add a violation to the namespace's own effective view under the schemas of

@@ -7,7 +7,7 @@ use confman_core::effect::{Edit, KeyEffect, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{inheritance_chain, iter_lineage};
 use confman_core::rollout::{HeldChange, Rollout, governing_rollout};
-use confman_core::schema::Violation;
+use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Unsettled, View, Withheld, combinations};
 use confman_schema::SchemaSet;
@@ -78,11 +78,16 @@ pub(super) struct Relations<'r, 'a, V> {
     pub(super) source: &'r NamespacePath,
     pub(super) edit: &'r Unpublished<'r>,
     pub(super) delivery: Delivery<'r>,
+    /// The changes that the last good view lacks, if the edit is compared with that view. [`Self::check`] finds them.
+    pub(super) beyond_last_good: Vec<Arc<Unsettled>>,
 }
 
 impl<V: Snapshot> Relations<'_, '_, V> {
     /// Returns the violations that refuse the edit, or `None` if nothing is unsettled and there is only the published view.
-    pub(super) fn check(&mut self) -> Result<Option<Vec<Violation>>, ValidationError<V::Error>> {
+    pub(super) fn check(
+        &mut self,
+        compares_with_last_good: bool,
+    ) -> Result<Option<Vec<Violation>>, ValidationError<V::Error>> {
         let effect = self.effect;
         let may_end = self.changes_that_may_end()?;
         let withheld = Withheld::by(effect.lineage().iter().rev());
@@ -97,13 +102,20 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         if may_end.is_empty() && ledgers.is_empty() {
             return Ok(None);
         }
+        if compares_with_last_good && effect.keys().any(|key| self.edit.writes(key.key())) {
+            self.beyond_last_good = [withheld.changes(), may_end.as_slice()].concat();
+        }
         let mut published = self.violations_without(&[])?;
         if published.is_empty() {
             published = self.violations_after_endings(&[], &may_end)?;
         } else {
             published.extend(self.blame(&[], may_end.iter().chain(withheld.changes()))?);
         }
-        let mut found = published;
+        let mut found = if published.is_empty() {
+            self.kept_violations()?
+        } else {
+            published
+        };
         for (owner, rollout) in ledgers {
             // A descendant's rollout validates an inherited change when it starts to roll it out. A change that has
             // failed in a descendant is no reason to refuse an ancestor's edit.
@@ -280,12 +292,53 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(Vec::new())
     }
 
+    /// Returns the violations that the edit takes over from an unsettled value, and would bring to the last good view.
+    fn kept_violations(&mut self) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        if self.beyond_last_good.is_empty() {
+            return Ok(Vec::new());
+        }
+        let changes = self.beyond_last_good.clone();
+        let last_good: Vec<_> = changes.iter().map(|unsettled| &unsettled.change).collect();
+        let alone = self.compare(&last_good, &last_good)?;
+        self.keep_new(alone, &[])
+    }
+
     fn violations_without(&mut self, omitted: &[&HeldChange]) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let added = self.compare(omitted, omitted)?;
+        self.keep_new(added, omitted)
+    }
+
+    /// Keeps those of `found` that the edited view without `omitted` has, and the last good view does not.
+    fn keep_new(
+        &mut self,
+        mut found: Vec<Violation>,
+        omitted: &[&HeldChange],
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        if found.is_empty() || self.beyond_last_good.is_empty() {
+            return Ok(found);
+        }
+        let changes = self.beyond_last_good.clone();
+        let last_good: Vec<_> = changes.iter().map(|unsettled| &unsettled.change).collect();
+        let new = self.compare(&last_good, omitted)?;
+        // Lists that were cut short cannot be compared.
+        if found.len().max(new.len()) > MAX_VIOLATIONS {
+            return Ok(new);
+        }
+        found.retain(|violation| new.contains(violation));
+        Ok(found)
+    }
+
+    /// Returns the violations that the edited view without `omitted` adds to the stored one without `omitted_before`.
+    fn compare(
+        &mut self,
+        omitted_before: &[&HeldChange],
+        omitted: &[&HeldChange],
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let before = View {
             providers: inheritance_chain(iter_lineage(self.effect.lineage()))
                 .map(|provider| &provider.path)
                 .collect(),
-            omitted: omitted.to_vec(),
+            omitted: omitted_before.to_vec(),
         };
         let mut after = View {
             providers: self.effect.layers().map(|provider| &provider.path).collect(),

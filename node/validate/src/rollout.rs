@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, inheriting_descendants};
+use confman_core::folder_owner::refuse_partial_handover;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::iter_lineage;
 use confman_core::outcome::Rejection;
@@ -112,11 +113,14 @@ impl Validator {
         };
         let batches = rollout.batches_for(iter_lineage(&lineage), choice).into_iter();
         for changes in batches.filter(|it| rollout.can_start(it)) {
-            let violation = if view.has(Feature::UnsettledChanges)? && !rollout.has_only_undos(&changes) {
+            let mut violation = if view.has(Feature::UnsettledChanges)? && !rollout.has_only_undos(&changes) {
                 self.find_invalid_view(view, path, &rollout.after_starting(&changes))?
             } else {
                 self.legacy_find_invalid_view(view, path, &rollout, &changes)?
             };
+            if violation.is_none() {
+                violation = self.check_retry(view, path, &rollout, &changes)?;
+            }
             let Some(violation) = violation else {
                 let revision = rollout.revision;
                 return Ok(Some(Batch { revision, changes }));
@@ -128,6 +132,54 @@ impl Validator {
         };
         let detail = format!("the next change would violate the schema: {violation}");
         Err(Rejection::RolloutRefused { detail })?
+    }
+
+    /// Describes a violation that a `batch` with a failed change would bring back, as under a schema that was bound since.
+    /// Rejects the retry of a handover that would no longer be one.
+    fn check_retry<V: Snapshot>(
+        &self,
+        state: &V,
+        path: &NamespacePath,
+        rollout: &Rollout,
+        batch: &BTreeSet<u64>,
+    ) -> Result<Option<String>, ValidationError<V::Error>> {
+        let started: Vec<_> = rollout
+            .entries()
+            .filter(|change| batch.contains(&change.index))
+            .collect();
+        let mut retried = started.clone();
+        retried.retain(|change| change.has_failed() && !change.is_activation());
+        if retried.is_empty() || rollout.scope == RolloutScope::Watch || !state.has(Feature::LastingFailures)? {
+            return Ok(None);
+        }
+        for change in retried {
+            if let Some(refusal) = refuse_partial_handover(state, change)? {
+                Err(refusal)?;
+            }
+        }
+        let served = rollout.after_starting(batch).served();
+        let withheld: Vec<_> = rollout
+            .entries()
+            .filter(|change| !served.contains(&change.index))
+            .collect();
+        let mut views = ServedViews::new(self, state);
+        for namespace in governed_namespaces(state, path)? {
+            let schemas = &self.active_schemas(state, &namespace)?.schema_set;
+            if schemas.is_empty() {
+                continue;
+            }
+            let layers = inheritance_layers(state.namespaces(), &namespace);
+            let before = [withheld.as_slice(), started.as_slice()].concat();
+            let mut found = views.added_violations(schemas, &layers, &before, &withheld)?;
+            self.mask_violations(state, &layers, schemas, &mut found)?;
+            if let Some(first) = found.first() {
+                let problem = describe(first);
+                return Ok(Some(format!(
+                    "in {namespace}, {problem}. Publish a fix, or revert the failed change"
+                )));
+            }
+        }
+        Ok(None)
     }
 
     /// Describes a violation in a view that the rollout of `path` could serve in the state `next`, and that its last good

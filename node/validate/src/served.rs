@@ -1,4 +1,4 @@
-//! Evaluates schemas that relate keys to each other, in the views that unsettled changes can lead to. The core lists those
+//! Evaluates schemas in the views that unsettled changes can lead to. The core lists those
 //! views and resolves their keys (`docs/adr/0043-unsettled-changes.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,15 +6,19 @@ use std::sync::Arc;
 
 use confman_core::effect::{Edit, Origin};
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::rollout::HeldChange;
 use confman_core::schema::Violation;
 use confman_core::snapshot::Snapshot;
-use confman_core::unsettled::{History, Unsettled, View};
+use confman_core::unsettled::{History, Unsettled, View, Withheld};
 use confman_core::value::ConfigValue;
-use confman_schema::{NamespaceDocument, SchemaSet, Stopwatch};
+use confman_schema::{NamespaceDocument, ParsedValue, SchemaSet, Stopwatch};
 
 use super::deadline::check_deadline;
 use super::view_object::ViewObject;
 use super::{ValidationError, Validator};
+
+/// Keys with their effective values; `None` for a key without one.
+pub(super) type Values<'k> = Vec<(&'k ConfigKey, Option<ParsedValue>)>;
 
 /// An edit that is not stored yet.
 #[derive(Default)]
@@ -50,6 +54,10 @@ impl<'a> Unpublished<'a> {
             unpublished.values.remove(*key);
         }
         unpublished
+    }
+
+    pub(super) fn writes(&self, key: &ConfigKey) -> bool {
+        self.values.contains_key(key)
     }
 
     fn apply(
@@ -137,24 +145,88 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         self.validator.defer_if(true)?;
         check_deadline(self.started)?;
-        let after = self.document(comparison, &comparison.after, comparison.edit)?;
+        let after = self.document(schemas, comparison, &comparison.after, comparison.edit)?;
         // Most views are valid, and then the earlier one need not be built.
         if schemas.violations(&after).is_empty() {
             return Ok(Vec::new());
         }
-        let before = self.document(comparison, &comparison.before, &Unpublished::default())?;
+        let before = self.document(schemas, comparison, &comparison.before, &Unpublished::default())?;
         Ok(schemas.validate_changes(&before, &after, []))
+    }
+
+    /// Like [`Self::new_violations`], for two stored views over `layers`.
+    pub(super) fn added_violations(
+        &mut self,
+        schemas: &SchemaSet,
+        layers: &[NamespacePath],
+        omitted_before: &[&HeldChange],
+        omitted_after: &[&HeldChange],
+    ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
+        let comparison = Comparison {
+            before: View {
+                providers: layers.iter().collect(),
+                omitted: omitted_before.to_vec(),
+            },
+            after: View {
+                providers: layers.iter().collect(),
+                omitted: omitted_after.to_vec(),
+            },
+            edit: &Unpublished::default(),
+            keys: &[],
+        };
+        self.new_violations(schemas, &comparison)
+    }
+
+    /// Returns the last good values of those `keys` that have an unsettled change in `providers`.
+    pub(super) fn last_good_values<'k>(
+        &mut self,
+        providers: Vec<&NamespacePath>,
+        keys: impl Iterator<Item = &'k ConfigKey>,
+        withheld: &Withheld,
+    ) -> Result<Values<'k>, ValidationError<V::Error>> {
+        let mut unsettled_keys = BTreeSet::new();
+        let mut changes = BTreeMap::new();
+        for key in keys {
+            for provider in &providers {
+                if let Some(stack) = self.history.stack(provider, key, withheld)? {
+                    unsettled_keys.insert(key);
+                    changes.extend(
+                        stack
+                            .changes()
+                            .map(|unsettled| (unsettled.change.index, Arc::clone(unsettled))),
+                    );
+                }
+            }
+        }
+        let omitted = changes.values().map(|unsettled| &unsettled.change).collect();
+        self.resolve(unsettled_keys, &View { providers, omitted }, &Unpublished::default())
     }
 
     /// Builds `view` from the published one, by resolving again each key that can differ.
     fn document(
         &mut self,
+        schemas: &SchemaSet,
         comparison: &Comparison<'_>,
         view: &View<'_>,
         edit: &Unpublished<'_>,
     ) -> Result<NamespaceDocument, ValidationError<V::Error>> {
-        let omitted_keys = view.omitted.iter().flat_map(|change| change.keys());
+        let omitted = comparison.before.omitted.iter().chain(&comparison.after.omitted);
+        let omitted_keys = omitted.flat_map(|change| change.keys());
         let keys: BTreeSet<_> = omitted_keys.chain(comparison.keys.iter().copied()).collect();
+        let resolved = self.resolve(keys, view, edit)?;
+        if schemas.is_property_only() {
+            return Ok(NamespaceDocument::default().with_parsed(resolved));
+        }
+        let published = self.object.load(comparison.after.providers.iter().copied())?;
+        Ok(published.with_parsed(resolved))
+    }
+
+    fn resolve<'k>(
+        &mut self,
+        keys: BTreeSet<&'k ConfigKey>,
+        view: &View<'_>,
+        edit: &Unpublished<'_>,
+    ) -> Result<Values<'k>, ValidationError<V::Error>> {
         let mut resolved = Vec::new();
         for key in keys {
             let origin = self
@@ -176,9 +248,6 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
             });
             resolved.push((key, parsed.transpose()?));
         }
-        Ok(self
-            .object
-            .load(comparison.after.providers.iter().copied())?
-            .with_parsed(resolved))
+        Ok(resolved)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, KeyEffect, Origin, ViewEffect};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, Violation};
@@ -16,8 +17,8 @@ use confman_schema::{
 
 use super::deadline::check_deadline;
 use super::plain_secrets;
-use super::relations::{Intent, Relations, RolloutFindings};
-use super::served::{ServedViews, Unpublished};
+use super::relations::{Delivery, Intent, Relations, RolloutFindings};
+use super::served::{ServedViews, Unpublished, Values};
 use super::view_schemas::ViewSchemas;
 use super::{MayRead, ValidationError, Validator};
 
@@ -191,7 +192,8 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             before.push((key, self.load_value(key, old)?.map(|it| it.parsed)));
         }
         let relations = self.check_relations(view, schema_set)?;
-        if before == after && relations.is_none() {
+        let last_good = self.last_good_values(view, schema_set)?;
+        if before == after && relations.is_none() && last_good.is_empty() {
             return Ok(violations);
         }
         let keys: Vec<_> = before.iter().map(|(key, _)| *key).collect();
@@ -201,6 +203,16 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         let (only_before, only_after) = (object_with(&before), object_with(&after));
         if let Some(mut found) = relations {
             found.extend(schema_set.transition_violations(&only_before, &only_after, keys));
+            violations.extend(limit_violations(found));
+            return Ok(violations);
+        }
+        if !last_good.is_empty() {
+            self.validator.pin_validators(&mut self.pinned, schema_set)?;
+            let baseline = only_before.with_parsed(last_good);
+            let mut found = self.validator.new_violations(schema_set, &baseline, &only_after, &[])?;
+            if before != after {
+                found.extend(schema_set.transition_violations(&only_before, &only_after, keys));
+            }
             violations.extend(limit_violations(found));
             return Ok(violations);
         }
@@ -232,6 +244,32 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         Ok(violations)
     }
 
+    /// Returns whether a violation is new unless the last good view has it. An activation, undo or expiry was approved
+    /// earlier, and is compared with what it replaces.
+    fn compares_with_last_good(&self, publication: &Publication<'_>) -> Result<bool, V::Error> {
+        let is_staged = matches!(publication.intent.delivery, Delivery::Ordinary | Delivery::Urgent);
+        Ok(is_staged && self.purpose == ValidationPurpose::Write && self.state.has(Feature::LastingFailures)?)
+    }
+
+    /// For schemas about single keys, returns the last good values of the written keys that are unsettled.
+    fn last_good_values(
+        &mut self,
+        view: &'a ViewEffect,
+        schemas: &SchemaSet,
+    ) -> Result<Values<'a>, ValidationError<V::Error>> {
+        let Some(publication) = self.publication.as_ref().filter(|_| schemas.is_property_only()) else {
+            return Ok(Vec::new());
+        };
+        if !self.compares_with_last_good(publication)? {
+            return Ok(Vec::new());
+        }
+        let changed = view.keys().filter(|key| key.changes_origin()).map(KeyEffect::key);
+        let written = changed.filter(|key| publication.edit.writes(key));
+        let providers = view.layers().map(|layer| &layer.path).collect();
+        let withheld = Withheld::by(publication.source.lineage().iter().rev());
+        self.views.last_good_values(providers, written, &withheld)
+    }
+
     /// Returns the violations in all views that `view` can become, or `None` if its published one is all that matters.
     fn check_relations(
         &mut self,
@@ -242,6 +280,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             return Ok(None);
         };
         self.validator.pin_validators(&mut self.pinned, schemas)?;
+        let compares_with_last_good = self.compares_with_last_good(publication)?;
         let mut relations = Relations {
             views: &mut self.views,
             findings: &mut self.findings,
@@ -250,8 +289,9 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
             source: publication.source.path(),
             edit: &publication.edit,
             delivery: publication.intent.delivery,
+            beyond_last_good: Vec::new(),
         };
-        relations.check()
+        relations.check(compares_with_last_good)
     }
 
     /// An immutable key is not fixed to a value that has failed, since applications do not have that value.
