@@ -57,6 +57,8 @@ pub(super) struct Change {
     pub(super) new_digest: Option<String>,
     /// Set if the event looks past changes that have ended or are unsettled.
     pub(super) rests_on: Option<u64>,
+    /// The version that is undone beneath a temporary value.
+    pub(super) undoes: Option<u64>,
 }
 
 pub(super) struct Workflow {
@@ -87,9 +89,10 @@ impl Line {
             if begin.number("format")? != 1 {
                 return Err("has a format that is not known here".to_owned());
             }
+            let is_set = |name: &str| begin.member(name) == Some(&Value::Bool(true));
             return Ok(Self::Begin {
                 cluster_id: begin.text("clusterId")?,
-                filtered: begin.member("filtered") == Some(&Value::Bool(true)),
+                filtered: is_set("filtered") && !is_set("allVersions"),
             });
         }
         if let Some(hidden) = line.member("hidden") {
@@ -187,6 +190,7 @@ impl Change {
             previous_digest: change.optional_text("previousDigest")?,
             new_digest: change.optional_text("newDigest")?,
             rests_on: change.optional_number("restsOn")?,
+            undoes: change.optional_number("undoes")?,
         })
     }
 }

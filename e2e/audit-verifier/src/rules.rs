@@ -118,6 +118,7 @@ impl Rules {
 
     pub(super) fn on_unknown_event(&mut self, event: &Event) {
         self.versions.record_unreadable(event);
+        self.versions.forget_key_of(event);
         self.on_skipped_event();
     }
 
@@ -178,6 +179,9 @@ impl Rules {
             // A draft changes no live value.
             (action, Some(_)) if action.starts_with("draft.") => {}
             (_, Some(workflow)) => self.on_applied(event, workflow, &mut violations),
+        }
+        if event.change.undoes.is_some() && !event.ends_change() {
+            violations.push("names an undone version, but is no undo".to_owned());
         }
         self.check_version(event, &mut violations);
         self.versions.record(event);

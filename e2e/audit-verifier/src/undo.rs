@@ -5,7 +5,7 @@
 //! leaves out the keys that have a newer version.
 //!
 //! With `restsOn`, versions whose change has ended do not count, and a temporary value that has not ended returns. Without
-//! it, no undo restores a temporary value.
+//! it, no undo restores a temporary value. With `undoes`, a later temporary value stays, and the undo repeats it.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,10 @@ struct PublishedKey {
 }
 
 impl PublishedKey {
-    fn is_on_top(&self, undo: &Event, key: &str, versions: &Versions) -> bool {
+    fn is_latest(&self, undo: &Event, key: &str, versions: &Versions) -> bool {
+        if let Some(undone) = undo.change.undoes {
+            return undone == self.version && versions.undoes_permanent_layer(undo, key) != Some(false);
+        }
         let last = undo.change.new_version.unwrap_or(0).saturating_sub(1);
         if undo.change.rests_on.is_none() {
             return last == self.version;
@@ -41,6 +44,9 @@ impl PublishedKey {
     }
 
     fn is_restored_by(&self, undo: &Event, key: &str, versions: &Versions) -> bool {
+        if undo.change.undoes.is_some() {
+            return versions.repeats_temporary_layer(undo, key) != Some(false);
+        }
         if undo.change.rests_on.is_some() {
             return versions.restores_next_layer(undo, key, self.version) != Some(false);
         }
@@ -179,7 +185,7 @@ impl UndoTracker {
                 "by the nodes, before it expires",
             ),
             (
-                written.is_on_top(event, &key, versions),
+                written.is_latest(event, &key, versions),
                 "after a later version of the key",
             ),
             (

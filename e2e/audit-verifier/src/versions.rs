@@ -1,7 +1,7 @@
 //! Remembers the versions of each key, to tell which value an undo restores and which versions a request may follow.
 //!
 //! Each change adds a layer to its keys, which is known by the number of the version that it wrote. An undo or expiry adds
-//! none: its version is a copy of an earlier layer.
+//! none: its version is a copy of an earlier layer. An undo beneath a temporary layer copies that one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,6 +16,8 @@ pub(super) struct Version {
     layer: Option<u64>,
     /// The ID of the temporary change that published it.
     temporary: Option<String>,
+    /// The later version that undid it beneath a temporary value.
+    undone_by: Option<u64>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -35,6 +37,7 @@ static ABSENT: Version = Version {
     source: Source::Direct,
     layer: Some(0),
     temporary: None,
+    undone_by: None,
 };
 
 /// The version of a key against which a request was submitted.
@@ -87,14 +90,26 @@ impl Versions {
                 .layer_written_by(event, key, number)
                 .filter(|layer| *layer <= number),
             temporary: request_id.filter(|_| source == Source::Temporary).cloned(),
+            undone_by: None,
         };
         let keys = self.namespaces.entry(event.namespace.clone()).or_default();
-        keys.entry(key.clone()).or_default().insert(number, version);
+        let versions = keys.entry(key.clone()).or_default();
+        if let Some(undone) = event.change.undoes.and_then(|undone| versions.get_mut(&undone)) {
+            undone.undone_by = Some(number);
+        }
+        versions.insert(number, version);
     }
 
     pub(super) fn record_unreadable(&mut self, event: &Event) {
         if let Some(workflow) = &event.workflow {
             self.possibly_ended.insert(workflow.request_id.clone());
+        }
+    }
+
+    /// Forgets the key of an event that the rules skip, since its temporary value may have been replaced.
+    pub(super) fn forget_key_of(&mut self, event: &Event) {
+        if let (Some(keys), Some(key)) = (self.namespaces.get_mut(&event.namespace), &event.key) {
+            keys.remove(key);
         }
     }
 
@@ -143,10 +158,10 @@ impl Versions {
         self.get(namespace, key, self.layer(namespace, key, number)?)
     }
 
-    /// The top layer that is not temporary at version `number`; `None` if it may be hidden.
+    /// The top layer that is neither temporary nor undone at version `number`; `None` if it may be hidden.
     pub(super) fn permanent(&self, namespace: &str, key: &str, number: u64) -> Option<&Version> {
         let mut version = self.original(namespace, key, number)?;
-        while version.temporary.is_some() {
+        while version.temporary.is_some() || version.undone_by.is_some_and(|undo| undo <= number) {
             version = self.original(namespace, key, version.layer?.checked_sub(1)?)?;
         }
         Some(version)
@@ -164,7 +179,7 @@ impl Versions {
         loop {
             let version = self.original(namespace, key, above.checked_sub(1)?)?;
             let temporary = version.temporary.as_ref();
-            let has_ended = temporary.is_some_and(|id| self.ended.contains(id));
+            let has_ended = version.undone_by.is_some() || temporary.is_some_and(|id| self.ended.contains(id));
             if version.layer == Some(restored) {
                 return Some(!has_ended && version.digest == event.change.new_digest);
             }
@@ -176,9 +191,27 @@ impl Versions {
         }
     }
 
+    /// Whether the version that `event` names in `undoes` is the top permanent layer; `None` if a version is hidden.
+    pub(super) fn undoes_permanent_layer(&self, event: &Event, key: &str) -> Option<bool> {
+        let last = event.change.new_version?.checked_sub(1)?;
+        let permanent = self.permanent(&event.namespace, key, last)?.layer?;
+        Some(permanent > 0 && event.change.undoes == Some(permanent))
+    }
+
+    /// Whether `event` copies the top layer, and that is a temporary one which has not ended; `None` if it is hidden.
+    pub(super) fn repeats_temporary_layer(&self, event: &Event, key: &str) -> Option<bool> {
+        let top = self.original(&event.namespace, key, event.change.new_version?.checked_sub(1)?)?;
+        let stands = top.temporary.as_ref().is_some_and(|id| !self.ended.contains(id));
+        Some(stands && top.layer == event.change.rests_on && top.digest == event.change.new_digest)
+    }
+
     /// Like [`Self::restores_next_layer`], for an event without a request. It may undo only a direct write.
     pub(super) fn undoes_direct_write(&self, event: &Event) -> Option<bool> {
         let key = event.key.as_ref()?;
+        if let Some(undone) = event.change.undoes {
+            let is_exact = self.repeats_temporary_layer(event, key)? && self.undoes_permanent_layer(event, key)?;
+            return Some(is_exact && self.get(&event.namespace, key, undone)?.source == Source::Direct);
+        }
         let top = self.original(&event.namespace, key, event.change.new_version?.checked_sub(1)?)?;
         let is_exact = self.restores_next_layer(event, key, top.layer?)?;
         Some(is_exact && top.source == Source::Direct && event.ends_change())

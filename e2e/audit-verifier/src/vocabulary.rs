@@ -17,7 +17,7 @@ fn known_words(path: &str) -> Option<&'static str> {
         ".position" => "term index",
         ".actor" => "principal login groups stampKeyId ip",
         ".resource" => "namespace key",
-        ".change" => "previousVersion newVersion previousDigest newDigest restsOn",
+        ".change" => "previousVersion newVersion previousDigest newDigest restsOn undoes",
         ".workflow" => {
             "requestId state digest operation baseVersion toVersion requiredApprovals contributors setSize setPosition \
              terms pullRequest"

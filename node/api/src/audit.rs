@@ -61,6 +61,9 @@ pub struct AuditBegin {
     pub namespace: NamespacePath,
     /// True if query filters, or the lack of `full=true`, may hide events in `namespace` that the caller may read.
     pub filtered: bool,
+    /// True if no such event is hidden, and `filtered` is set only for the verifier of 0.5.0.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_versions: bool,
 }
 
 impl AuditBegin {
@@ -274,6 +277,8 @@ pub struct AuditChangeSchema {
     /// If the event looks past ended or unsettled changes: the version that an undo restores, or the one against which a
     /// published request was submitted. An export shows such an event only with `full=true`.
     rests_on: Option<u64>,
+    /// The version that is undone beneath a temporary value. The new version repeats that value, which `restsOn` names.
+    undoes: Option<u64>,
     /// With `values=true`: the value before, any JSON including `null`; binary as a base64 string. Not hashed.
     #[schema(value_type = Option<Value>)]
     previous_value: Option<()>,

@@ -140,6 +140,9 @@ pub struct AuditChange {
     /// allow: the version that an undo restores, or the one against which a published request was submitted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rests_on: Option<u64>,
+    /// The version that is undone beneath a temporary value. The new version repeats that value, which `rests_on` names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub undoes: Option<u64>,
 }
 
 impl AuditChange {
@@ -151,6 +154,7 @@ impl AuditChange {
             previous_digest,
             new_digest,
             rests_on: None,
+            undoes: None,
         }
     }
 
@@ -161,6 +165,7 @@ impl AuditChange {
             previous_digest: live.and_then(|version| version.digest),
             new_digest: new.digest,
             rests_on: None,
+            undoes: None,
         }
     }
 }

@@ -243,14 +243,15 @@ pub(super) fn shows_delivery(headers: &HeaderMap) -> bool {
     Release::of(headers) == Release::Current
 }
 
-/// Removes `change.restsOn` from a page of audit events if the client would fail on it. [`PLACES`] cannot list the audit
-/// routes, because they also stream exports.
+/// Removes `change.restsOn` and `change.undoes` from a page of audit events if the client would fail on them. [`PLACES`]
+/// cannot list the audit routes, because they also stream exports.
 pub(super) fn hide_audit_members(headers: &HeaderMap, events: &mut [AuditEvent]) {
     if Release::of(headers) == Release::Current {
         return;
     }
     for change in events.iter_mut().filter_map(|event| event.change.as_mut()) {
         change.rests_on = None;
+        change.undoes = None;
     }
 }
 

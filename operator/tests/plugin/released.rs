@@ -192,3 +192,29 @@ async fn only_full_exports_and_current_clients_get_rests_on() {
     let verify = format!("kubectl confman audit / --verify --api-key {OPS_API_KEY}");
     assert_shows(&shop.cluster.terminal().capture(&verify), 0, &[", 0 of them not shown"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_beneath_a_temporary_value_is_exported_so_that_released_verifiers_accept_it() {
+    let shop = Shop::start(None).await;
+    let harmful = shop
+        .submit_and_approve(json!({"value": "red", "undoWindow": "1h"}))
+        .await;
+    shop.submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
+        .await;
+    shop.ada.decide(&harmful, "undo").await;
+
+    let default = shop.export_audit().await;
+    assert!(
+        default.contains(r#""filtered":true}"#) && !default.contains("undoes"),
+        "{default}"
+    );
+    for (path, flags) in [
+        ("/audit?full=true", r#""filtered":true,"allVersions":true}"#),
+        ("/audit?full=true&action=config.published", r#""filtered":true}"#),
+    ] {
+        let export = shop.export(path).await;
+        assert!(export.contains(flags) && export.contains(r#""undoes":2"#), "{export}");
+    }
+    let page = shop.ada.with_client_of("0.4.0").get("/audit/shop").await;
+    assert_eq!(page["items"][0]["change"].get("undoes"), None);
+}

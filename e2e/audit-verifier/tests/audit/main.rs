@@ -32,6 +32,7 @@ fn export(world: &World, is_shown: impl Fn(&AuditEvent) -> bool) -> Vec<String> 
         cluster_id: cluster_id("c1"),
         namespace: NamespacePath::root(),
         filtered: false,
+        all_versions: false,
     });
     let shown = events.iter().map(|event| {
         if is_shown(event) {

@@ -37,7 +37,7 @@ fn config() -> ProptestConfig {
 }
 
 fn any_version() -> impl Strategy<Value = u16> {
-    prop::sample::select(vec![1, 4, 5])
+    prop::sample::select(vec![1, 4, 5, 6])
 }
 
 proptest! {

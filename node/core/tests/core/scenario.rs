@@ -160,6 +160,7 @@ impl ScenarioRunner {
     fn for_cluster_version<'l>(&self, line: &'l str) -> Option<&'l str> {
         match line.split_once(": ") {
             Some(("before 5", rest)) => (self.world.cluster().version < 5).then_some(rest),
+            Some(("before 6", rest)) => (self.world.cluster().version < 6).then_some(rest),
             Some(("from 5", rest)) => (self.world.cluster().version >= 5).then_some(rest),
             Some(_) | None => Some(line),
         }

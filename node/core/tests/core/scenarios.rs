@@ -50,6 +50,16 @@ fn scenarios_of_version_4_give_expected_results_at_version_5() {
 }
 
 #[test]
+fn scenarios_of_temporary_changes_give_expected_results_at_version_6() {
+    let mut scenarios = all();
+    scenarios.retain(|(name, _)| ["expiry.txt", "unsettled-storage.txt"].contains(&name.as_str()));
+    for (_, text) in &mut scenarios {
+        *text = text.replace("raises 4", "raises 6").replace("raises 5", "raises 6");
+    }
+    assert_all_pass(scenarios);
+}
+
+#[test]
 fn merged_writes_stay_withheld_after_a_temporary_change() {
     let writes = |key: &str, last: u32| {
         let steps = (2..=last).map(|number| format!("bob writes /p/{key} value={number}"));

@@ -270,6 +270,7 @@ pub(super) mod tests {
                 previous_digest: None,
                 new_digest: Some(Digest::of(b"x")),
                 rests_on: None,
+                undoes: None,
             }),
             workflow: None,
             comment: None,

@@ -389,6 +389,7 @@ pub fn audit_event(namespace: &str, index: u64, seq: u32) -> AuditEvent {
             previous_digest: Some(digest(4)),
             new_digest: Some(digest(5)),
             rests_on: None,
+            undoes: None,
         }),
         workflow: Some(AuditWorkflow {
             request_id: request_id("request-1"),

@@ -83,6 +83,7 @@ impl From<&AuditChange> for AuditChangeBody {
             previous_digest,
             new_digest,
             rests_on,
+            undoes,
         } = change;
         Self {
             previous_version: *previous_version,
@@ -90,6 +91,7 @@ impl From<&AuditChange> for AuditChangeBody {
             previous_digest: previous_digest.map(encode_digest),
             new_digest: new_digest.map(encode_digest),
             rests_on: *rests_on,
+            undoes: *undoes,
         }
     }
 }
@@ -103,6 +105,7 @@ impl TryFrom<AuditChangeBody> for AuditChange {
             previous_digest: decode_optional_digest(body.previous_digest.as_deref(), "event.change.previousDigest")?,
             new_digest: decode_optional_digest(body.new_digest.as_deref(), "event.change.newDigest")?,
             rests_on: body.rests_on,
+            undoes: body.undoes,
         })
     }
 }

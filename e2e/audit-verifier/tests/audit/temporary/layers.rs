@@ -1,5 +1,7 @@
 //! The verifier must check the events of cluster version 5 that look past other changes, and accept their stubs.
 
+mod beneath;
+
 use confman_core::audit::AuditEvent;
 use confman_core::ids::Period;
 use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
@@ -197,12 +199,13 @@ proptest! {
     fn overlapping_changes_verify_across_the_upgrade(
         steps in prop::collection::vec((0..16_u8, 0..8_u8), 60),
         upgrade in 0..20_u8,
+        version in 5..=6_u16,
     ) {
         let mut world = super::start();
         approved(&mut world, "s", &["rate"], "0", standby());
         for (number, (action, choice)) in (0_u8..).zip(steps) {
             if number == upgrade {
-                world.raise_version(5);
+                world.raise_version(version);
             }
             take_step(&mut world, number, action, choice);
         }
@@ -210,5 +213,6 @@ proptest! {
         let mut stubbed = export(&world, |event| rests_on(event).is_none());
         stubbed[0] = stubbed[0].replace(r#""filtered":false"#, r#""filtered":true"#);
         assert_valid(&verify_lines(&stubbed, None));
+        beneath::assert_no_objection_if_unknown(&world);
     }
 }

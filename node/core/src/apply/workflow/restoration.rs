@@ -26,8 +26,14 @@ impl Restoration {
     }
 
     pub(crate) fn to_audit_change(&self, live: Option<&VersionHead>, written: &VersionHead) -> AuditChange {
+        let undoes = if let Lifetime::Restored { beneath, .. } = self.lifetime {
+            beneath
+        } else {
+            None
+        };
         AuditChange {
             rests_on: self.rests_on,
+            undoes,
             ..AuditChange::from_versions(live, written)
         }
     }

@@ -90,6 +90,8 @@ struct Oracle {
     layers: Vec<Layer>,
     /// From cluster version 5, a later change only covers a temporary one. Before, it replaces it.
     temporary_values_return: bool,
+    /// From cluster version 6, a permanent change can be undone beneath temporary ones.
+    undoes_beneath: bool,
 }
 
 fn value_of(n: usize) -> ConfigValue {
@@ -139,15 +141,22 @@ impl Oracle {
     }
 
     fn on_restored(&mut self, action: Action, at: usize, version: &Version) -> Result<(), &'static str> {
-        let expected = self.value_beneath();
-        let ended = self.layers.pop().ok_or("nothing was left to take back")?;
+        let top = self
+            .layers
+            .len()
+            .checked_sub(1)
+            .ok_or("nothing was left to take back")?;
+        let permanent = self.layers.iter().rposition(|layer| layer.ends_at.is_none());
+        let beneath = permanent.filter(|position| self.undoes_beneath && self.layers[*position].at == at);
+        let ended = self.layers.remove(beneath.unwrap_or(top));
+        let expected = self.layers.last().map(|layer| value_of(layer.request));
         let request = &self.requests[ended.request];
         let is_due = ended.ends_at.is_some_and(|end| end <= self.now);
         first_broken(&[
             (ended.at == at, "a later change stands"),
             (request.kind != Kind::Urgent, "nobody approved an undo"),
             (is_due || !matches!(action, Action::Trigger(_)), "it expired early"),
-            (version.value == expected, "it is not the value beneath"),
+            (version.value == expected, "it is not the value that stands"),
         ])
     }
 }
@@ -339,7 +348,7 @@ impl State {
 
 #[test]
 fn every_served_value_was_approved_and_every_temporary_one_ends() {
-    for version in [4, 5] {
+    for version in [4, 5, 6] {
         explore(version);
     }
 }
@@ -354,6 +363,7 @@ fn explore(version: u16) {
         world,
         oracle: Oracle {
             temporary_values_return: version >= 5,
+            undoes_beneath: version >= 6,
             ..Oracle::default()
         },
         ids: Vec::new(),

@@ -88,7 +88,12 @@ fn restored_changes(
     let mut restored = BTreeSet::new();
     for &(key, number) in versions {
         let mut layer = history.at(namespace, key, number)?;
-        if layer.index == index {
+        // A direct write restores nothing, even if its layer has been undone since.
+        if layer.index == index
+            || view
+                .version(namespace, key, number)?
+                .is_some_and(|version| version.is_direct_write())
+        {
             continue;
         }
         restored.insert((namespace.clone(), layer.index));

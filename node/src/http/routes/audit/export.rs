@@ -1,6 +1,7 @@
 //! Streams the whole audit chain as JSON lines, oldest first, holding only a few events in memory. Events that are
 //! filtered out, or that the caller may not read, become stubs, so that the chain can still be verified.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Bound;
 use std::sync::Arc;
@@ -12,7 +13,7 @@ use confman_core::audit::{AuditEvent, AuditHead};
 use confman_core::causes::with_causes;
 use confman_core::cluster::ClusterRecord;
 use confman_core::cluster_version::Feature;
-use confman_core::ids::NamespacePath;
+use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use http::header::{ACCEPT, CONTENT_TYPE};
@@ -27,7 +28,7 @@ use crate::http::response::reply;
 /// Media types that request an export. The response uses the first.
 const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
 const BATCH_SIZE: usize = 64;
-/// How many events an export searches for `change.restsOn` before it sends its first line.
+/// How many events an export searches for `change.restsOn` or `change.undoes` before it sends its first line.
 const MAX_EVENTS_SEARCHED: usize = 100_000;
 
 /// Selects the events that an export shows in full.
@@ -44,14 +45,19 @@ pub(super) struct ExportScope {
 }
 
 impl ExportScope {
-    /// Whether the export may hide some of a key's versions. Its first line must then say `filtered`, or released
-    /// verifiers would reject the events after a hidden one. That flag also makes verifiers check less, so this
+    /// Whether the first line must say `filtered`, so that released verifiers accept what follows a version that they
+    /// do not see: a hidden one or, for 0.5.0, one with `change.undoes`. That flag also makes them check less, so this
     /// searches the log to avoid setting it needlessly.
-    fn may_hide_versions(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<bool, ReadError> {
+    fn needs_filtered_flag(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<bool, ReadError> {
         if !self.filter.is_empty() {
             return Ok(true);
         }
-        if self.is_full || !cluster.has(Feature::UnsettledChanges) {
+        let feature = if self.is_full {
+            Feature::HiddenChanges
+        } else {
+            Feature::UnsettledChanges
+        };
+        if !cluster.has(feature) {
             return Ok(false);
         }
         let range = AuditRange {
@@ -65,7 +71,12 @@ impl ExportScope {
             walk: MAX_EVENTS_SEARCHED,
         };
         let found = view.audit_in_subtree(&self.namespace, range, |event| {
-            if needs_full_export(event) && (self.is_readable)(event) {
+            let is_unseen = if self.is_full {
+                is_undo_beneath(event)
+            } else {
+                needs_full_export(event)
+            };
+            if is_unseen && (self.is_readable)(event) {
                 FilterAction::Keep
             } else {
                 FilterAction::PassOver
@@ -77,6 +88,16 @@ impl ExportScope {
 
 fn needs_full_export(event: &AuditEvent) -> bool {
     event.change.as_ref().is_some_and(|change| change.rests_on.is_some())
+}
+
+fn is_undo_beneath(event: &AuditEvent) -> bool {
+    event.change.as_ref().is_some_and(|change| change.undoes.is_some())
+}
+
+/// The key of which `event` writes a version.
+fn written_key(event: &AuditEvent) -> Option<(NamespacePath, ConfigKey)> {
+    event.change.as_ref()?.new_version?;
+    Some((event.resource.namespace.clone(), event.resource.key.clone()?))
 }
 
 /// Returns `true` if `Accept` asks for an export. Rejects pagination parameters in that case.
@@ -128,7 +149,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     let permit = Arc::clone(app.audit_permits()).acquire_owned().await;
     // This view is at least as new as the head, so the search misses no event of the export.
     let search = app.read_blocking(move |view| {
-        let filtered = scope.may_hide_versions(view, &cluster)?;
+        let filtered = scope.needs_filtered_flag(view, &cluster)?;
         drop(permit);
         Ok((scope, filtered))
     });
@@ -138,6 +159,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         cluster_id,
         namespace: scope.namespace.clone(),
         filtered,
+        all_versions: filtered && scope.is_full && scope.filter.is_empty(),
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
@@ -151,6 +173,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         head,
         last_index: applied.map_or(0, |it| it.index),
         last_position: None,
+        shown_keys: BTreeSet::new(),
         lines: first,
         exported: 0,
         hidden: 0,
@@ -173,6 +196,8 @@ struct AuditExporter {
     /// The export has the events of every log entry up to this one.
     last_index: u64,
     last_position: Option<AuditPosition>,
+    /// In a full export with a filter, the keys of which a version has been shown.
+    shown_keys: BTreeSet<(NamespacePath, ConfigKey)>,
     /// Encoded lines that have not been sent yet.
     lines: Vec<u8>,
     exported: u64,
@@ -243,10 +268,12 @@ impl AuditExporter {
     fn is_shown(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
         let namespace = &event.resource.namespace;
         let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
+        // Without this undo, the later expiry would seem to skip a version that still stands.
+        let is_needed = is_undo_beneath(event) && written_key(event).is_some_and(|key| self.shown_keys.contains(&key));
         let is_visible = is_inside
             && (self.scope.is_full || !needs_full_export(event))
             && (self.scope.is_readable)(event)
-            && self.scope.filter.matches(view, event).map_err(io::Error::other)?;
+            && (is_needed || self.scope.filter.matches(view, event).map_err(io::Error::other)?);
         let Some((index, seq)) = event.erased_in().filter(|_| is_visible) else {
             return Ok(is_visible);
         };
@@ -259,6 +286,9 @@ impl AuditExporter {
 
     fn write_event(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<()> {
         let line = if self.is_shown(view, event)? {
+            if self.scope.is_full && !self.scope.filter.is_empty() {
+                self.shown_keys.extend(written_key(event));
+            }
             AuditLine::Event(Box::new(event.clone()))
         } else {
             self.hidden += 1;

@@ -1,9 +1,10 @@
-//! Samples of the fields that cluster version 5 stores for unsettled changes.
+//! Samples of the fields that cluster versions 5 and 6 store for unsettled changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use confman_core::digest::Digest;
+use confman_core::entry::ConfigEntry;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, DecideRollout, RolloutDecision, UndoWrite};
@@ -52,6 +53,30 @@ pub(super) fn check(golden: &mut Golden) {
     }
     golden.check("abort-request", &proposal(named_abort()));
     golden.check("undo-with-conflicts", &proposal(undo_with_conflicts()));
+    check_version_6(golden);
+}
+
+fn check_version_6(golden: &mut Golden) {
+    let mut event = audit_event(PAYMENTS, 21, 1);
+    let change = event.change.as_mut().expect("a change");
+    (change.rests_on, change.undoes) = (Some(3), Some(2));
+    golden.check("undoes", &event);
+
+    let failure = json!({"version": 2, "base": 1, "digest": Digest::of(b"two"), "requestId": "pr-9",
+        "rollout": PAYMENTS, "at": event.time});
+    let outcomes = json!({"failures": [failure], "undone": [{"version": 2, "by": 4}]});
+    let mut entry = ConfigEntry::plain(&path(PAYMENTS), &key("limit"), 4);
+    entry.outcomes = serde_json::from_value(outcomes).expect("outcomes");
+    golden.check("outcomes", &entry);
+
+    let mut namespace = namespace_with_rollout();
+    let rollout = Arc::make_mut(namespace.rollout.as_mut().expect("a rollout"));
+    rollout.changes.push(HeldChange {
+        needs: [(key("limit"), 4)].into(),
+        corrects: [4].into(),
+        ..HeldChange::new(path(PAYMENTS), 11)
+    });
+    golden.check("fix", &namespace);
 }
 
 fn namespace_with_ledger() -> ConfigNamespace {

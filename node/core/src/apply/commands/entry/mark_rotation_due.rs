@@ -35,6 +35,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &MarkRotati
         previous_digest: digest,
         new_digest: digest,
         rests_on: None,
+        undoes: None,
     };
     let event = AuditEventBuilder::new(AuditAction::RotationDue, &Principal::nodes(), namespace);
     journal.record_event(event.key(key).change(audit_change));

@@ -50,6 +50,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PutSchema)
         previous_digest: previous.map(|previous| Digest::of(previous.text.as_bytes())),
         new_digest: Some(Digest::of(command.text.as_bytes())),
         rests_on: None,
+        undoes: None,
     };
     let groups = granting_groups(&caller.actor, Action::Govern, &lineage);
     let mut journal = Journal::new(context);

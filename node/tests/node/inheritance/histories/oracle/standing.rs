@@ -62,6 +62,11 @@ impl Oracle {
             if !step.before.exists(path) || !step.after.exists(path) {
                 changes.retain(|change| !change.is_temporary());
             } else if is_ending {
+                let mut later = changes.iter().skip_while(|change| change.request != id).skip(1);
+                ensure!(
+                    end.is_some() || later.all(StandingChange::is_temporary),
+                    "{key} in {path} was undone beneath a permanent change"
+                );
                 changes.retain(|change| change.request != id);
             } else if !is_due && entry.version != step.before.entry(path, key).version {
                 let earlier = changes.last().and_then(|change| change.permanent.as_ref());
