@@ -19,7 +19,7 @@ pub const BEYOND_REACH: [&str; 7] = [
     "Your own PublishRequests and ConfigSets keep it, as do Events until they expire, and the backups of etcd. The operator removes its copies.",
     "Git, pull requests, webhook receivers, log collectors and the applications that read it keep it.",
     "Digests and hashes stay, so a short or common value or text can be confirmed by guessing.",
-    "Descriptions, schemas and the reasons of freezes are not searched: change them, and see that no settings request has it.",
+    "A current description, tag or label stays: change it first. Other settings, such as schemas and the reasons of freezes, are not searched.",
     "It may be in more places. `kubectl confman erase --stdin` finds the values and texts that contain it; run that afterwards. Masked values are not searched: name each such version.",
 ];
 

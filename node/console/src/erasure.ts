@@ -22,12 +22,15 @@ function describeRow(row: ErasureRow): string {
   if (row.draft) return `the draft of ${shownPath(...row.draft)}`;
   if (row.comment) return `comment ${row.comment[1]} on request ${row.comment[0]}`;
   if (row.event) return `the comment of audit event evt_${row.event.join("_")}`;
+  if (row.settings) return `audit event evt_${row.settings.join("_")}`;
   if (row.namespace) return `the cause of a failure in the rollout of ${row.namespace}`;
   return row.idempotency ? "a response kept for retries" : JSON.stringify(row);
 }
 
 function describePlace({ row, part }: Extract<ErasureTarget, { kind: "place" }>): string {
   const name = describeRow(row);
+  if (typeof part !== "string" && part.old) return `the old ${part.old} in ${name}`;
+  if (typeof part !== "string" && part.new) return `the new ${part.new} in ${name}`;
   if (!row.request) return name;
   if (part === "undo") return `the comment on the undo of ${name}`;
   if (typeof part === "string") return `the ${part} of ${name}`;

@@ -41,7 +41,7 @@ pub enum ErasureTarget {
         request_id: RequestId,
         index: usize,
     },
-    /// The comment of an audit event.
+    /// The comment of an audit event, and the descriptions that it has changed.
     Event {
         id: String,
     },
@@ -67,11 +67,48 @@ pub enum Part {
     Failure,
     /// Why the change with this log index has failed in a rollout.
     RolloutFailure(u64),
+    /// A text in the settings that an event has replaced.
+    Old(SettingsText),
+    /// A text in the settings that an event has written, or that a request asks for.
+    New(SettingsText),
+}
+
+/// Free text in the settings of a namespace or a key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum SettingsText {
+    Description,
+    DisplayName,
+    /// All tags of a key. They are sorted, so erasing a single one would move the others.
+    Tags,
+    /// The values of all labels of a namespace.
+    Labels,
+}
+
+impl SettingsText {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Description => "description",
+            Self::DisplayName => "display name",
+            Self::Tags => "tags",
+            Self::Labels => "labels",
+        }
+    }
+}
+
+impl Part {
+    pub(crate) const fn is_in_settings(&self) -> bool {
+        matches!(self, Self::Old(_) | Self::New(_))
+    }
 }
 
 impl ErasureTarget {
     pub const fn is_place(&self) -> bool {
         matches!(self, Self::Place { .. })
+    }
+
+    pub(crate) const fn is_place_in_settings(&self) -> bool {
+        matches!(self, Self::Place { row, part } if part.is_in_settings() || matches!(row, RowId::Settings(..)))
     }
 }
 
@@ -102,6 +139,8 @@ impl std::fmt::Display for ErasureTarget {
                 Part::Value(_) | Part::Draft(_) | Part::Comment => write!(formatter, "{row}"),
                 Part::Reason => write!(formatter, "the reason of {row}"),
                 Part::Step(index) => write!(formatter, "the comment on step {index} of {row}"),
+                Part::Old(text) => write!(formatter, "the old {} in {row}", text.name()),
+                Part::New(text) => write!(formatter, "the new {} in {row}", text.name()),
                 Part::Undo => write!(formatter, "the comment on the undo of {row}"),
                 Part::Failure | Part::RolloutFailure(_) => write!(formatter, "the cause of a failure in {row}"),
             },

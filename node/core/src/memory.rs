@@ -18,7 +18,7 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use crate::namespace::{ConfigNamespace, SchemaReference};
 use crate::publish_request::PublishRequest;
 use crate::snapshot::{NamespaceMap, descendant_namespaces};
-use crate::state::{Change, Occupant, StateView, StoredSchema};
+use crate::state::{Change, Occupant, SettingsRecord, StateView, StoredSchema};
 use crate::sweep::Row;
 use crate::webhook::{Delivery, TargetHealth};
 
@@ -50,6 +50,7 @@ pub struct MemoryState {
     /// records.
     idempotency_expiries: BTreeSet<(Timestamp, Digest)>,
     audit: Vec<AuditEvent>,
+    settings_records: BTreeMap<(u64, u32), SettingsRecord>,
 }
 
 impl MemoryState {
@@ -111,13 +112,7 @@ impl MemoryState {
             Change::PutContentRevision { path, revision } => {
                 self.content_revisions.insert(path, revision);
             }
-            Change::PutComment(comment) => {
-                let thread = self.comments.entry(comment.request_id.clone()).or_default();
-                match thread.iter_mut().find(|it| it.number == comment.number) {
-                    Some(stored) => *stored = *comment,
-                    None => thread.push(*comment),
-                }
-            }
+            Change::PutComment(comment) => self.put_comment(*comment),
             Change::PutDraft(draft) => {
                 self.drafts.insert((draft.namespace.clone(), draft.key.clone()), *draft);
             }
@@ -158,7 +153,18 @@ impl MemoryState {
                 }
             }
             // These rows only serve queries of the audit log. Apply never reads them, so they are not stored here.
-            Change::ListInheritedEvent { .. } | Change::PutSettingsRecord(_) => {}
+            Change::ListInheritedEvent { .. } => {}
+            Change::PutSettingsRecord(record) => {
+                drop(self.settings_records.insert((record.index, record.seq), *record))
+            }
+        }
+    }
+
+    fn put_comment(&mut self, comment: Comment) {
+        let thread = self.comments.entry(comment.request_id.clone()).or_default();
+        match thread.iter_mut().find(|stored| stored.number == comment.number) {
+            Some(stored) => *stored = comment,
+            None => thread.push(comment),
         }
     }
 
@@ -228,6 +234,7 @@ impl MemoryState {
             boxed(&self.audit, Row::Event),
             boxed(self.idempotency.values(), Row::Idempotency),
             boxed(self.namespaces.values().map(Arc::as_ref), Row::Namespace),
+            boxed(self.settings_records.values(), Row::Settings),
         ];
         tables.concat()
     }
@@ -385,6 +392,10 @@ impl StateView for MemoryState {
     fn audit_event(&self, index: u64, seq: u32) -> Result<Option<AuditEvent>, Infallible> {
         let is_at = |it: &&AuditEvent| (it.position.index, it.seq) == (index, seq);
         Ok(self.audit.iter().find(is_at).cloned())
+    }
+
+    fn event_settings(&self, index: u64, seq: u32) -> Result<Option<SettingsRecord>, Infallible> {
+        Ok(self.settings_records.get(&(index, seq)).cloned())
     }
 
     fn audit_head(&self) -> Result<AuditHead, Infallible> {

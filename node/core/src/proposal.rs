@@ -158,6 +158,9 @@ impl Command {
             }
             Self::ReportPullRequestCheck(command) if command.writers.is_some() => Feature::Contribution.version(),
             Self::DecideRollout(command) if command.request_id.is_some() => Feature::UnsettledChanges.version(),
+            Self::RequestErasure(command) if command.targets.iter().any(ErasureTarget::is_place_in_settings) => {
+                Feature::ErasedDescriptions.version()
+            }
             Self::RequestErasure(command) if command.targets.iter().any(ErasureTarget::is_place) => {
                 Feature::ErasurePlaces.version()
             }

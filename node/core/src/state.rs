@@ -153,6 +153,10 @@ pub trait StateView {
     fn audit_event(&self, _index: u64, _seq: u32) -> Result<Option<AuditEvent>, Self::Error> {
         Ok(None)
     }
+    /// The old and new settings of an audit event. Defaulted for the same reason as [`Self::list_keys`].
+    fn event_settings(&self, _index: u64, _seq: u32) -> Result<Option<SettingsRecord>, Self::Error> {
+        Ok(None)
+    }
 }
 
 /// Content that prevents a namespace from being deleted.

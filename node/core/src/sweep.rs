@@ -3,6 +3,7 @@
 //! The leader reads the [`Row`]s page by page, and proposes those that a sweep would change. Apply evaluates the same
 //! rules again, so each step is bounded, atomic and safe to repeat. No sweep changes a digest or a served value.
 
+mod descriptions;
 mod erasure;
 mod parts;
 mod retention;
@@ -16,7 +17,7 @@ pub(crate) use self::retention::{base_of_undo, prune_versions};
 pub use self::row::{Row, Table};
 pub use self::search::TextSearch;
 pub use self::usage::Usage;
-pub use crate::erasure::{Erasure, ErasureTarget, Part};
+pub use crate::erasure::{Erasure, ErasureTarget, Part, SettingsText};
 use crate::ids::NamespacePath;
 use crate::state::StateView;
 pub use crate::sweep_record::{RowId, Sweep, Sweeps};

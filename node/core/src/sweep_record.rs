@@ -29,6 +29,8 @@ pub enum RowId {
     Event(u64, u32),
     Idempotency(Digest),
     Namespace(NamespacePath),
+    /// The old and new settings of the event at this position.
+    Settings(u64, u32),
 }
 
 impl std::fmt::Display for RowId {
@@ -38,7 +40,7 @@ impl std::fmt::Display for RowId {
             Self::Request(id) => write!(formatter, "request {id}"),
             Self::Draft(namespace, key) => write!(formatter, "the draft of {}", namespace.join(key)),
             Self::Comment(id, number) => write!(formatter, "comment {number} on request {id}"),
-            Self::Event(index, seq) => write!(formatter, "audit event evt_{index}_{seq}"),
+            Self::Event(index, seq) | Self::Settings(index, seq) => write!(formatter, "audit event evt_{index}_{seq}"),
             Self::Idempotency(_) => formatter.write_str("a response kept for retries"),
             Self::Namespace(path) => write!(formatter, "the rollout of {path}"),
         }

@@ -167,6 +167,7 @@ pub(crate) const fn table_prefix(table: Table) -> u8 {
         Table::Comments => COMMENTS_PREFIX,
         Table::Audit => AUDIT_EVENTS_PREFIX,
         Table::Idempotency => IDEMPOTENCY_PREFIX,
+        Table::Settings => SETTINGS_RECORDS_PREFIX,
         Table::Namespaces => NAMESPACES_PREFIX,
     }
 }

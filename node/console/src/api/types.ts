@@ -53,6 +53,7 @@ export interface ErasureRow {
   draft?: [namespace: string, key: string];
   comment?: [requestId: string, number: number];
   event?: [index: number, seq: number];
+  settings?: [index: number, seq: number];
   idempotency?: string;
   namespace?: string;
 }
@@ -64,7 +65,7 @@ export type ErasureTarget =
   | { kind: "comment"; requestId: string; number: number }
   | { kind: "step"; requestId: string; index: number }
   | { kind: "event"; id: string }
-  | { kind: "place"; row: ErasureRow; part: string | { value?: string; step?: number } };
+  | { kind: "place"; row: ErasureRow; part: string | { value?: string; step?: number; old?: string; new?: string } };
 
 export type PublishRequest = Omit<Schemas["PublishRequestView"], "governance" | "erasure"> & {
   /** Absent for an erasure, although its operation is Govern. */

@@ -46,19 +46,12 @@ impl Erasure {
         row: &mut Row,
         marker: &str,
     ) -> Result<Erased, V::Error> {
-        let request_id = row.request_id().cloned();
         let named = self.named_parts(row);
-        let mut named_texts = if named.is_empty() {
-            BTreeMap::new()
-        } else {
-            row.text_parts()
-        };
-        named_texts.retain(|part, _| named.contains(part));
+        let mut texts = self.find_texts(usage.view, row, &named)?;
         let is_wanted =
             |part: &Part, key: &ConfigKey, value: &ConfigValue| named.contains(part) || self.is_copy(key, value);
         let has_value = (row.value_parts().iter()).any(|(part, key, value)| is_wanted(part, key, value));
-        let has_text = (row.texts_mut().iter()).any(|it| self.find_text(it, request_id.as_ref()).is_some());
-        let namespace = (has_value || has_text || !named_texts.is_empty()).then(|| row.namespace(usage.view));
+        let namespace = (has_value || !texts.is_empty()).then(|| row.namespace(usage.view));
         let Some(namespace) = namespace.transpose()?.flatten() else {
             return Ok(Erased::default());
         };
@@ -84,17 +77,41 @@ impl Erasure {
                 erased.is_changed = true;
             }
         }
-        for (part, text) in row.named_texts_mut() {
-            let named_start = named_texts
-                .get(&part)
-                .and_then(|end| text.strip_suffix(end.as_str()))
-                .map(str::len);
-            if let Some(start) = named_start.or_else(|| self.find_text(text, request_id.as_ref())) {
-                text.replace_range(start.., marker);
+        if texts.keys().any(|(part, _)| part.is_in_settings()) {
+            let in_use = row.descriptions_in_use(usage.view)?;
+            texts.retain(|(part, text), _| {
+                let reason = in_use.get(text).filter(|_| part.is_in_settings());
+                erased.kept = reason.cloned().or(erased.kept.take());
+                reason.is_none()
+            });
+        }
+        row.edit_texts(usage.view, &mut |part, text| {
+            if let Some(start) = texts.get(&(part, text.clone())) {
+                text.replace_range(*start.., marker);
                 erased.is_changed = true;
             }
-        }
+        })?;
         Ok(erased)
+    }
+
+    /// Finds the texts of `row` that are `named` or have a copy, each with the offset from which it is to be erased.
+    fn find_texts<V: StateView>(
+        &self,
+        view: &V,
+        row: &mut Row,
+        named: &[Part],
+    ) -> Result<BTreeMap<(Part, String), usize>, V::Error> {
+        let mut found = BTreeMap::new();
+        for (part, text) in row.texts(view)? {
+            let named_end = named.contains(&part).then(|| row.erasable_end(&part, &text)).flatten();
+            let named_start = named_end.map(|end| text.len() - end.len());
+            // Descriptions belong to a key or a namespace, whichever request has carried them.
+            let request_id = row.request_id().filter(|_| !part.is_in_settings());
+            if let Some(start) = named_start.or_else(|| self.find_text(&text, request_id)) {
+                found.insert((part, text), start);
+            }
+        }
+        Ok(found)
     }
 
     /// The parts of `row` that the targets name as places.

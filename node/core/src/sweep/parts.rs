@@ -1,13 +1,12 @@
 //! Lists the parts of a row that an erasure can name as places.
 
-use std::collections::BTreeMap;
-
 use super::Row;
 use crate::audit::step_text;
 use crate::erasure::{Part, looks_like_marker};
 use crate::ids::ConfigKey;
 use crate::outcome::Outcome;
 use crate::publish_request::PublishRequest;
+use crate::state::StateView;
 use crate::value::ConfigValue;
 
 impl Row {
@@ -25,8 +24,9 @@ impl Row {
     }
 
     /// Whether `part` exists and is not erased.
-    pub(crate) fn has_part(&mut self, part: &Part) -> bool {
-        self.value_parts().iter().any(|(found, ..)| found == part) || self.text_parts().contains_key(part)
+    pub(crate) fn has_part<V: StateView>(&mut self, view: &V, part: &Part) -> Result<bool, V::Error> {
+        let has_value = self.value_parts().iter().any(|(found, ..)| found == part);
+        Ok(has_value || self.text_parts(view)?.iter().any(|(found, _)| found == part))
     }
 
     pub(super) fn value_parts(&mut self) -> Vec<(Part, ConfigKey, &mut ConfigValue)> {
@@ -43,20 +43,19 @@ impl Row {
         parts
     }
 
-    /// The end of each text that can still be erased. The words before it, which say what has happened, stay.
-    pub(super) fn text_parts(&mut self) -> BTreeMap<Part, String> {
-        let texts = self.named_texts_mut().into_iter();
-        let texts: Vec<(Part, String)> = texts.map(|(part, text)| (part, text.clone())).collect();
-        let mut parts = BTreeMap::new();
-        for (part, whole) in texts {
-            if let Some(end) = self.without_own_words(&part, &whole)
-                && whole.ends_with(&end)
-                && !looks_like_marker(&end)
-            {
-                parts.insert(part, end);
-            }
+    /// Lists the end of each text that can still be erased.
+    pub(super) fn text_parts<V: StateView>(&mut self, view: &V) -> Result<Vec<(Part, String)>, V::Error> {
+        let mut parts = Vec::new();
+        for (part, whole) in self.texts(view)? {
+            parts.extend(self.erasable_end(&part, &whole).map(|end| (part, end)));
         }
-        parts
+        Ok(parts)
+    }
+
+    /// The end of `whole` that can still be erased. The words before it, which say what has happened, stay.
+    pub(super) fn erasable_end(&self, part: &Part, whole: &str) -> Option<String> {
+        self.without_own_words(part, whole)
+            .filter(|end| whole.ends_with(end.as_str()) && !looks_like_marker(end))
     }
 
     fn without_own_words(&self, part: &Part, whole: &str) -> Option<String> {

@@ -103,9 +103,13 @@ pub fn expire<V: StateView>(view: &V, mut row: Row, now: Timestamp) -> Result<Ve
             ends_at: record.ends_at,
             key: record.key,
         }]),
-        Row::Request(_) | Row::Idempotency(_) | Row::Draft(_) | Row::Comment(_) | Row::Event(_) | Row::Namespace(_) => {
-            Ok(Vec::new())
-        }
+        Row::Request(_)
+        | Row::Idempotency(_)
+        | Row::Draft(_)
+        | Row::Comment(_)
+        | Row::Event(_)
+        | Row::Namespace(_)
+        | Row::Settings(_) => Ok(Vec::new()),
     }
 }
 

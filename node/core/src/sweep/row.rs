@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::audit::{AuditAction, AuditEvent};
+use crate::cluster_version::Feature;
 use crate::comment::Comment;
 use crate::entry::{Draft, Version};
 use crate::erasure::Part;
@@ -11,8 +12,8 @@ use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::namespace::ConfigNamespace;
 use crate::outcome::Outcome;
 use crate::publish_request::{GovernanceChange, PublishRequest, Subject};
-use crate::rollout::HeldState;
-use crate::state::StateView;
+use crate::rollout::{HeldChange, HeldState};
+use crate::state::{SettingsRecord, StateView};
 use crate::sweep_record::RowId;
 use crate::value::ConfigValue;
 
@@ -25,10 +26,11 @@ pub enum Table {
     Audit,
     Idempotency,
     Namespaces,
+    Settings,
 }
 
 impl Table {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Versions,
         Self::Requests,
         Self::Drafts,
@@ -36,15 +38,17 @@ impl Table {
         Self::Audit,
         Self::Idempotency,
         Self::Namespaces,
+        Self::Settings,
     ];
     /// Versions come first: retention keeps a request's value as long as its version.
     pub const WITH_VALUES: [Self; 4] = [Self::Versions, Self::Requests, Self::Drafts, Self::Idempotency];
-    pub(super) const WITH_TEXTS: [Self; 5] = [
+    pub(super) const WITH_TEXTS: [Self; 6] = [
         Self::Requests,
         Self::Comments,
         Self::Audit,
         Self::Idempotency,
         Self::Namespaces,
+        Self::Settings,
     ];
 }
 
@@ -59,6 +63,8 @@ pub enum Row {
     Idempotency(Box<IdempotencyRecord>),
     /// Its rollout says why changes have failed or were aborted.
     Namespace(Box<ConfigNamespace>),
+    /// The old and new settings of an audit event.
+    Settings(Box<SettingsRecord>),
 }
 
 impl Row {
@@ -72,6 +78,7 @@ impl Row {
                 comment.map(Box::new).map(Self::Comment)
             }
             RowId::Event(index, seq) => view.audit_event(*index, *seq)?.map(Box::new).map(Self::Event),
+            RowId::Settings(index, seq) => view.event_settings(*index, *seq)?.map(Box::new).map(Self::Settings),
             RowId::Namespace(path) => view
                 .namespace(path)?
                 .map(|it| Self::Namespace(Box::new(Arc::unwrap_or_clone(it)))),
@@ -88,13 +95,14 @@ impl Row {
             Self::Event(it) => RowId::Event(it.position.index, it.seq),
             Self::Idempotency(it) => RowId::Idempotency(it.key),
             Self::Namespace(it) => RowId::Namespace(it.path.clone()),
+            Self::Settings(record) => RowId::Settings(record.index, record.seq),
         }
     }
 
     /// The request that the row's texts belong to.
     pub(crate) fn request_id(&self) -> Option<&RequestId> {
         match self {
-            Self::Version(_) | Self::Draft(_) | Self::Namespace(_) => None,
+            Self::Version(_) | Self::Draft(_) | Self::Namespace(_) | Self::Settings(_) => None,
             Self::Request(it) => Some(&it.id),
             Self::Comment(it) => Some(&it.request_id),
             Self::Event(it) => it.workflow.as_ref().map(|workflow| &workflow.request_id),
@@ -118,6 +126,9 @@ impl Row {
             Self::Draft(it) => Some(it.namespace.clone()),
             Self::Namespace(it) => Some(it.path.clone()),
             Self::Event(it) => Some(it.resource.namespace.clone()),
+            Self::Settings(record) => view
+                .audit_event(record.index, record.seq)?
+                .map(|event| event.resource.namespace),
             Self::Comment(_) | Self::Idempotency(_) => {
                 let request = self.request_id().map(|id| view.request(id)).transpose()?;
                 request.flatten().map(|it| it.namespace)
@@ -150,17 +161,43 @@ impl Row {
                     Vec::new()
                 }
             }
-            Self::Draft(_) | Self::Comment(_) | Self::Event(_) | Self::Namespace(_) => Vec::new(),
+            Self::Draft(_) | Self::Comment(_) | Self::Event(_) | Self::Namespace(_) | Self::Settings(_) => Vec::new(),
         };
         values.retain(|(_, value)| !value.is_erased());
         values
     }
 
-    pub(crate) fn texts_mut(&mut self) -> Vec<&mut String> {
-        self.named_texts_mut().into_iter().map(|(_, text)| text).collect()
+    /// Lists the texts that an erasure reaches. Several can belong to one part.
+    pub(crate) fn texts<V: StateView>(&mut self, view: &V) -> Result<Vec<(Part, String)>, V::Error> {
+        let mut texts = Vec::new();
+        self.edit_texts(view, &mut |part, text| texts.push((part, text.clone())))?;
+        Ok(texts)
     }
 
-    pub(super) fn named_texts_mut(&mut self) -> Vec<(Part, &mut String)> {
+    /// Calls `edit` for each of [`Self::texts`].
+    pub(super) fn edit_texts<V: StateView>(
+        &mut self,
+        view: &V,
+        edit: &mut dyn FnMut(Part, &mut String),
+    ) -> Result<(), V::Error> {
+        for (part, text) in self.comments_mut() {
+            edit(part, text);
+        }
+        if !view.has(Feature::ErasedDescriptions)? {
+            return Ok(());
+        }
+        if let Self::Namespace(namespace) = self
+            && let Some(rollout) = &mut namespace.rollout
+        {
+            for (part, text) in Arc::make_mut(rollout).covered.iter_mut().filter_map(failure_reason) {
+                edit(part, text);
+            }
+        }
+        self.edit_descriptions(edit);
+        Ok(())
+    }
+
+    fn comments_mut(&mut self) -> Vec<(Part, &mut String)> {
         // The comments of these actions say what the event is about, so they cannot be erased.
         let descriptive = [
             AuditAction::ApiKeyIssued,
@@ -176,11 +213,7 @@ impl Row {
             }
             Self::Namespace(it) => {
                 let changes = it.rollout.iter_mut().flat_map(|it| &mut Arc::make_mut(it).changes);
-                let reasons = changes.filter_map(|change| match &mut change.state {
-                    HeldState::Failed(reason) => Some((Part::RolloutFailure(change.index), reason)),
-                    HeldState::Queued | HeldState::Running | HeldState::Paused => None,
-                });
-                reasons.collect()
+                changes.filter_map(failure_reason).collect()
             }
             Self::Idempotency(it) => {
                 let outcome = &mut it.outcome;
@@ -192,8 +225,15 @@ impl Row {
                     Vec::new()
                 }
             }
-            Self::Version(_) | Self::Draft(_) | Self::Event(_) => Vec::new(),
+            Self::Version(_) | Self::Draft(_) | Self::Event(_) | Self::Settings(_) => Vec::new(),
         }
+    }
+}
+
+fn failure_reason(change: &mut HeldChange) -> Option<(Part, &mut String)> {
+    match &mut change.state {
+        HeldState::Failed(reason) => Some((Part::RolloutFailure(change.index), reason)),
+        HeldState::Queued | HeldState::Running | HeldState::Paused => None,
     }
 }
 

@@ -39,7 +39,7 @@ impl TextSearch {
                 parts.insert(part);
             }
         }
-        for (part, text) in row.text_parts() {
+        for (part, text) in row.text_parts(view)? {
             if self.is_in(&text, MAX_ESCAPE_DEPTH) {
                 parts.insert(part);
             }

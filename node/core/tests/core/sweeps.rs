@@ -1,5 +1,6 @@
 //! Tests of sweeps that a scenario cannot express: re-encryption, the audit chain, and the cluster version.
 
+mod descriptions;
 mod histories;
 
 use std::sync::Arc;

@@ -164,6 +164,7 @@ fn describe(row: &Row) -> String {
         Row::Draft(it) => format!("the draft of {}", it.key),
         Row::Comment(it) => format!("comment {} on request {}", it.number, it.request_id),
         Row::Event(it) => format!("audit event {}", it.id),
+        Row::Settings(_) => format!("the settings in {}", row.id()),
         Row::Namespace(_) => "the state of the rollout".to_owned(),
         Row::Idempotency(it) => format!("the response to write {}, kept for retries", it.position.index),
     }

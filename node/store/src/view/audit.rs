@@ -5,6 +5,7 @@ use std::ops::Bound;
 use confman_core::audit::AuditEvent;
 use confman_core::ids::NamespacePath;
 use confman_core::settings_diff::SettingsRecord;
+use confman_core::state::StateView as _;
 
 use super::SnapshotView;
 use super::listing::{PAGE_IS_FULL, Page, PageBudget, RangeScan, ScanOrder};
@@ -134,7 +135,7 @@ impl SnapshotView<'_> {
 
     /// Returns the old and new settings of an audit event, which are kept from cluster version 4 on.
     pub fn settings_record(&self, index: u64, seq: u32) -> Result<Option<SettingsRecord>, ReadError> {
-        self.0.get_record(Family::Audit, &keys::settings_record_key(index, seq))
+        self.event_settings(index, seq)
     }
 
     fn load_indexed_event(&self, row_key: &[u8]) -> Result<AuditEvent, ReadError> {

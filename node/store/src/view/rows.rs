@@ -14,7 +14,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{ConfigNamespace, SchemaReference};
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::HeldValues;
-use confman_core::state::{Occupant, StateView, StoredSchema};
+use confman_core::state::{Occupant, SettingsRecord, StateView, StoredSchema};
 use confman_core::webhook::{Delivery, TargetHealth};
 
 use crate::codec::{AppliedSpec, ClaimedPath, LiveRow, LiveRowHead, NonceUse, PermanentLiveVersion, Revision};
@@ -271,6 +271,10 @@ impl<R: RowSource> StateView for View<R> {
 
     fn audit_event(&self, index: u64, seq: u32) -> Result<Option<AuditEvent>, ReadError> {
         self.0.get_record(Family::Audit, &keys::audit_event_key(index, seq))
+    }
+
+    fn event_settings(&self, index: u64, seq: u32) -> Result<Option<SettingsRecord>, ReadError> {
+        self.0.get_record(Family::Audit, &keys::settings_record_key(index, seq))
     }
 
     fn ended_idempotency(&self, time: Timestamp, limit: usize) -> Result<Vec<(Timestamp, Digest)>, ReadError> {

@@ -25,6 +25,7 @@ impl SnapshotView<'_> {
                 Table::Drafts => Row::Draft(Box::new(decode_row(key, bytes)?)),
                 Table::Comments => Row::Comment(Box::new(decode_row(key, bytes)?)),
                 Table::Audit => Row::Event(Box::new(decode_row(key, bytes)?)),
+                Table::Settings => Row::Settings(Box::new(decode_row(key, bytes)?)),
                 Table::Namespaces => Row::Namespace(Box::new(decode_row(key, bytes)?)),
                 Table::Idempotency => Row::Idempotency(Box::new(decode_row(key, bytes)?)),
             });

@@ -20,13 +20,14 @@ use crate::cluster::Cluster;
 
 /// A multiple of three, so that the base64 form of half a marker starts that of the whole.
 const HALF: usize = 18;
-const TABLES: [Table; 6] = [
+const TABLES: [Table; 7] = [
     Table::Versions,
     Table::Requests,
     Table::Drafts,
     Table::Comments,
     Table::Audit,
     Table::Idempotency,
+    Table::Settings,
 ];
 const PAGE: PageBudget = PageBudget {
     items: 1000,

@@ -168,3 +168,24 @@ async fn search_is_bounded() {
         .await;
     short.assert_contains("4 to 16384 bytes");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn past_description_and_tag_of_a_key_are_erased() {
+    let (cluster, tokens) = start(Settings::nodes(1)).await;
+    let admins = Admins::new(&cluster, &tokens, 0);
+    let (ada, secret) = (&admins.ada, "hunter2-long");
+    admins.govern("/app", json!({})).await;
+    admins.publish("/app", json!({"db": "one"})).await;
+    for text in [secret, "primary"] {
+        let meta = json!({"description": format!("use {text}"), "tags": [text]});
+        admins.settle(ada.patch("/config/app/db:meta", meta).await).await;
+    }
+    ada.get("/audit/app?values=true").await.assert_contains(secret);
+    let targets = search(ada, secret).await["targets"].take();
+    admins.erase("/app", targets).await;
+    admins.wait_finished().await;
+    let audit = ada.get("/audit/app?values=true").await;
+    audit.assert_omits(secret);
+    audit.assert_contains("use primary");
+    assert_audit_chain_valid(&cluster).await;
+}

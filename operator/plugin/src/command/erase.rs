@@ -54,10 +54,10 @@ pub(crate) struct Erase {
     /// The comments of decisions on the request; `kubectl confman review REQUEST` shows their steps.
     #[arg(long = "step", value_name = "N", value_delimiter = ',')]
     steps: Vec<usize>,
-    /// The comment of this audit event; `kubectl confman audit -o wide` shows the IDs.
+    /// The comment and past descriptions of this audit event; `kubectl confman audit -o wide` shows the IDs.
     #[arg(long, value_name = "EVENT_ID")]
     event: Option<String>,
-    /// Read a text from standard input, and erase each unmasked value, reason and comment that contains it.
+    /// Read a text from standard input, and erase each unmasked value, reason, comment and past description that contains it.
     #[arg(long)]
     stdin: bool,
     /// Erase the copies in this namespace and below; its admins decide. Default: the target's namespace, or for --event

@@ -71,6 +71,7 @@ pub(super) fn describe_copies(world: &World, text: &str) -> String {
         Row::Comment(it) => ("comment", json!(it)),
         Row::Event(it) => ("event", json!(it)),
         Row::Idempotency(it) => ("response", json!(it)),
+        Row::Settings(record) => ("settings", json!(record)),
         Row::Namespace(it) => ("namespace", json!(it)),
     });
     let copies = stored.filter(|(_, row)| row.to_string().contains(text));

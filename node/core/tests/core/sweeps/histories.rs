@@ -56,7 +56,7 @@ fn digests(world: &World) -> BTreeMap<RowId, Vec<Digest>> {
                 values.chain([it.digest, it.spec_digest]).collect()
             }
             Row::Event(it) => vec![it.hash],
-            Row::Draft(_) | Row::Comment(_) | Row::Idempotency(_) | Row::Namespace(_) => Vec::new(),
+            Row::Draft(_) | Row::Comment(_) | Row::Idempotency(_) | Row::Namespace(_) | Row::Settings(_) => Vec::new(),
         }
     };
     world.state.rows().iter().map(|row| (row.id(), of_row(row))).collect()

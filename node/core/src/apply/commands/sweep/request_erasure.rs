@@ -81,7 +81,7 @@ fn without_empty_places<V: StateView>(
     for target in targets {
         if let ErasureTarget::Place { row, part } = target {
             let Some(mut row) = Row::load(view, row)? else { continue };
-            if row.namespace_within(view, scope)?.is_none() || !row.has_part(part) {
+            if row.namespace_within(view, scope)?.is_none() || !row.has_part(view, part)? {
                 continue;
             }
         }
@@ -135,7 +135,7 @@ impl<V: StateView> Resolver<'_, '_, V> {
                 self.add_row(&RowId::Comment(request_id.clone(), *number))?
             }
             ErasureTarget::Event { id } => match AuditEvent::parse_id(id) {
-                Some((index, seq)) => self.add_row(&RowId::Event(index, seq))?,
+                Some((index, seq)) => self.add_event(index, seq)?,
                 None => Err(invalid_field(
                     "targets",
                     "the ID of an audit event has the form evt_12_0",
@@ -186,13 +186,45 @@ impl<V: StateView> Resolver<'_, '_, V> {
         is_found
     }
 
+    /// Adds the event's comment, and the descriptions that it has changed, except for those that are still in use.
+    fn add_event(&mut self, index: u64, seq: u32) -> ApplyResult<bool, V> {
+        let view = self.context.view;
+        let mut is_found = self.add_row(&RowId::Event(index, seq))?;
+        let Some(mut row) = Row::load(view, &RowId::Settings(index, seq)).map_err(ApplyError::Storage)? else {
+            return Ok(is_found);
+        };
+        if row
+            .namespace_within(view, self.scope)
+            .map_err(ApplyError::Storage)?
+            .is_none()
+        {
+            return Ok(is_found);
+        }
+        let mut in_use = row.descriptions_in_use(view).map_err(ApplyError::Storage)?;
+        let mut obstacle = None;
+        for text in row.changed_descriptions(view).map_err(ApplyError::Storage)? {
+            match in_use.remove(&text) {
+                Some(reason) => obstacle = Some(reason),
+                None => is_found |= !text.is_empty() && self.add_text(Some(&text), None)?,
+            }
+        }
+        match obstacle.filter(|_| !is_found) {
+            Some(detail) => Err(Rejection::ValueInUse { detail }.into()),
+            None => Ok(is_found),
+        }
+    }
+
     fn add_row(&mut self, id: &RowId) -> ApplyResult<bool, V> {
         let view = self.context.view;
         let Some(mut row) = Row::load(view, id).map_err(ApplyError::Storage)? else {
             return Ok(false);
         };
         let namespace = row.namespace_within(view, self.scope).map_err(ApplyError::Storage)?;
-        let text = row.texts_mut().pop().cloned();
+        let text = row
+            .texts(view)
+            .map_err(ApplyError::Storage)?
+            .pop()
+            .map(|(_, text)| text);
         let Some(whole) = text.filter(|_| namespace.is_some()) else {
             return Ok(false);
         };

@@ -129,6 +129,7 @@ impl<V: StateView> Sweeper<'_, '_, V> {
             Row::Draft(draft) => Change::PutDraft(draft),
             Row::Comment(comment) => Change::PutComment(comment),
             Row::Event(event) => Change::ReplaceAudit(event),
+            Row::Settings(record) => Change::PutSettingsRecord(record),
             Row::Namespace(namespace) => Change::PutNamespace(namespace),
             Row::Idempotency(record) => Change::PutIdempotency(record),
         };
