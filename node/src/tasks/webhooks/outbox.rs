@@ -6,7 +6,7 @@ use std::ops::Bound;
 
 use confman_api::reading::Consistency;
 use confman_core::audit::AuditEvent;
-use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
+use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
@@ -198,6 +198,7 @@ fn summarise_changes(
     event: &AuditEvent,
 ) -> Result<Vec<String>, ReadError> {
     let is_undo = request.undone.as_ref().is_some_and(|it| it.position == event.position);
+    let covered = keys_undone_beneath(gate, event.position.index)?;
     let mut baseline = Baseline::new(gate, &request.namespace)?;
     let lines = request.effective_changes().take(MAX_CHANGE_LINES).map(|change| {
         let result = if is_undo {
@@ -205,13 +206,29 @@ fn summarise_changes(
         } else {
             changes::diff_for_request(&mut baseline, request, &change, None)?
         };
-        Ok(format!(
-            "{}: {}",
-            change.key,
-            result.to_view(&request.namespace).summary
-        ))
+        let summary = result.to_view(&request.namespace).summary;
+        let note = if covered.contains(change.key) {
+            " (a temporary value still applies)"
+        } else {
+            ""
+        };
+        Ok(format!("{}: {summary}{note}", change.key))
     });
     lines.collect()
+}
+
+/// Lists those of the first keys of the log entry at `index` that it has undone beneath a temporary value.
+fn keys_undone_beneath(gate: &Gate<'_, '_>, index: u64) -> Result<Vec<ConfigKey>, ReadError> {
+    let mut keys = Vec::new();
+    for seq in (0..=u32::MAX).take(MAX_CHANGE_LINES) {
+        let Some(event) = gate.view.audit_event(index, seq)? else {
+            break;
+        };
+        if event.change.is_some_and(|change| change.undoes.is_some()) {
+            keys.extend(event.resource.key);
+        }
+    }
+    Ok(keys)
 }
 
 /// Parses an audit event ID of the form `evt_INDEX_SEQ`.
