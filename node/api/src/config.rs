@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 pub use crate::compat::config::*;
+use crate::history::FailureView;
 use crate::warning_schema::WarningSchema;
 
 /// One published value with its metadata.
@@ -57,6 +58,9 @@ pub struct ConfigValueView {
     /// Position of the Raft log entry that wrote the version.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
+    /// In a listing with `failures=true`: the failed or aborted version that this value is or repeats.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<FailureView>,
 }
 
 /// Position in the Raft log.
@@ -197,6 +201,9 @@ pub struct KeyView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>, format = DateTime)]
     pub expires_at: Option<Timestamp>,
+    /// In a listing with `failures=true`: the failed or aborted version that this value is or repeats.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<FailureView>,
 }
 
 impl KeyView {
@@ -210,6 +217,7 @@ impl KeyView {
             digest: version.digest?,
             published_at: version.published_at,
             expires_at: version.expires_at(),
+            failure: None,
         })
     }
 }

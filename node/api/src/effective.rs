@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+use crate::history::FailureView;
+
 /// One effective value of a namespace, with its origin.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -43,6 +45,9 @@ pub struct EffectiveValueView {
     /// The schema's deprecation notice, which says what to use instead. Absent unless the key is deprecated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deprecated: Option<String>,
+    /// In a listing with `failures=true`: the failed or aborted version that this value is or repeats.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<FailureView>,
 }
 
 impl EffectiveValueView {
@@ -69,6 +74,7 @@ impl EffectiveValueView {
             expires_at: version.expires_at(),
             sensitive: true,
             deprecated,
+            failure: None,
         })
     }
 }

@@ -17,6 +17,7 @@ pub mod drafts;
 pub mod effective;
 pub(super) mod encryption_keys;
 pub(super) mod erasures;
+mod failures;
 pub mod health;
 pub mod history;
 pub mod identity;

@@ -34,6 +34,10 @@ const WAIT: Parameter = parameter(
 );
 const INDEX: Parameter = parameter("index", "with wait: Confman-Index of the last response");
 /// Parameters for reading under `/config`. `version` applies to a key; the filters and paging apply to a namespace.
+const FAILURES: Parameter = parameter(
+    "failures",
+    "for a namespace: true to add failure to each value that has failed in a rollout, or repeats one that has",
+);
 pub(super) const READ_CONFIG_PARAMS: &[Parameter] = &[
     CONSISTENCY,
     MAX_AGE,
@@ -43,6 +47,7 @@ pub(super) const READ_CONFIG_PARAMS: &[Parameter] = &[
     parameter("prefix", "for a namespace: only keys with this prefix"),
     parameter("recursive", "for a namespace: true to include its descendants"),
     parameter("values", "for a namespace: true to include the values"),
+    FAILURES,
     LIMIT,
     CURSOR,
 ];
@@ -119,6 +124,7 @@ pub(super) const READ_VIEW_PARAMS: &[Parameter] = &[
         "permanent",
         "true: the published values without temporary changes, to prepare an edit",
     ),
+    FAILURES,
     parameter(
         "request",
         "the ID of an open request here or in an ancestor: the permanent values as they would be after it",

@@ -107,7 +107,7 @@ async fn read_value(
     served: &Served,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "limit", "cursor"])?;
+    reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
     let number = version_parameter(ctx)?;
     let representation = negotiate::select_representation(ctx.headers())?;
     let state = app.reader.state();

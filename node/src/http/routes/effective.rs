@@ -1,10 +1,12 @@
 //! Serves a namespace's effective view: its own values on top of those it inherits. Read access to the namespace covers
-//! the inherited values too. Rendered views are shared through the `ViewCache`, except for the previews of requests.
+//! the inherited values too. Rendered views are shared through the `ViewCache`, unless they have a preview or failures.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::body::Body;
 use confman_api::effective::EffectiveValueView;
+use confman_api::history::FailureView;
 use confman_api::limits;
 use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
@@ -23,6 +25,7 @@ use http::{HeaderValue, Response};
 
 use super::collisions::sort_oldest_first;
 use super::config::value_response;
+use super::failures;
 use super::preview::{self, Preview};
 use super::view_index::{current_index, current_revision, view_revision};
 use crate::auth::access::{self, Namespaces};
@@ -117,7 +120,7 @@ async fn read_value(
     preview: Option<Arc<Preview>>,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial"])?;
+    reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial", failures::PARAMETER])?;
     let representation = negotiate::select_representation(ctx.headers())?;
     let masks_secrets = masks_secrets(
         ctx,
@@ -174,7 +177,7 @@ async fn read_value(
 /// Parses `secrets=masked`. Only a format with metadata can tell a masked value from a real one.
 fn masks_secrets(ctx: &RequestContext, has_metadata: bool) -> Result<bool, Problem> {
     if !has_metadata {
-        reject_parameters(ctx, &["secrets"], "is for JSON and YAML")?;
+        reject_parameters(ctx, &["secrets", failures::PARAMETER], "is for JSON and YAML")?;
     }
     ctx.masks_secrets()
 }
@@ -243,11 +246,16 @@ async fn read_view(
         }
     };
     let (after, first_page_index) = parse_cursor(ctx)?;
-    let is_shared = preview.is_none();
+    let caller = ctx.authenticated()?;
+    let failures_for = ctx
+        .bool_parameter(failures::PARAMETER)?
+        .then(|| AuthenticatedCaller::clone(caller));
+    let is_shared = preview.is_none() && failures_for.is_none();
     let query = ViewQuery {
         namespace: namespace.clone(),
         served: served.clone(),
         preview,
+        failures_for,
         format: ViewFormat::from_query(ctx, representation)?,
         after,
         budget: PageBudget { items: limit, bytes },
@@ -310,6 +318,8 @@ struct ViewQuery {
     namespace: NamespacePath,
     served: Served,
     preview: Option<Arc<Preview>>,
+    /// The caller, if they ask for failures. What those name depends on their roles.
+    failures_for: Option<AuthenticatedCaller>,
     format: ViewFormat,
     after: Option<ConfigKey>,
     budget: PageBudget,
@@ -336,9 +346,16 @@ async fn load_and_render(
             let (versions, next) = query.served.read(gate.view, || read_versions(gate.view, &query))?;
             Ok((versions.into_iter().map(|version| gate.mask(version)).collect(), next))
         };
-        Ok((page, view_revision(gate.view, &query.namespace)?))
+        let mut failed = BTreeMap::new();
+        if let (Some(caller), Ok((versions, _))) = (&query.failures_for, &page) {
+            for version in versions {
+                let failure = failures::find(gate.view, caller, version)?;
+                failed.extend(failure.map(|failure| (version.key.clone(), failure)));
+            }
+        }
+        Ok((page, failed, view_revision(gate.view, &query.namespace)?))
     });
-    let (page, revision) = loaded.await?;
+    let (page, failed, revision) = loaded.await?;
     let (versions, next) = page?;
     let has_secrets = !view_format.masks_secrets && versions.iter().any(Version::is_secret);
     let suffix = cursor::index_suffix(app.reader.state(), changed);
@@ -349,7 +366,8 @@ async fn load_and_render(
     let secrets = app.validator().secrets().clone();
     let rendered = run_blocking(move || {
         // A tag must not let anyone test guesses of a secret, so a view with secrets is tagged by its masked form.
-        let masked = has_secrets.then(|| masked_tag_input(&versions, &schemas, next_cursor.as_deref(), view_format));
+        let masked =
+            has_secrets.then(|| masked_tag_input(&versions, &failed, &schemas, next_cursor.as_deref(), view_format));
         let versions = if view_format.masks_secrets {
             versions
         } else {
@@ -358,7 +376,7 @@ async fn load_and_render(
         };
         let bytes = large_work::json_bytes(versions.iter().filter_map(|version| version.value.as_ref()));
         let body = large_work::run(bytes, || {
-            render_view(&versions, &schemas, limit, next_cursor, view_format)
+            render_view(&versions, &failed, &schemas, limit, next_cursor, view_format)
         })?;
         let content = Digest::of(masked.as_ref().map_or(body.as_slice(), String::as_bytes));
         let rendered = RenderedView {
@@ -376,6 +394,7 @@ async fn load_and_render(
 /// Identifies a response that has secrets, by their versions instead of their values.
 fn masked_tag_input(
     versions: &[Version],
+    failed: &BTreeMap<ConfigKey, FailureView>,
     schemas: &SchemaSet,
     next_cursor: Option<&str>,
     format: ViewFormat,
@@ -390,7 +409,8 @@ fn masked_tag_input(
         let advice = has_metadata.then(|| schemas.key_rules(key.as_str()).deprecated);
         serde_json::json!([key, digest, origin, advice]).to_string()
     });
-    items.chain(next_cursor.map(str::to_owned)).collect()
+    let failed = failed.iter().map(|failure| serde_json::json!(failure).to_string());
+    items.chain(failed).chain(next_cursor.map(str::to_owned)).collect()
 }
 
 /// Parses the cursor into the key to resume after and the first page's change index. Cursors from release 0.1 have no
@@ -446,15 +466,19 @@ fn read_versions(view: &SnapshotView<'_>, query: &ViewQuery) -> Result<(Vec<Vers
 
 fn render_view(
     versions: &[Version],
+    failed: &BTreeMap<ConfigKey, FailureView>,
     schemas: &SchemaSet,
     limit: usize,
     next_cursor: Option<String>,
     view_format: ViewFormat,
 ) -> Result<Vec<u8>, Problem> {
     let document = || {
-        let items = versions
-            .iter()
-            .map(|version| value_view(version, schemas, view_format.masks_secrets));
+        let items = versions.iter().map(|version| {
+            Some(EffectiveValueView {
+                failure: failed.get(&version.key).cloned(),
+                ..value_view(version, schemas, view_format.masks_secrets)?
+            })
+        });
         let items: Option<Vec<_>> = items.collect();
         let page = Page::new(items.ok_or_else(corrupt_value_problem)?, limit, next_cursor);
         serde_json::to_vec(&page).map_err(|error| storage_problem(&error))

@@ -66,6 +66,23 @@ impl Client {
         self.get(query.into_path(&resource_path("effective", namespace))).await
     }
 
+    /// Like [`Self::list_permanent_values`], with the `failure` of each value. Nodes before 0.6 respond with 400.
+    pub async fn list_values_with_failures(
+        &self,
+        namespace: &NamespacePath,
+        masks_secrets: bool,
+        paging: &Paging,
+    ) -> Result<Page<EffectiveValueView>, ClientError> {
+        let query = self
+            .read_query()
+            .with_flag("permanent", true)
+            .with_flag("failures", true);
+        let query = query
+            .with("secrets", masks_secrets.then_some("masked"))
+            .with_paging(paging);
+        self.get(query.into_path(&resource_path("effective", namespace))).await
+    }
+
     /// Like [`Self::list_permanent_values`], as they would be after the open `request`. Fails with 403 at a secret that
     /// the request changes. Nodes before 0.5 respond with 400.
     pub async fn list_values_after_request(

@@ -5,6 +5,7 @@ use std::ops::Bound;
 
 use axum::body::Body;
 use confman_api::config::{KeyView, write_value_view};
+use confman_api::history::FailureView;
 use confman_api::listing::Pagination;
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
@@ -24,6 +25,7 @@ use crate::http::decrypt_version;
 use crate::http::extract::context::{RequestContext, bad_parameter, storage_problem};
 use crate::http::extract::cursor;
 use crate::http::response::{listing, reply};
+use crate::http::routes::failures;
 use crate::http::served::{Application, Served};
 use crate::raft::read::ReadPoint;
 use crate::secrets::Secrets;
@@ -44,6 +46,7 @@ struct KeyListQuery {
     namespace: NamespacePath,
     start: ListPosition,
     recursive: bool,
+    with_failures: bool,
     /// The decryption keys, if the request asks for values.
     secrets: Option<Secrets>,
     prefix: String,
@@ -85,6 +88,7 @@ pub(super) async fn list(
         namespace: namespace.clone(),
         start,
         recursive: ctx.bool_parameter("recursive")?,
+        with_failures: ctx.bool_parameter(failures::PARAMETER)?,
         secrets: with_values.then(|| app.validator().secrets().clone()),
         prefix: to_stored(ctx.parameter("prefix").unwrap_or("")).into_owned(),
     };
@@ -179,12 +183,24 @@ impl KeyListQuery {
         let mut body = b"{\"items\":[".to_vec();
         let mut written = Ok(());
         let mut has_secrets = false;
-        let next = self.visit_live_versions(gate.view, limit, |version| {
+        let mut write = |version: Version, failure: Option<&FailureView>| {
             has_secrets = has_secrets || (self.secrets.is_some() && gate.is_secret(&version));
             if written.is_ok() {
-                written = self.write_item(version, &mut body);
+                written = self.write_item(version, failure, &mut body);
             }
-        })?;
+        };
+        let next = if self.with_failures {
+            // The history is read afterwards, because the visit shows only what the caller is served.
+            let mut versions = Vec::new();
+            let next = self.visit_live_versions(gate.view, limit, |version| versions.push(version))?;
+            for version in versions {
+                let failure = failures::find(gate.view, &self.caller, &version)?;
+                write(version, failure.as_ref());
+            }
+            next
+        } else {
+            self.visit_live_versions(gate.view, limit, |version| write(version, None))?
+        };
         Ok(written.map(|()| PartialPage {
             body,
             next,
@@ -244,7 +260,7 @@ impl KeyListQuery {
     }
 
     /// Appends one item as JSON, in the same form as a read of that key alone.
-    fn write_item(&self, version: Version, body: &mut Vec<u8>) -> Result<(), Problem> {
+    fn write_item(&self, version: Version, failure: Option<&FailureView>, body: &mut Vec<u8>) -> Result<(), Problem> {
         let end = body.len();
         if body.last() != Some(&b'[') {
             body.push(b',');
@@ -257,6 +273,12 @@ impl KeyListQuery {
         };
         if !written {
             body.truncate(end);
+        } else if let Some(failure) = failure {
+            // The member goes before the item's closing brace.
+            body.pop();
+            body.extend_from_slice(b",\"failure\":");
+            serde_json::to_writer(&mut *body, failure).map_err(|error| storage_problem(&error))?;
+            body.push(b'}');
         }
         Ok(())
     }
