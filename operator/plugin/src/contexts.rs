@@ -9,7 +9,7 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
 use crate::client::kubeconfig;
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion;
+use crate::output::{suggestion, warnings};
 
 /// The contexts of a command's two namespaces.
 #[derive(Clone, Debug, clap::Args)]
@@ -82,7 +82,7 @@ impl Context {
         self.read_permanent(self.backend.read(namespace)).await
     }
 
-    /// Reads `live`, and leaves out its temporary changes, with a note.
+    /// Reads `live`, and leaves out its temporary changes, with a note. Warns about its failed values.
     pub(crate) async fn read_permanent(
         &self,
         live: impl Future<Output = Result<EffectiveView, Failure>>,
@@ -90,6 +90,13 @@ impl Context {
         let live = self.run(live).await?;
         let permanent = self.run(Box::pin(live.into_permanent())).await?;
         permanent.print_temporary_keys();
+        let mut failed = warnings::from_failures(permanent.values.values());
+        if let Some(name) = &self.name {
+            for line in &mut failed {
+                line.extend([", in context ", name.as_str()]);
+            }
+        }
+        warnings::print_all(&failed);
         Ok(permanent)
     }
 

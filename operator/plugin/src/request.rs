@@ -2,6 +2,7 @@
 //! the digest in the status matches the spec. The submodules select a request, show it, and wait for its outcome.
 
 pub(crate) mod approvals;
+pub(crate) mod carriers;
 pub(crate) mod delivery;
 pub(crate) mod details;
 pub(crate) mod difference;

@@ -9,6 +9,7 @@ mod contexts;
 mod dry_runs;
 mod encryption_keys;
 mod erasing;
+mod failures;
 mod governance;
 mod imports;
 mod inheritance;

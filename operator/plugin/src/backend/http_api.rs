@@ -19,7 +19,7 @@ use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::warnings;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::view::{amend_advice, outdated_reason, status_message};
-use crate::request::{inbox, print_effective_changes, waiting};
+use crate::request::{carriers, inbox, print_effective_changes, waiting};
 use crate::text::{comma_separated, sanitize};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -169,6 +169,7 @@ pub(crate) async fn send_decision(
         decided = get_request(nodes, id.as_str()).await.unwrap_or(decided);
     }
     print_outcome(options, &decided, Some(decision))?;
+    carriers::print(nodes, carriers::of_request(&decided));
     if decided.state == RequestState::Published && decision != Decision::Undo {
         waiting::print(&Box::pin(waiting::for_readers(nodes, &decided.namespace, Some(id.as_str()))).await);
     }

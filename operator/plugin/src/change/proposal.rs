@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
+use confman_api::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use confman_api::digest::Digest;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::internal::Operation;
@@ -16,8 +16,8 @@ use crate::change::value::{RequestArgs, object_name_and_key, operation_spec};
 use crate::change::view::EffectiveView;
 use crate::client::connection::Connection;
 use crate::client::location::ConfigLocation;
-use crate::client::nodes::NodeConnection;
-use crate::failure::Failure;
+use crate::client::nodes::{NodeConnection, parse_value};
+use crate::failure::{Failure, FailureKind};
 
 /// The changes of a request that has not been submitted yet. A value of `None` deletes its key.
 pub(crate) enum Proposal<'a> {
@@ -28,7 +28,7 @@ pub(crate) enum Proposal<'a> {
     Rollback(&'a ConfigLocation, u64),
     /// Several values, which are refused if one of the keys has changed since the view was read.
     Values(&'a EffectiveView, &'a BTreeMap<ConfigKey, Option<ConfigValue>>),
-    /// The rollbacks and deletions that the nodes computed for a namespace.
+    /// The changes that the nodes computed for a namespace.
     Planned(&'a ConfigLocation, &'a PublishRequestView),
 }
 
@@ -68,13 +68,17 @@ impl Proposal<'_> {
             }
             Self::Planned(_, plan) => {
                 expected_revision = plan.expected_revision;
-                let changes = plan.key_changes().into_iter().map(|change| KeyChangeBody {
-                    operation: change.operation,
-                    to_version: change.to_version,
-                    expected_version: change.expected_version,
-                    ..KeyChangeBody::put_or_delete(change.key, None)
-                });
-                (&plan.namespace, changes.collect())
+                let mut changes = Vec::new();
+                for change in plan.key_changes() {
+                    let value = planned_value(&change)?;
+                    changes.push(KeyChangeBody {
+                        operation: change.operation,
+                        to_version: change.to_version,
+                        expected_version: change.expected_version,
+                        ..KeyChangeBody::put_or_delete(change.key, value.as_ref())
+                    });
+                }
+                (&plan.namespace, changes)
             }
         };
         Ok(ChangeSetBody {
@@ -98,7 +102,7 @@ impl Proposal<'_> {
             Self::Values(view, values) => return view.build_request(connection, values, args).await,
             Self::Planned(location, plan) => {
                 let name = location.object.as_ref().map(|(name, _)| name);
-                let spec = json!({"namespaceRef": {"name": name}, "changes": planned_changes(plan),
+                let spec = json!({"namespaceRef": {"name": name}, "changes": planned_changes(plan)?,
                     "expectedRevision": plan.expected_revision});
                 return args.build_request(spec);
             }
@@ -146,12 +150,30 @@ fn key_change(
     })
 }
 
-/// Converts the rollbacks and deletions in `plan` to `spec.changes`, each pinned to the key version that the plan saw.
-pub(crate) fn planned_changes(plan: &PublishRequestView) -> Vec<Value> {
-    let single = |key| (key, plan.operation, plan.to_version, plan.expected_version);
-    let set = plan.changes.iter();
-    let set = set.map(|it| (&it.key, it.operation, it.to_version, it.expected_version));
-    let all = plan.key.iter().map(single).chain(set);
-    all.map(|(key, operation, to, live)| json!({"key": key, "operation": operation, "toVersion": to, "expectedVersion": live}))
-        .collect()
+/// Converts `plan` to `spec.changes`, each pinned to the key version that the plan saw.
+pub(crate) fn planned_changes(plan: &PublishRequestView) -> Result<Vec<Value>, Failure> {
+    let mut changes = Vec::new();
+    for change in plan.key_changes() {
+        let mut spec = operation_spec(planned_value(&change)?.as_ref());
+        spec["key"] = json!(change.key);
+        spec["operation"] = json!(change.operation);
+        spec["toVersion"] = json!(change.to_version);
+        spec["expectedVersion"] = json!(change.expected_version);
+        changes.push(spec);
+    }
+    Ok(changes)
+}
+
+/// Returns the value that the nodes have merged; `None` for a rollback or deletion.
+fn planned_value(change: &KeyChangeView) -> Result<Option<ConfigValue>, Failure> {
+    if change.operation != Operation::Put {
+        return Ok(None);
+    }
+    let Some((json, value_type)) = change.value.as_ref().zip(change.value_type) else {
+        return Err(FailureKind::Rejected.with_message(format!(
+            "{} is sensitive, and has no version to return to; give its value with `submit --draft`",
+            change.key.shown()
+        )));
+    };
+    parse_value(json.get(), value_type).map(Some)
 }

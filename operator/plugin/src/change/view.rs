@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use confman_api::client::KeyFilter;
+use confman_api::client::{ClientError, KeyFilter};
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::ConfigValue;
@@ -69,13 +69,18 @@ impl EffectiveView {
     }
 
     /// Leaves the temporary changes out, so that an edit of the values does not make one permanent by accident.
+    /// A failed value stays, since a request must replace it, and has its `failure`.
     pub(crate) async fn into_permanent(mut self) -> Result<Self, Failure> {
         let (nodes, path) = (&self.nodes, &self.path);
-        let listed = collect_pages(async |paging| nodes.client.list_permanent_values(path, &paging).await).await;
+        let mut listed =
+            collect_pages(async |paging| nodes.client.list_values_with_failures(path, false, &paging).await).await;
+        if listed.as_ref().is_err_and(is_from_older_node) {
+            listed = collect_pages(async |paging| nodes.client.list_permanent_values(path, &paging).await).await;
+        }
         let permanent: BTreeMap<_, _> = match listed {
             Ok(values) => values.into_iter().map(|value| (value.key.clone(), value)).collect(),
             // Nodes before 0.5 have only the live values.
-            Err(error) if error.problem().is_some_and(|problem| problem.status == 400) => return Ok(self),
+            Err(error) if is_from_older_node(&error) => return Ok(self),
             Err(error) => return Err(nodes.to_failure(&format!("read {path}"), &error)),
         };
         let source = |value: &EffectiveValueView| (value.origin.clone(), value.version);
@@ -209,6 +214,11 @@ impl EffectiveView {
         let changes: Vec<Value> = changes.iter().map(change).collect();
         request_args.build_request(json!({"namespaceRef": {"name": object}, "changes": changes}))
     }
+}
+
+/// Returns whether a listing was refused because the node does not know one of its parameters.
+pub(crate) fn is_from_older_node(error: &ClientError) -> bool {
+    error.problem().is_some_and(|problem| problem.status == 400)
 }
 
 /// Returns a line to append to an error message if the `ConfigNamespace` is not ready.

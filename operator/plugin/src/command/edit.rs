@@ -18,7 +18,7 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
-use crate::output::print_notice;
+use crate::output::{print_notice, warnings};
 
 /// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]
@@ -40,6 +40,7 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
     let backend = Backend::select(options, Target::Location(&args.name)).await?;
     let view = backend.read_to_change(&args.name, args.change_set.wait).await?;
     view.print_temporary_keys();
+    warnings::print_all(&warnings::from_failures(view.own_values()));
     if let Some(folder) = &args.delete_folder {
         let changes = folder_deletions(&view, folder)?;
         let proposal = Proposal::Values(&view, &changes);
@@ -111,9 +112,11 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
     let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
+    let failed = warnings::from_failures(view.own_values());
     let notes: Vec<_> = hidden_keys
         .iter()
         .map(|key| format!("# Not shown, sensitive or binary: {}\n", key.shown()))
+        .chain(failed.iter().map(|line| format!("# {line}\n")))
         .collect();
     Ok(format!(
         "# The own values of {}, as YAML 1.2. Removing a key deletes it; an empty file cancels.\n{}{yaml}",

@@ -23,7 +23,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::enum_parser;
-use crate::output::{self, print_notice, to_yaml_file, write_raw};
+use crate::output::{self, print_notice, to_yaml_file, warnings, write_raw};
 use crate::text::{sanitize, shown_path};
 
 /// Arguments of `export`.
@@ -79,6 +79,7 @@ pub(crate) async fn run(options: &Options, args: &Export) -> Result<(), Failure>
     } else {
         Box::pin(read_published(options, args)).await?
     };
+    warnings::print_all(&warnings::from_failures(&selected));
     let is_sensitive = selected.iter().any(|item| item.sensitive);
     let mut values = Values::new();
     for item in selected {

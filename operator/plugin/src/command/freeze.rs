@@ -1,5 +1,7 @@
 //! `freeze` and `unfreeze`: set or remove a namespace's own freeze, in its `ConfigNamespace` or else over HTTP.
 
+mod unfinished;
+
 use std::ops::ControlFlow;
 
 use clap_complete::engine::ArgValueCandidates;
@@ -68,10 +70,15 @@ async fn set(options: &Options, args: &NamespaceArgs, wanted: Option<&Freeze>) -
     let backend = Backend::select(options, Target::Location(&args.name)).await?;
     let location = backend.locate(Some(&args.name)).await?;
     if let (Some(connection), Some((name, _)), None) = (backend.kubernetes(), &location.object, &location.key) {
-        return Box::pin(set_in_object(connection, name, args.wait, wanted)).await;
+        Box::pin(set_in_object(connection, name, args.wait, wanted)).await?;
+    } else {
+        let nodes = backend.nodes(Some(&location)).await?;
+        Box::pin(set_on_nodes(options, &nodes, &location, wanted)).await?;
     }
-    let nodes = backend.nodes(Some(&location)).await?;
-    Box::pin(set_on_nodes(options, &nodes, &location, wanted)).await
+    if wanted.is_some() {
+        Box::pin(unfinished::print(&backend, &location)).await;
+    }
+    Ok(())
 }
 
 async fn set_on_nodes(

@@ -19,7 +19,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
-use crate::output::table::{Cell, SUCCESS, Table};
+use crate::output::table::{Cell, ERROR, SUCCESS, Table};
 use crate::output::write;
 use crate::text::{comma_separated, excerpt};
 
@@ -163,6 +163,24 @@ fn is_undo(version: &VersionView, versions: &[VersionView]) -> bool {
     version.request_id.is_some() && earlier.any(|other| other.request_id == version.request_id)
 }
 
+fn number_cell(version: &VersionView, versions: &[VersionView]) -> Cell {
+    let mut marks = Vec::new();
+    marks.extend(version.live.then_some("live"));
+    marks.extend(is_undo(version, versions).then_some("undo"));
+    marks.extend(version.failure.is_some().then_some("failed"));
+    if marks.is_empty() {
+        return version.version.to_string().into();
+    }
+    let text = format!("{} ({})", version.version, comma_separated(marks));
+    if version.failure.is_some() {
+        Cell::styled(text, ERROR)
+    } else if version.live {
+        Cell::styled(text, SUCCESS)
+    } else {
+        text.into()
+    }
+}
+
 fn format_table(
     versions: &[VersionView],
     requesters: &BTreeMap<RequestId, Principal>,
@@ -179,12 +197,6 @@ fn format_table(
     headings.extend(versions.iter().find_map(links_of).map(|_| "PULL REQUESTS"));
     let mut table = Table::new(&headings);
     for version in versions {
-        let number = match (version.live, is_undo(version, versions)) {
-            (true, true) => Cell::styled(format!("{} (live, undo)", version.version), SUCCESS),
-            (true, false) => Cell::styled(format!("{} (live)", version.version), SUCCESS),
-            (false, true) => format!("{} (undo)", version.version).into(),
-            (false, false) => version.version.to_string().into(),
-        };
         let value = match (&version.value, version.deleted) {
             (_, true) => "(deleted)".to_owned(),
             _ if version.erased => "(erased)".to_owned(),
@@ -196,7 +208,7 @@ fn format_table(
         let request = version.request_id.as_ref();
         let requester = request.map_or(Some(&version.published_by), |request| requesters.get(request));
         let mut row: Vec<Cell> = vec![
-            number,
+            number_cell(version, versions),
             value.into(),
             version.published_at.to_string().into(),
             Cell::optional(version.author.as_ref().or(requester)),

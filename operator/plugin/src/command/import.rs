@@ -279,7 +279,9 @@ async fn add_withheld_values<'v>(
         }
     };
     let mut republished = Vec::new();
-    for own in view.own_values() {
+    // Listing a key would end its temporary change.
+    let temporary = view.temporary_keys();
+    for own in view.own_values().filter(|own| !temporary.contains(&own.key)) {
         let key = &own.key;
         let mut unfinished = rollout.changes.iter().filter(|change| change.namespace == view.path);
         if let Some(newest) =
@@ -290,9 +292,7 @@ async fn add_withheld_values<'v>(
         {
             let value = parse_live_value(own)?;
             changes.insert(key.clone(), Some(value));
-            // A value beneath a temporary change is only listed.
-            let is_live = own.version == view.own_version(key);
-            if is_live && (is_urgent || newest.state == RolloutChangeState::Failed) {
+            if is_urgent || newest.state == RolloutChangeState::Failed {
                 republished.push(key);
             }
         }

@@ -13,7 +13,10 @@ use crate::client::nodes::parse_value;
 use crate::contexts::{Context, ContextPair, name_context};
 use crate::failure::{Failure, FailureKind};
 use crate::output::{print_notice, warnings};
-use crate::text::{sanitize, shown_path};
+use crate::text::{excerpt, sanitize, shown_keys, shown_path};
+
+/// How much of the reason the names of failed keys may take.
+const MAX_FAILED_KEYS_CHARS: usize = 200;
 
 /// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]
@@ -23,7 +26,7 @@ pub(crate) struct Promote {
     /// The namespace to copy to. Nothing is deleted there. Default between contexts: the same as FROM.
     #[arg(required_unless_present_any = ["from_context", "to_context"])]
     to: Option<String>,
-    /// The keys to copy, which follow TO. Default: all of FROM's own keys, without inherited ones.
+    /// The keys to copy, which follow TO. Default: all of FROM's own keys, without inherited and failed ones.
     #[arg(value_parser = ConfigKey::parse_typed)]
     keys: Vec<ConfigKey>,
     #[command(flatten)]
@@ -64,6 +67,7 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
     );
     warnings::print_mixed_lists(values.iter().map(|source| &source.key), only_there, &message);
     let mut changes = BTreeMap::new();
+    let mut failed = Vec::new();
     for source in values {
         let (key, target) = (&source.key, to.values.get(&source.key));
         let value = Some(parse_value(source.value.get(), source.value_type)?);
@@ -88,6 +92,17 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
             print_notice(&format!("skipped: {why}"));
             continue;
         }
+        if source.failure.is_some() {
+            failed.push(key);
+            if args.keys.is_empty() {
+                print_notice(&sanitize(&format!(
+                    "skipped: {} has a failed value; undo or fix it in {}, or name the key to copy it anyway",
+                    key.shown(),
+                    from.path
+                )));
+                continue;
+            }
+        }
         changes.insert(key.clone(), value);
     }
     if changes.is_empty() {
@@ -95,7 +110,7 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
         return Ok(());
     }
     let mut request_args = args.change_set.to_request_args(None);
-    request_args.reason = Some(match (request_args.reason.take(), args.contexts.is_given()) {
+    let reason = match (request_args.reason.take(), args.contexts.is_given()) {
         (Some(given), true) => format!(
             "{given}; promoted from {}",
             describe_source(&from_context, &from).await?
@@ -103,12 +118,23 @@ pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure
         (None, true) => format!("promote from {}", describe_source(&from_context, &from).await?),
         (Some(given), false) => given,
         (None, false) => format!("promote from {}", from.path),
-    });
+    };
+    request_args.reason = Some(name_failures(reason, &failed, !args.keys.is_empty()));
     let proposal = Proposal::Values(&to, &changes);
     let submitted = to_context
         .backend
         .submit(options, &proposal, &request_args, args.change_set.wait);
     to_context.run(submitted).await
+}
+
+/// Tells the reviewers about the `failed` keys. That goes first, because lists show only the start of a reason.
+fn name_failures(reason: String, failed: &[&ConfigKey], are_copied: bool) -> String {
+    if failed.is_empty() {
+        return reason;
+    }
+    let verb = if are_copied { "copies" } else { "leaves out" };
+    let keys = excerpt(&shown_keys(failed.iter().copied()), MAX_FAILED_KEYS_CHARS);
+    format!("{verb} values that failed or were aborted in a rollout ({keys}); {reason}")
 }
 
 /// Says where the values come from. It includes the cluster's ID, because a context's name is only the caller's own.

@@ -1,24 +1,27 @@
 //! `revert` and `restore`: submit the change set that undoes a request, or that returns a namespace to an earlier time.
 
 use confman_api::change_set::ChangeSetBody;
-use confman_api::ids::{RequestId, Timestamp};
+use confman_api::ids::{NamespacePath, RequestId, Timestamp};
 use confman_api::internal::Rejection;
 use kube::ResourceExt as _;
 
 use super::submit::ChangeSetArgs;
-use crate::backend::{Backend, Target, http_api};
+use crate::backend::{Backend, Target, find_request_by_id, http_api, parse_namespace};
 use crate::change::proposal::Proposal;
 use crate::change::terms::parse_past_time;
 use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
+use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, with_namespace};
 
 /// Arguments of `revert`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Revert {
     /// Name or ID of the published request.
     request: String,
+    /// Revert it in this descendant, which has copied its values or lines. Default: the request's own namespace.
+    #[arg(long = "in", value_name = "PATH")]
+    descendant: Option<String>,
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
@@ -38,20 +41,28 @@ pub(crate) struct Restore {
 }
 
 pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failure> {
-    let backend = Backend::select(options, Target::Request(&args.request)).await?;
-    let (id, location) = Box::pin(locate_request(&backend, &args.request)).await?;
+    let mut backend = Backend::select(options, Target::Request(&args.request)).await?;
+    let (id, mut location) = Box::pin(locate_request(&backend, &args.request)).await?;
+    let kubernetes_namespace = |backend: &Backend| backend.kubernetes().map(|connection| connection.namespace.clone());
+    let selected = kubernetes_namespace(&backend);
+    if args.descendant.is_some() || location.object.is_none() {
+        (backend, location) = Box::pin(find_destination(&backend, &location, args.descendant.as_deref())).await?;
+    }
     let action = format!("revert {}", args.request);
     let mut body = ChangeSetBody::new(location.namespace.clone());
     body.reverts = Some(id.clone());
-    let submitted = Box::pin(plan_and_submit(
+    let submission = Box::pin(plan_and_submit(
         options,
         &backend,
         &location,
         &body,
         &action,
         &args.change_set,
-    ))
-    .await;
+    ));
+    let submitted = match kubernetes_namespace(&backend).filter(|name| Some(name) != selected.as_ref()) {
+        Some(other) => with_namespace(other, submission).await,
+        None => submission.await,
+    };
     // The nodes' messages name the request by its ID, so substitute the name that the user gave.
     submitted.map_err(|failure| {
         failure
@@ -65,21 +76,57 @@ async fn locate_request(backend: &Backend, name: &str) -> Result<(RequestId, Con
     match backend {
         Backend::Direct(nodes) => {
             let request = http_api::get_request(nodes, name).await?;
-            let location = ConfigLocation {
-                namespace: request.namespace,
-                key: None,
-                object: None,
-            };
-            Ok((request.id, location))
+            Ok((request.id, without_object(request.namespace)))
         }
         Backend::Kubernetes(connection) => {
-            let object = connection.get_request(name).await?;
+            let object = match connection.get_request(name).await {
+                Ok(object) => object,
+                Err(failure) => {
+                    let (_, request) = Box::pin(find_request_by_id(connection, name)).await?.ok_or(failure)?;
+                    return Ok((request.id, without_object(request.namespace)));
+                }
+            };
             let namespace_name = &object.spec.namespace_ref.name;
             let namespace = connection.get_config_namespace(namespace_name).await?;
             let id = RequestId::parse(&object.uid().unwrap_or_default())
                 .map_err(|error| FailureKind::Runtime.with_message(format!("{name}: {error}")))?;
             Ok((id, ConfigLocation::resolve(&[namespace], namespace_name)?))
         }
+    }
+}
+
+/// Finds where to submit the revert of a request in `source`. The `ConfigNamespace` may be in another Kubernetes
+/// namespace; if there is none, the revert goes to the nodes.
+async fn find_destination(
+    backend: &Backend,
+    source: &ConfigLocation,
+    descendant: Option<&str>,
+) -> Result<(Backend, ConfigLocation), Failure> {
+    let path = match descendant {
+        Some(name) if name.starts_with('/') => parse_namespace(name)?,
+        Some(name) => backend.locate(Some(name)).await?.as_namespace()?,
+        None => source.namespace.clone(),
+    };
+    let nodes = backend.nodes(Some(source)).await?;
+    if let Some(connection) = backend.kubernetes() {
+        let found = nodes.client.get_namespace(&path).await;
+        let found = found.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
+        if let Some(claim) = found.and_then(|namespace| namespace.managed_by) {
+            let mut connection = Box::new(connection.clone());
+            connection.namespace = claim.kubernetes_namespace;
+            let object = connection.get_config_namespace(&claim.name).await?;
+            let location = ConfigLocation::resolve(&[object], &claim.name)?;
+            return Ok((Backend::Kubernetes(connection), location));
+        }
+    }
+    Ok((Backend::Direct(Box::new(nodes)), without_object(path)))
+}
+
+const fn without_object(namespace: NamespacePath) -> ConfigLocation {
+    ConfigLocation {
+        namespace,
+        key: None,
+        object: None,
     }
 }
 

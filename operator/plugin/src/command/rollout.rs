@@ -15,6 +15,7 @@ use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
+use crate::request::carriers;
 use crate::text::{comma_separated, sanitize};
 use crate::{backend, candidates};
 
@@ -175,7 +176,9 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
         is_wide: options.output.is_wide(),
         now: Timestamp::now(),
     };
-    options.output.print(&view, || report.render())
+    options.output.print(&view, || report.render())?;
+    carriers::print(&nodes, &view.carriers);
+    Ok(())
 }
 
 /// Returns the name of the `ConfigNamespace` whose path is the whole location.

@@ -1,5 +1,6 @@
 //! Formats the warnings of a request for a terminal.
 
+use confman_api::effective::EffectiveValueView;
 use confman_api::ids::ConfigKey;
 use confman_api::setting_name::to_shown;
 use confman_api::warning::Warning;
@@ -9,6 +10,7 @@ use confman_translate::text::escape_unprintable;
 
 use crate::output::print_notice;
 use crate::output::table::WARNING;
+use crate::text::shown_path;
 
 pub(crate) fn from_object(object: &PublishRequest) -> Vec<String> {
     let warnings = object.status.iter().flat_map(|status| &status.warnings);
@@ -20,6 +22,33 @@ pub(crate) fn from_response(warnings: &[Warning]) -> Vec<String> {
         .iter()
         .map(|it| format_line(it.key.as_str(), &it.message))
         .collect()
+}
+
+/// Returns a warning for each of `values` that has failed in a rollout, or repeats a version that has.
+pub(crate) fn from_failures<'v>(values: impl IntoIterator<Item = &'v EffectiveValueView>) -> Vec<String> {
+    values.into_iter().filter_map(describe_failure).collect()
+}
+
+fn describe_failure(value: &EffectiveValueView) -> Option<String> {
+    let failure = value.failure.as_ref()?;
+    let verb = if failure.version == value.version {
+        "is"
+    } else {
+        "repeats"
+    };
+    let request = failure.request_id.as_ref().map(|id| format!(" (request {id})"));
+    let rollout = failure
+        .rollout
+        .as_ref()
+        .map(|path| format!(" in the rollout of {path}"));
+    let message = format!(
+        "this value {verb} version {}{}, which failed or was aborted{} at {}",
+        failure.version,
+        request.unwrap_or_default(),
+        rollout.unwrap_or_default(),
+        failure.at
+    );
+    Some(format_line(&shown_path(&value.origin, &value.key), &message))
 }
 
 /// Warns about each flattened list of `overrides` that `base` continues. The items' names follow `message`.

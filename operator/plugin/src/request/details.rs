@@ -3,6 +3,7 @@
 
 use confman_api::approval_status::OwnApprovalView;
 use confman_api::comment::CommentView;
+use confman_api::delivery::DeliveryState;
 use confman_api::ids::RequestId;
 use confman_api::internal::{RequestState, StepKind};
 use confman_api::publish_request::{PublishRequestView, StepView};
@@ -16,7 +17,7 @@ use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::Failure;
 use crate::output::write;
 use crate::request::difference::format_impact;
-use crate::request::format_fields;
+use crate::request::{carriers, format_fields};
 use crate::text::{excerpt, shown_keys};
 
 const LATEST_COMMENTS: usize = 3;
@@ -65,6 +66,11 @@ pub(crate) async fn print(
     shown: Comments,
 ) -> Result<(), Failure> {
     let (client, id) = (&nodes.client, &request.id);
+    if let Some(delivery) = &request.delivery
+        && delivery.state == DeliveryState::Failed
+    {
+        write(&format_fields([("Delivery", format!("Failed: {}", delivery.message))]))?;
+    }
     write(&format_fields([("Machines", format_machine_reviews(&request.steps))]))?;
     let erased = request.erasure.iter().flat_map(|it| &it.erased_keys);
     write(&format_fields([("Erased values", shown_keys(erased))]))?;
@@ -81,6 +87,7 @@ pub(crate) async fn print(
         write(&format_fields([("Your approval", format_own_approval(own))]))?;
     }
     if shown == Comments::All {
+        write(&carriers::render(nodes, carriers::of_request(request)))?;
         write(&format_decisions(&request.steps))?;
     }
     let has_revisions = request.resubmits.is_some() || request.revised_by.is_some();

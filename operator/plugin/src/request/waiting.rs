@@ -20,7 +20,7 @@ use crate::request::outcome::live_publication;
 use crate::text::{comma_separated, sanitize};
 
 /// How long the notes may delay a command.
-const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 const URGENT_ADVICE: &str = "A change submitted with --urgent goes first";
 
 /// Returns `note` as one line of text, so that no part of it can pose as a suggested command.

@@ -83,7 +83,11 @@ impl Difference<'_> {
     pub(super) fn to_json(&self, side: usize) -> Option<Value> {
         let (live, _) = self.sides.get(side)?.as_ref()?;
         let value = (!self.is_sensitive).then_some(&live.value);
-        Some(json!({"origin": live.origin, "version": live.version, "value": value}))
+        let mut item = json!({"origin": live.origin, "version": live.version, "value": value});
+        if let Some(failure) = &live.failure {
+            item["failure"] = json!(failure);
+        }
+        Some(item)
     }
 }
 

@@ -17,7 +17,7 @@ use crate::output::write;
 use crate::request::difference::RequestDiff;
 use crate::request::outcome::Decision;
 use crate::request::view::RequestView;
-use crate::request::{select, status_digest, unknown, verify_digest};
+use crate::request::{carriers, select, status_digest, unknown, verify_digest};
 
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
@@ -51,7 +51,10 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
             return Err(FailureKind::Rejected.with_message("nothing was undone"));
         }
     }
-    submit_decision(connection, &object, &digest, input).await
+    submit_decision(connection, &object, &digest, input).await?;
+    let id = object.uid().unwrap_or_default();
+    Box::pin(carriers::print_for_object(connection, &namespace.spec.cluster_ref, &id)).await;
+    Ok(())
 }
 
 fn check_undo_window(object: &PublishRequest) -> Result<(), Failure> {
@@ -84,5 +87,7 @@ pub(super) async fn end_activation(
     let ended = ended.map_err(|error| nodes.to_failure(&format!("end {id}"), &error))?;
     options
         .output
-        .print(&ended, || format!("{id} has ended in {}.\n", ended.namespace))
+        .print(&ended, || format!("{id} has ended in {}.\n", ended.namespace))?;
+    Box::pin(carriers::print_current(nodes.clone(), id.as_str())).await;
+    Ok(())
 }

@@ -5,13 +5,15 @@ use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
+use confman_api::warning::Warning;
 use kube::ResourceExt as _;
 
 use crate::backend::{self, Backend, Target, http_api};
+use crate::change::view::is_from_older_node;
 use crate::client::connection::Options;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::output::print_notice;
+use crate::output::{print_notice, warnings};
 use crate::request::check_reviewed_digest;
 use crate::text::shown_path;
 
@@ -47,7 +49,7 @@ impl Preview<'_> {
                 collect_pages(async |paging| nodes.client.list_values_after_request(&path, id, &paging).await).await
             }
         };
-        let values: Vec<_> = values.map_err(|error| self.to_failure(&nodes, &path, &error))?;
+        let mut values: Vec<_> = values.map_err(|error| self.to_failure(&nodes, &path, &error))?;
         if let Some(key) = self.key.filter(|_| values.is_empty()) {
             let message = format!(
                 "{} has no value after {}, or you hold no role there",
@@ -56,6 +58,11 @@ impl Preview<'_> {
             );
             return Err(FailureKind::NotFound.with_message(message));
         }
+        let marked = Box::pin(add_failures(&nodes, &path, &mut values)).await;
+        marked.map_err(|error| nodes.to_failure(&format!("read {path}"), &error))?;
+        let mut repeated = request.warnings;
+        repeated.retain(|warning| warning.code == Warning::FAILED_BEFORE);
+        warnings::print_all(&warnings::from_response(&repeated));
         print_notice(&format!(
             "note: this is {path} after {}; decide on it with --digest {}",
             self.request, request.digest
@@ -74,6 +81,27 @@ impl Preview<'_> {
             });
         failure
     }
+}
+
+/// Marks the failed ones among the `values` that the request leaves as they are. It reads no secret.
+async fn add_failures(
+    nodes: &NodeConnection,
+    path: &NamespacePath,
+    values: &mut [EffectiveValueView],
+) -> Result<(), ClientError> {
+    let listed = collect_pages(async |paging| nodes.client.list_values_with_failures(path, true, &paging).await).await;
+    if listed.as_ref().is_err_and(is_from_older_node) {
+        return Ok(());
+    }
+    for failed in listed?.into_iter().filter(|value| value.failure.is_some()) {
+        if let Some(value) = values.iter_mut().find(|value| value.key == failed.key)
+            && value.origin == failed.origin
+            && value.version == failed.version
+        {
+            value.failure = failed.failure;
+        }
+    }
+    Ok(())
 }
 
 async fn find_request(backend: &Backend, name: &str) -> Result<(NodeConnection, PublishRequestView), Failure> {

@@ -131,7 +131,7 @@ pub(in crate::command) fn build_object(
             .iter()
             .map(|change| to_spec_change(change, plan))
             .collect::<Result<_, _>>()?,
-        None => planned_changes(plan),
+        None => planned_changes(plan).map_err(failure_to_problem)?,
     };
     let spec = json!({"namespaceRef": {"name": config_namespace}, "changes": changes, "reason": body.reason,
         "onBehalfOf": body.on_behalf_of, "expectedRevision": plan.expected_revision, "amends": body.amends});
