@@ -80,7 +80,23 @@ pub(crate) struct ReaderRecord {
     pub(crate) is_exempt: bool,
 }
 
+/// Joins the nodes' reports, and leaves people out.
+pub(crate) fn without_people(reports: Vec<Option<Vec<ReaderRecord>>>) -> Vec<ReaderRecord> {
+    reports
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter(|record| !record.is_person())
+        .collect()
+}
+
 impl ReaderRecord {
+    /// Whether it is a user to whom no rollout applies. A program that asks for the published values still counts as a reader.
+    fn is_person(&self) -> bool {
+        self.is_exempt
+            && Principal::parse(&self.id.principal).is_ok_and(|principal| principal.kind == PrincipalKind::User)
+    }
+
     /// Recognises a pod by the UID in the reader's token or, without one, by its address.
     pub(crate) fn is_pod(&self, uid: &str, addresses: &[IpAddr]) -> bool {
         match &self.pod_uid {

@@ -38,6 +38,9 @@ pub struct ActivityView {
     /// The author's reason. Absent if the caller may not read `namespace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// If this is a step of a rollout: what happened, for people. Absent if the caller may not read `namespace`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout_step: Option<String>,
     /// The request that was published or undone. Absent if the caller may not read `namespace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<ActivityRequest>,

@@ -5,6 +5,8 @@ use confman_core::principal::Principal;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::publish_request::ObjectView;
+
 /// Where a change is. With several rollouts, a failed one counts first, then one that is in a stage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -122,6 +124,9 @@ pub struct ActionView {
     /// For `revert`: true if it must be submitted as urgent, to pass a freeze or the changes that it would wait for.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub urgent: bool,
+    /// The request's Kubernetes object, if `command` names that instead of its ID.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub object: Option<ObjectView>,
     /// The plugin's command for it.
     pub command: String,
 }

@@ -147,6 +147,9 @@ pub struct Publication {
     /// How many of the changed keys now have a later version. Nodes before version 0.4 omit it.
     #[serde(default)]
     pub replaced_keys: usize,
+    /// How many of the replaced keys get its value back when temporary changes end. 0 before cluster version 6.
+    #[serde(default)]
+    pub hidden_keys: usize,
     /// Whether it goes ahead of other changes, and soaks only briefly.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_urgent: bool,

@@ -251,6 +251,12 @@ pub struct ReviewView {
     /// the request publishes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_version: Option<u64>,
+    /// Only for the operator, on a closed request: whether its reason was erased. Nodes before 0.6 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason_erased: Option<bool>,
+    /// Like `reasonErased`, for the comment on a decision or on the undo.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub comment_erased: Option<bool>,
     /// Number of approvals needed: the stricter of the workflow at submission and the current one.
     pub approvals_needed: u8,
     /// The principals whose approvals currently count, in order.

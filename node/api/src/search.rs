@@ -19,8 +19,11 @@ pub struct SearchMatch {
     /// Name of the key.
     #[schema(value_type = String)]
     pub key: ConfigKey,
-    /// The live version.
+    /// The version that matches: the live one, unless `stillServed` is true.
     pub version: u64,
+    /// True for an earlier version that applications get while a rollout withholds the published one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub still_served: bool,
     /// When that version was published.
     #[schema(value_type = String)]
     pub published_at: Timestamp,

@@ -5,7 +5,7 @@ use confman_oidc_testing::Signer;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Settings};
-use crate::inheritance::tree::{Tree, changes, schema};
+use crate::inheritance::tree::{Tree, changes, schema, users};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn readers_are_merged_across_nodes_by_pod() {
@@ -79,17 +79,21 @@ async fn readers_are_merged_across_nodes_by_pod() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn request_reaches_only_readers_of_views_that_change() {
-    let tree = Tree::new(json!({}), json!({})).await;
+    let roles = json!({"publisher": users(&["pat", "pam", "pia"]), "editor": users(&["eve"]),
+        "viewer": ["key:reader", "key:stranger"]});
+    let tree = Tree::new(json!({"roles": roles}), json!({})).await;
     let (parent, child) = (&tree.parent, &tree.child);
     tree.publish(child, json!({"own": 1})).await;
-    for (name, path) in [
-        ("pat", format!("/effective{parent}")),
-        ("pam", format!("/effective{child}")),
-        ("pia", format!("/config{child}/own")),
-        ("eve", format!("/effective{child}?secrets=masked")),
+    let api = || tree.cluster().api(0);
+    let stranger = || api().with_key(&tree.cluster().stranger_key);
+    for (reader, path) in [
+        (api(), format!("/effective{parent}")),
+        (stranger(), format!("/config{child}/own")),
+        (stranger(), format!("/effective{child}?secrets=masked")),
     ] {
-        tree.user(name).get(&path).await.assert_status(200);
+        reader.get(&path).await.assert_status(200);
     }
+    tree.spring("pam").await.assert_status(200);
     let count =
         async |query: &str| tree.user("pat").get(&format!("/readers{parent}?{query}")).await.json()["count"].take();
     assert_eq!([count("").await, count("descendants=true").await], [1, 3]);

@@ -8,6 +8,7 @@ mod failures;
 mod histories;
 mod moves;
 mod reviews;
+mod served;
 mod shields;
 mod site;
 mod standby;

@@ -32,7 +32,7 @@ test("on call: find the change, undo it, search for the key and export the evide
   await node.publish("/ops/prod", { "db.password": "hunter2", banner: "=1+1", "routes.yaml": routes("db.old") });
   await node.publish("/ops/prod", { "routes.yaml": routes("db.new") }, "Move the database");
   await node.publish("/ops/prod/checkout", { "db.timeout": 3, pool: 8 }, "Fail faster", { undoWindow: "1h" });
-  await node.values("/ops/prod/checkout");
+  await node.readAsApplication("ada", "/ops/prod/checkout");
 
   const page = await open("olga", "/");
   await page.getByRole("link", { name: "Activity", exact: true }).click();

@@ -12,7 +12,7 @@ test("a reviewer finds a large request, asks about one key and approves", async 
     Object.fromEntries(Array.from({ length: 58 }, (_, at) => [`pool-${at}`, size]));
   await node.publish("/shop", { deadline: 30 });
   await node.publish("/shop/prod", { ...pools(10), retry: { attempts: 3 } });
-  await node.call("web", "GET", "/effective/shop/prod");
+  await node.readAsApplication("web", "/shop/prod");
   const values = { ...pools(20), deadline: 3, retry: { attempts: 5 } };
   const { id } = await node.submit("/shop/prod", values, "Double the pools, see https://example.com/1", {
     undoWindow: "1h",

@@ -102,6 +102,14 @@ export class DevNode {
     return JSON.parse(text || "null") as T;
   }
 
+  /** Over the Consul protocol, even a person's token counts as an application's. */
+  async readAsApplication(user: User, namespace: string): Promise<void> {
+    const headers = { Authorization: `Bearer ${this.token(user)}` };
+    const response = await fetch(`${this.url}/v1/kv${namespace}/?recurse`, { headers });
+    const text = await response.text();
+    if (!response.ok) throw new Error(`${namespace}: ${text}`);
+  }
+
   /** It needs one approval, unless `governance` says otherwise. */
   async createNamespace(path: string, governance: object = {}, description?: string): Promise<void> {
     const settings = { description, governance: { workflow: { minApprovers: 1 }, ...governance } };

@@ -135,9 +135,21 @@ impl AuditEvent {
         let is_named = own_words(description)
             .split([' ', ',', ';'])
             .any(|word| word == id.as_str());
-        if self.action != AuditAction::NamespaceUpdated || !is_named {
+        if !is_named {
             return None;
         }
+        self.rollout_step()
+    }
+
+    /// Describes this event if it moves a rollout, or ends that of a direct write.
+    pub fn rollout_step(&self) -> Option<String> {
+        if self.action != AuditAction::NamespaceUpdated || self.workflow.is_some() {
+            return None;
+        }
+        let comment = self.comment.as_deref()?;
+        let Some(description) = comment.strip_prefix("rollout: ") else {
+            return self.detail().target.map(|_| comment.to_owned());
+        };
         Some(match description.strip_prefix("holding back ") {
             Some(rest) => format!("withheld {rest}"),
             None => description.to_owned(),

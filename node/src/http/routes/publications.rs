@@ -79,6 +79,7 @@ fn find_publications(
 ) -> Result<Vec<Publication>, ReadError> {
     let mut by_index = BTreeMap::new();
     let has_layers = view.has(Feature::UnsettledChanges)?;
+    let requeues_hidden = view.has(Feature::HiddenChanges)?;
     for (layer, namespace) in layers.iter().enumerate() {
         if view.content_revision(namespace)? < *range.start() {
             continue;
@@ -117,6 +118,11 @@ fn find_publications(
                     };
                     publication.is_replaced |= is_replaced;
                     publication.replaced_keys += usize::from(is_replaced);
+                    if is_replaced && requeues_hidden {
+                        let top = history.top(namespace, &key)?;
+                        let permanent = history.permanent_up_to(namespace, &key, top.number)?;
+                        publication.hidden_keys += usize::from(permanent.index == index);
+                    }
                     publication.withheld_keys += usize::from(is_withheld);
                     publication.projected_keys += usize::from(!is_withheld);
                     if !is_withheld && !is_deletion {
@@ -167,6 +173,7 @@ fn build_publication(
         is_undone: undone_at > Some(index),
         is_replaced: false,
         replaced_keys: 0,
+        hidden_keys: 0,
         waits_for_ancestor: false,
         is_urgent: request.as_ref().is_some_and(PublishRequest::is_urgent),
         is_activation: is_activation && !is_undo,

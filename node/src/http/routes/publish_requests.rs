@@ -186,6 +186,10 @@ pub(super) async fn view_with_review(
                 if caller.is_some() && request.state == RequestState::Superseded {
                     review.conflicts = conflicts::find(gate, &request, &[])?;
                 }
+                if caller.is_none() {
+                    review.reason_erased = Some(request.has_erased_reason(view)?);
+                    review.comment_erased = Some(request.has_erased_comment(view)?);
+                }
                 return Ok((review, Vec::new(), request));
             }
             let mut current = PublishRequest::clone(&request);

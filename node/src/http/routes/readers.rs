@@ -20,7 +20,7 @@ use crate::auth::access::{is_allowed, lineage};
 use crate::http::extract::context::{Caller, RequestContext, bad_parameter, missing_credential, storage_problem};
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
-use crate::readers::{ReadScope, ReaderRecord};
+use crate::readers::{ReadScope, ReaderRecord, without_people};
 
 pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     // Anonymous access covers values, not the names of a cluster's pods.
@@ -39,7 +39,7 @@ pub(in crate::http) async fn list(app: &App, ctx: &RequestContext) -> Result<Res
         .await?;
     let reports = app.reporter.fetch_readers(&root).await;
     let unreachable_nodes = reports.iter().filter(|report| report.is_none()).count();
-    let mut records = run_blocking(move || merge(reports.into_iter().flatten().flatten().collect())).await?;
+    let mut records = run_blocking(move || merge(without_people(reports))).await?;
     let namespaces = app.reader.state().namespaces();
     let may_read = |path: &NamespacePath| {
         namespaces.contains_key(path) && is_allowed(&namespaces, caller, Action::ReadPublished, path)

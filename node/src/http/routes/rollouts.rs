@@ -31,7 +31,7 @@ use crate::http::extract::context::{Caller, RequestContext, missing_credential};
 use crate::http::released_clients::shows_delivery;
 use crate::http::response::reply;
 use crate::http::{App, run_blocking};
-use crate::readers::ReaderRecord;
+use crate::readers::{ReaderRecord, without_people};
 
 const PREFIX: &str = "/api/v1/rollouts";
 
@@ -158,5 +158,5 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
 
 async fn fetch_readers(app: &App, path: &NamespacePath) -> Vec<ReaderRecord> {
     let reports = app.reporter.fetch_readers(path).await;
-    reports.into_iter().flatten().flatten().collect()
+    without_people(reports)
 }

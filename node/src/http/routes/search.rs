@@ -1,5 +1,7 @@
 //! Searches the live keys and values of a subtree, and those that it inherits. Secrets match only by their key.
 
+mod served;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -68,6 +70,7 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
     for (namespace, inheritors) in sources(scan).split_off(&start.namespace) {
         let position = |key: Option<&ConfigKey>| Some(format!("{namespace} {}", key.map_or("", ConfigKey::as_str)));
         let mut after = start.key.clone().filter(|_| namespace == start.namespace);
+        let served = served::list(scan, &namespace, &inheritors);
         loop {
             if has_advanced && scan.is_out_of_time() {
                 return Ok((matches, position(after.as_ref())));
@@ -75,17 +78,28 @@ fn read_page(scan: &Scan<'_, '_>, query: &str, start: &Position) -> ScanResult<S
             let batch = scan
                 .view
                 .scan_candidates(&namespace, after.as_ref(), may_match, BATCH)?;
-            for version in batch.items {
-                if let Some(mut found) = match_version(&gate, &version, query) {
-                    found.inherited_by = find_inheritor(scan, &inheritors, &version)?;
-                    if !inheritors.is_empty() && found.inherited_by.is_none() {
-                        continue;
-                    }
-                    matches.push(found);
-                    // Never stop at a mere candidate: the cursor would reveal that a secret contains the query.
-                    if matches.len() == scan.limit || scan.is_out_of_time() {
-                        return Ok((matches, position(Some(&version.key))));
-                    }
+            let is_in_batch =
+                |key: &&ConfigKey| Some(*key) > after.as_ref() && batch.next.as_ref().is_none_or(|last| *key <= last);
+            let mut candidates: BTreeMap<_, _> = served.keys().filter(is_in_batch).map(|key| (key, None)).collect();
+            candidates.extend(batch.items.iter().map(|version| (&version.key, Some(version))));
+            for (key, live) in candidates {
+                let mut found = None;
+                if let Some(version) = live
+                    && let Some(mut published) = match_version(&gate, version, query)
+                {
+                    published.inherited_by = find_inheritor(scan, &inheritors, version)?;
+                    found = (inheritors.is_empty() || published.inherited_by.is_some()).then_some(published);
+                }
+                if found.is_none()
+                    && let Some(versions) = served.get(key)
+                {
+                    found = served::find_match(&gate, &namespace, key, versions, query)?;
+                }
+                let Some(found) = found else { continue };
+                matches.push(found);
+                // Never stop at a mere candidate: the cursor would reveal that a secret contains the query.
+                if matches.len() == scan.limit || scan.is_out_of_time() {
+                    return Ok((matches, position(Some(key))));
                 }
             }
             (after, has_advanced) = (batch.next, true);
@@ -146,6 +160,7 @@ fn match_version(gate: &Gate<'_, '_>, version: &Version, query: &str) -> Option<
         inherited_by: None,
         key: version.key.clone(),
         version: version.number,
+        still_served: false,
         published_at: version.published_at,
         value_type: value.value_type(),
         excerpt: text.map(|text| excerpt(&text, found.unwrap_or(0))),

@@ -16,7 +16,7 @@ import { capitalized, count } from "../../text";
 import { plainLoosening } from "../../title";
 import { urls } from "../../urls";
 import { ChangedKeys } from "./ChangedKeys";
-import { type Activity, changesValues, kindOf } from "./changes";
+import { type Activity, changesValues, kindOf, rolloutStepOf } from "./changes";
 import { RevertButton } from "./RevertButton";
 
 interface Props {
@@ -30,6 +30,7 @@ interface Props {
 export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
   const { namespace, time, author, approvers, reason, request, keys, settings, delivery } = change;
   const [kind, tone] = kindOf(change);
+  const rolloutStep = rolloutStepOf(change);
   const isPublished = change.action === "config.published";
   const replaced = keys.filter((key) => key.replaced).length;
   const isCurrent = delivery && delivery.state !== "Replaced" && delivery.state !== "Ended";
@@ -52,7 +53,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
       </div>
       {reason && (
         <Prose
-          text={changesValues(change) ? reason : kind === "Rollout" ? plainMove(reason) : plainLoosening(reason)}
+          text={changesValues(change) ? reason : rolloutStep ? capitalized(rolloutStep) : plainLoosening(reason)}
         />
       )}
       {changesValues(change) ? (
@@ -106,12 +107,6 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
       </div>
     </article>
   );
-}
-
-/** The audit log's wording is hashed, so it is put into plain words only here. */
-function plainMove(text: string): string {
-  const move = text.replace(/^rollout: /, "").replace(/^holding back/, "withheld");
-  return capitalized(move);
 }
 
 /** How many readers have fetched since the change, or had no need to. */

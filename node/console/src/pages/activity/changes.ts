@@ -20,7 +20,18 @@ export function changesValues({ action }: Activity): boolean {
   return action.startsWith("config.");
 }
 
-export function kindOf({ action, request, reason, keys, settings }: Activity): [label: string, tone?: string] {
+export function rolloutStepOf(change: Activity): string | undefined {
+  return change.rolloutStep ?? legacyRolloutStep(change);
+}
+
+/** Nodes before 0.6 send only the comment of the audit event. */
+function legacyRolloutStep({ action, request, reason, settings }: Activity): string | undefined {
+  if (action !== "namespace.updated" || settings || request || !/^rollout[: ]/.test(reason ?? "")) return undefined;
+  return reason?.replace(/^rollout: /, "").replace(/^holding back/, "withheld");
+}
+
+export function kindOf(change: Activity): [label: string, tone?: string] {
+  const { action, request, reason, keys } = change;
   if (action === "config.published") return ["Published", "done"];
   if (action === "config.unreviewed") return ["Direct write", "warning"];
   if (action === "config.rolled-back") return [request ? "Undo" : "Rollback", "warning"];
@@ -30,7 +41,7 @@ export function kindOf({ action, request, reason, keys, settings }: Activity): [
   }
   if (action === "entry.described") return ["Key settings"];
   // The moves of a rollout have no action of their own either.
-  if (!settings && !request && /^rollout[: ]/.test(reason ?? "")) return ["Rollout", "info"];
+  if (rolloutStepOf(change)) return ["Rollout", "info"];
   return [action === "namespace.updated" ? "Settings" : action];
 }
 

@@ -63,7 +63,7 @@ function Results({ namespace: scope, query }: { namespace: string; query: string
         {pages.hasNextPage && " so far"}
       </p>
       <DataTable label="Results" head={["Key", "Value", "Namespace", "Changed"]}>
-        {pages.data.map(({ namespace, inheritedBy, key, excerpt, sensitive, publishedAt }) => (
+        {pages.data.map(({ namespace, inheritedBy, key, excerpt, sensitive, publishedAt, stillServed }) => (
           <tr key={`${namespace} ${key}`}>
             <td className="wide">
               <Link className="key" href={urls.browse(inheritedBy ?? namespace, { key })} data-item>
@@ -88,6 +88,7 @@ function Results({ namespace: scope, query }: { namespace: string; query: string
                   )}
                 </span>
               )}
+              {stillServed && <span className="muted small"> still served; a later change is withheld</span>}
             </td>
             <td className="nowrap">
               <NamespaceLink path={inheritedBy ?? namespace} />

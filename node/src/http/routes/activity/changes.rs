@@ -55,6 +55,7 @@ pub(super) fn describe(
         request: request
             .filter(|_| may_read)
             .map(|request| describe_request(scan.view, request)),
+        rollout_step: event.rollout_step().filter(|_| may_read),
         settings: None,
         keys: Vec::new(),
         delivery: None,

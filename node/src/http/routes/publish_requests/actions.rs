@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
 use confman_api::problem::Problem;
-use confman_api::publish_request::{RefusalView, ReviewView};
+use confman_api::publish_request::{ObjectView, RefusalView, ReviewView};
 use confman_core::access::Action;
 use confman_core::cluster_version::Feature;
 use confman_core::hold::freeze_at;
@@ -345,6 +345,7 @@ impl ActionFinder {
             },
             approvals: None,
             urgent: false,
+            object: None,
             command: format!("kubectl confman {} {path}{flag}", subcommand(kind)),
         }))
     }
@@ -403,9 +404,14 @@ fn may_wait_in_rollout(
 
 pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest) -> ActionView {
     let id = &request.id;
-    let command = if kind == ActionKind::Deactivate && request.is_standby() {
+    let ends_standby = kind == ActionKind::Deactivate && request.is_standby();
+    let object = request
+        .object
+        .as_ref()
+        .filter(|_| !ends_standby && kind != ActionKind::Activate);
+    let command = if ends_standby {
         format!("kubectl confman activate {id} --end")
-    } else if let Some(object) = request.object.as_ref().filter(|_| kind != ActionKind::Activate) {
+    } else if let Some(object) = object {
         format!(
             "kubectl confman {} {} -n {}",
             subcommand(kind),
@@ -422,6 +428,10 @@ pub(in crate::http::routes) fn offer(kind: ActionKind, request: &PublishRequest)
         needs: ActionNeeds::Nobody,
         approvals: None,
         urgent: false,
+        object: object.map(|object| ObjectView {
+            kubernetes_namespace: object.kubernetes_namespace.clone(),
+            name: object.name.clone(),
+        }),
         command,
     }
 }

@@ -100,6 +100,8 @@ pub(super) fn review_view(
     Ok(ReviewView {
         approvals_missing,
         own_approval: None,
+        reason_erased: None,
+        comment_erased: None,
         unmet_rules: unmet_rules.map(to_view).collect::<Result<_, _>>()?,
         native_approvals_missing: Some(counted.missing_native).filter(|missing| is_open && *missing > 0),
         diff,
