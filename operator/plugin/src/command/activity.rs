@@ -129,6 +129,11 @@ fn format_table(items: &[ActivityView], is_wide: bool) -> String {
 
 /// Describes the move of a rollout, which the audit log records as an update of its namespace.
 fn rollout_step(item: &ActivityView) -> Option<String> {
+    item.rollout_step.clone().or_else(|| legacy_rollout_step(item))
+}
+
+/// Nodes before 0.6 send only the comment of the audit event.
+fn legacy_rollout_step(item: &ActivityView) -> Option<String> {
     let step = item.reason.as_deref()?.strip_prefix("rollout: ")?;
     let is_move = item.keys.is_empty() && item.settings.is_none() && item.request.is_none();
     is_move.then(|| match step.strip_prefix("holding back ") {

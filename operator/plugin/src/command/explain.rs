@@ -6,6 +6,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::internal::RequestState::{
     Approved, PendingReview, Published, Rejected, Superseded, Unknown, Withdrawn,
 };
+use confman_api::principal::Principal;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
@@ -196,9 +197,9 @@ fn build_explanation(object: &PublishRequest) -> Explanation {
 }
 
 fn advise_after_undo(name: &str, status: &PublishRequestStatus) -> String {
-    let mut conditions = status.conditions.iter();
-    if conditions.any(|condition| condition.message.contains("failed together")) {
-        format!("Another change may be the cause. To try this one alone: {KUBECTL_CONFMAN} resubmit {name}")
+    let operator = Principal::operator().to_string();
+    if status.undone.as_ref().is_some_and(|undone| undone.by == operator) {
+        format!("Correct it and submit it again. If something else was the cause: {KUBECTL_CONFMAN} resubmit {name}")
     } else {
         "Change what was wrong and submit it again.".to_owned()
     }
@@ -351,7 +352,8 @@ mod tests {
     fn change_that_failed_with_others_is_not_blamed() {
         let undone = json!({"type": "Stalled", "status": "True", "reason": "Undone", "message": "2 changes failed together",
             "lastTransitionTime": "2026-01-02T03:04:05Z"});
-        let (request, _) = example(&json!({"state": "Published", "conditions": [undone]}));
+        let undo = json!({"by": Principal::operator().to_string(), "time": "2026-01-02T03:04:05Z"});
+        let (request, _) = example(&json!({"state": "Published", "conditions": [undone], "undone": undo}));
         let next = build_explanation(&request).next;
         assert!(next.ends_with(&format!("resubmit {}", request.name_any())), "{next}");
     }

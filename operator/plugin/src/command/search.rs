@@ -47,9 +47,10 @@ fn format_table(matches: &[SearchMatch]) -> String {
     let mut table = Table::new(&["KEY", "VERSION", "PUBLISHED", "VALUE"]);
     for found in matches {
         let placeholder = if found.sensitive { "(secret)" } else { "(binary)" };
+        let note = if found.still_served { " (still served)" } else { "" };
         table.add_row([
             Cell::from(shown_path(&found.namespace, &found.key)),
-            Cell::from(found.version.to_string()),
+            Cell::from(format!("{}{note}", found.version)),
             Cell::styled(found.published_at.to_string(), DIM),
             Cell::from(found.excerpt.as_deref().unwrap_or(placeholder)),
         ]);

@@ -1,6 +1,7 @@
 //! Words the actions that the nodes offer to the caller. Which actions are open is decided only by the nodes.
 
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
+use confman_api::publish_request::ObjectView;
 
 use super::suggestion::{KUBECTL_CONFMAN, prefix_without_namespace};
 use crate::text::sanitize;
@@ -19,10 +20,10 @@ pub(crate) fn describe(action: &ActionView, has_kubernetes: bool) -> String {
 /// Returns what a revert needs besides its approvals.
 fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
     let mut text = String::new();
-    if action.command.ends_with(" --urgent") {
-        text.push_str("; only admins can take it past the freeze");
+    if action.urgent || legacy_is_urgent(action) {
+        text.push_str("; only admins can take it past a freeze");
     }
-    if action.action == ActionKind::Revert && !has_kubernetes && action.command.contains(" -n ") {
+    if action.action == ActionKind::Revert && !has_kubernetes && named_object(action).is_some() {
         text.push_str("; without Kubernetes, workflow.channels must include http");
     }
     text
@@ -31,17 +32,37 @@ fn conditions(action: &ActionView, has_kubernetes: bool) -> String {
 /// Returns the action's command with the caller's global options.
 fn command(action: &ActionView, has_kubernetes: bool) -> String {
     let arguments = action.command.trim_start_matches("kubectl confman ");
-    let words: Vec<_> = arguments.split_whitespace().collect();
-    let arguments = match (words.as_slice(), &action.request) {
-        // Without Kubernetes, a request is known by its ID and not by its object.
-        ([verb, _, "-n", _], Some(id)) if !has_kubernetes => format!("{verb} {id}"),
-        ([verb, _, "-n", _, flag], Some(id)) if !has_kubernetes => format!("{verb} {id} {flag}"),
-        _ => words.join(" "),
+    let Some(object) = named_object(action) else {
+        return format!("{KUBECTL_CONFMAN} {}", sanitize(arguments));
     };
-    if words.contains(&"-n") {
-        return format!("{} {}", prefix_without_namespace(), sanitize(&arguments));
-    }
-    format!("{KUBECTL_CONFMAN} {}", sanitize(&arguments))
+    // Without Kubernetes, a request is known by its ID and not by its object.
+    let arguments = match action.request.as_ref().filter(|_| !has_kubernetes) {
+        Some(id) => arguments.replacen(
+            &format!("{} -n {}", object.name, object.kubernetes_namespace),
+            id.as_str(),
+            1,
+        ),
+        None => arguments.to_owned(),
+    };
+    format!("{} {}", prefix_without_namespace(), sanitize(&arguments))
+}
+
+fn named_object(action: &ActionView) -> Option<ObjectView> {
+    action.object.clone().or_else(|| legacy_object(action))
+}
+
+/// Nodes before 0.6 name the object only in the command.
+fn legacy_object(action: &ActionView) -> Option<ObjectView> {
+    let (before, after) = action.command.split_once(" -n ")?;
+    Some(ObjectView {
+        kubernetes_namespace: after.split(' ').next()?.to_owned(),
+        name: before.rsplit(' ').next()?.to_owned(),
+    })
+}
+
+/// Nodes before 0.6 show urgency only in the command.
+fn legacy_is_urgent(action: &ActionView) -> bool {
+    action.command.ends_with(" --urgent")
 }
 
 pub(crate) fn needs(action: &ActionView) -> String {
@@ -95,6 +116,18 @@ mod tests {
         let action: ActionView = serde_json::from_value(action).expect("an action");
         assert_eq!(command(&action, true), action.command);
         assert_eq!(command(&action, false), "kubectl confman undo id-1");
+    }
+
+    #[test]
+    fn revert_in_a_descendant_keeps_its_options_without_kubernetes() {
+        let action = json!({"action": "revert", "namespace": "/shop/eu", "request": "id-1", "needs": "approvals",
+            "urgent": true, "object": {"name": "limit", "kubernetesNamespace": "shop"},
+            "command": "kubectl confman revert limit -n shop --in /shop/eu --urgent"});
+        let action: ActionView = serde_json::from_value(action).expect("an action");
+        assert_eq!(
+            command(&action, false),
+            "kubectl confman revert id-1 --in /shop/eu --urgent"
+        );
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Describes a rollout: who has which change, what the others wait for, and what to run next.
 
+use confman_api::delivery::ActionKind;
 use confman_api::ids::Timestamp as NodeTime;
 use confman_api::rollout::{
     AttemptView, ObservedWorkload, PodHealth, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutView,
@@ -359,7 +360,11 @@ impl Report<'_> {
         }
         for mut action in self.view.actions.iter().cloned() {
             // The name of a `ConfigNamespace` also selects its cluster, which a path may not.
-            if action.command.contains(" rollout ") && action.namespace == self.view.namespace {
+            let moves_rollout = matches!(
+                action.action,
+                ActionKind::Abort | ActionKind::Promote | ActionKind::Retry
+            );
+            if moves_rollout && action.namespace == self.view.namespace {
                 action.command = action
                     .command
                     .replacen(action.namespace.as_str(), &shell_quote(self.target), 1);
