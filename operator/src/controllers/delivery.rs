@@ -15,6 +15,7 @@ use confman_api::client::OperatorClient;
 use confman_api::ids::NamespacePath;
 use confman_api::internal::{PublishRequestView, RequestState, StepKind};
 use confman_api::principal::Principal;
+use confman_api::projection::Publication;
 use confman_crds::{
     ConfigNamespace, ConfigNamespaceStatus, ConfigSet, ConfigSetStatus, Delivery, PublishRequest, PublishRequestStatus,
 };
@@ -45,16 +46,16 @@ fn report_from_status(conditions: &[Condition], workloads: &[Delivery]) -> Optio
 }
 
 /// If the request is published, adds its `Delivered` condition and `delivery` to `status`, the next status of `object`.
-/// `Ready` is left unchanged.
+/// `Ready` is left unchanged. Returns whether the request has just expired while it was still queued.
 pub(super) async fn add_to_request_status(
     status: &mut PublishRequestStatus,
     object: &PublishRequest,
     request: Option<&PublishRequestView>,
     client: Option<&OperatorClient>,
     context: &Context,
-) -> Result<(), Error> {
+) -> Result<bool, Error> {
     let Some((request, client)) = request.filter(|it| it.state == RequestState::Published).zip(client) else {
-        return Ok(());
+        return Ok(false);
     };
     let name = &object.spec.namespace_ref.name;
     let namespace = get_rollout_status(&object.namespace().unwrap_or_default(), name, context).await?;
@@ -64,19 +65,34 @@ pub(super) async fn add_to_request_status(
     let is_undo_reported = stored_report
         .as_ref()
         .is_some_and(|stored| stored.reason == DeliveryReason::Undone);
+    let own = context
+        .stores()
+        .namespaces
+        .get(&ObjectRef::new(name).within(&object.namespace().unwrap_or_default()));
+    let descendants = own
+        .map(|own| monitored_descendants(&own, context.stores()))
+        .unwrap_or_default();
+    let has_expired = request
+        .undone
+        .as_ref()
+        .is_some_and(|undone| undone.by == Principal::nodes());
+    let was_live = object.status.as_ref().is_some_and(|old| old.undone.is_none());
+    let rollouts = namespace.as_ref().map(|(_, status)| status);
+    let expired_in_queue = has_expired
+        && was_live
+        && stored_report
+            .as_ref()
+            .is_some_and(|stored| was_still_queued(stored, rollouts, !descendants.is_empty()));
     let report = match (&request.undone, &namespace) {
+        // Only the first report of an expiry can tell whether the change was still queued.
+        (Some(_), _) if has_expired && is_undo_reported => stored_report,
         (Some(undone), _) => {
             let why = undone.comment.as_ref().map(|why| format!(": {why}"));
             let mut message = format!("undone by {}{}", undone.by, why.unwrap_or_default());
-            let status = namespace.as_ref().map(|(_, status)| status);
-            let expired_in_queue = undone.by == Principal::nodes()
-                && stored_report
-                    .as_ref()
-                    .is_some_and(|stored| was_still_queued(stored, status));
             if expired_in_queue {
                 message = format!("{message}; {EXPIRED_IN_QUEUE_MESSAGE}");
             }
-            let status = status.filter(|_| !is_undo_reported && !expired_in_queue);
+            let status = rollouts.filter(|_| !is_undo_reported && !expired_in_queue);
             let live = publish_index(request)..saturating_i64(undone.position.index);
             (namespace.is_some() || stored_report.is_some()).then(|| undo_report(message, &live, status))
         }
@@ -95,12 +111,7 @@ pub(super) async fn add_to_request_status(
             request_report(change, name, namespace, stored_report)
         }
     };
-    let own = context
-        .stores()
-        .namespaces
-        .get(&ObjectRef::new(name).within(&object.namespace().unwrap_or_default()));
-    let descendants = own.map(|own| monitored_descendants(&own, context.stores()));
-    let (descendants, revision) = (descendants.unwrap_or_default(), publish_index(request));
+    let revision = publish_index(request);
     let report = if let Some(undone) = &request.undone {
         let indexes = (revision, saturating_i64(undone.position.index));
         let started = || DeliveryReport::new(DeliveryReason::Undone, format!("undone by {}", undone.by));
@@ -117,7 +128,7 @@ pub(super) async fn add_to_request_status(
     let condition = conditions::merge(old, &condition, status.observed_generation, &conditions::now());
     status.conditions.extend(condition);
     status.delivery = report.map(|report| report.workloads).unwrap_or_default();
-    Ok(())
+    Ok(expired_in_queue)
 }
 
 /// Adds the `Delivered` condition and `delivery` of the latest edit to `status`, the next status of `set`. They are
@@ -285,7 +296,7 @@ async fn find_original_change(
             all.await.map_err(Error::node("list what was published"))?
         }
     };
-    let Some(written) = writes.iter().rfind(|write| write.index <= published_index) else {
+    let Some(written) = find_deciding_write(&writes, published_index, status) else {
         let finished = legacy_rollouts(status).iter().map(last_good_revision);
         let finished = finished.chain(status.watch_progress.iter().map(|watch| watch.delivered_revision));
         return Ok(finished.min().map(|revision| PublishedChange {
@@ -307,6 +318,23 @@ async fn find_original_change(
             ValueOrigin::Earlier
         },
     }))
+}
+
+/// Picks the write that decides whether a request's values are delivered: a failed one, else one that is unfinished, else
+/// the last one up to `published_index`.
+fn find_deciding_write<'w>(
+    writes: &'w [Publication],
+    published_index: u64,
+    status: &ConfigNamespaceStatus,
+) -> Option<&'w Publication> {
+    let earlier = writes.iter().filter(|write| write.index <= published_index);
+    earlier.max_by_key(|write| {
+        let is_partly_replaced = (1..write.projected_keys + write.withheld_keys).contains(&write.replaced_keys);
+        let has_live_value = !write.is_undone && (!write.is_replaced || is_partly_replaced);
+        let mut unfinished = ledger_progress(status).into_iter().flat_map(|rollout| &rollout.changes);
+        let entry = unfinished.find(|entry| has_live_value && entry.revision == saturating_i64(write.index));
+        (entry.map(|entry| entry.failed), write.index)
+    })
 }
 
 /// Reports the delivery of `change` in the `ConfigNamespace` `name`, given the request's `stored` report. `None` if the

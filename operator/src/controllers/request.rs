@@ -215,9 +215,10 @@ async fn reconcile_request(summary: &RequestSummary, context: &Context) -> Resul
     let mut written_version = None;
     if let Some(mut status) = status::compute_status(&observed, &plan, &result, &now) {
         let view = result.request.as_ref();
-        delivery::add_to_request_status(&mut status, &observed.object, view, client.as_ref(), context).await?;
+        let expired_in_queue =
+            delivery::add_to_request_status(&mut status, &observed.object, view, client.as_ref(), context).await?;
         written_version = status::write(summary, read_version.clone(), old, &status, context).await?;
-        for event in events::new_events(&old.cloned().unwrap_or_default(), &status) {
+        for event in events::new_events(&old.cloned().unwrap_or_default(), &status, expired_in_queue) {
             context.publish_event(&observed.object, event).await;
         }
     }

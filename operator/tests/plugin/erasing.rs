@@ -132,7 +132,15 @@ async fn text_from_standard_input_leaves_every_object_of_the_operator() {
             .0
     };
     let mut request = String::new();
-    for value in [format!("one {SECRET}"), format!("two {SECRET}"), "harmless".to_owned()] {
+    let mut kept = Vec::new();
+    // A reviewer who types what an erasure leaves has erased nothing.
+    let imitation = "fine [erased by pr-1]".to_owned();
+    for value in [
+        imitation,
+        format!("one {SECRET}"),
+        format!("two {SECRET}"),
+        "harmless".to_owned(),
+    ] {
         let set = serde_json::json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "metadata": {"name": "app"},
             "spec": {"namespaceRef": {"name": "payments"}, "values": {"db": value}}});
         assert_shows(&terminal.capture(&format!("echo '{set}' | kubectl apply -f -")), 0, &[]);
@@ -142,9 +150,11 @@ async fn text_from_standard_input_leaves_every_object_of_the_operator() {
         })
         .await;
         request = status("request");
-        let comment = value.replace(' ', "-");
+        if !value.contains(SECRET) {
+            kept.push(request.clone());
+        }
         assert_shows(
-            &confirm(&format!("approve {request} -m {comment} --context bob")),
+            &confirm(&format!("approve {request} -m '{value}' --context bob")),
             0,
             &[],
         );
@@ -161,7 +171,7 @@ async fn text_from_standard_input_leaves_every_object_of_the_operator() {
     assert_shows(
         &requested,
         0,
-        &["version 1 of db", "version 2 of db", "the comment on step 1"],
+        &["version 2 of db", "version 3 of db", "the comment on step 1"],
     );
     assert!(!requested.0.contains(SECRET), "{}", requested.0);
     let approved = confirm(&format!("approve {} --context bob", erasure_id(&requested)));
@@ -172,7 +182,7 @@ async fn text_from_standard_input_leaves_every_object_of_the_operator() {
     })
     .await;
     assert_shows(
-        &terminal.capture(&format!("kubectl get publishrequest {request}")),
+        &terminal.capture(&format!("kubectl get publishrequest {}", kept.join(" "))),
         0,
         &["Published"],
     );

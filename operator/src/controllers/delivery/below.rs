@@ -14,8 +14,6 @@ use crate::runtime::conditions::DeliveryReason;
 
 /// The most descendants that a message names.
 const MAX_NAMED: usize = 5;
-/// Opens the part of a message that is about a descendant.
-pub(super) const BELOW_PREFIX: &str = "below, in";
 
 /// A descendant that monitors inherited changes.
 pub(crate) struct Descendant {
@@ -162,7 +160,7 @@ pub(super) fn add_descendants(
     let named = below
         .iter()
         .take(MAX_NAMED)
-        .map(|it| format!("{BELOW_PREFIX} {}: {}", it.path, it.message));
+        .map(|it| format!("below, in {}: {}", it.path, it.message));
     let more = below
         .len()
         .checked_sub(MAX_NAMED + 1)

@@ -4,7 +4,6 @@ use std::ops::Range;
 
 use confman_crds::{ConfigNamespaceStatus, Delivery, DeliveryState};
 
-use super::below::BELOW_PREFIX;
 use super::legacy;
 use super::report::{DeliveryReport, PublishedChange, ValueOrigin, change_report, return_report};
 use crate::rollout_phase::is_only_watched;
@@ -44,16 +43,18 @@ pub(super) fn undo_report(
 }
 
 /// Whether an expired change was still waiting for its rollout. The ledger forgets such a change, so only `stored`, the
-/// request's last report, can tell.
-pub(super) fn was_still_queued(stored: &DeliveryReport, status: Option<&ConfigNamespaceStatus>) -> bool {
-    if stored.message.starts_with("undone by ") {
-        return stored.message.contains(EXPIRED_IN_QUEUE_MESSAGE);
-    }
+/// request's last report before the expiry, can tell. If the namespace `has_descendants` with rollouts, a report without
+/// workloads may be about their queues.
+pub(super) fn was_still_queued(
+    stored: &DeliveryReport,
+    status: Option<&ConfigNamespaceStatus>,
+    has_descendants: bool,
+) -> bool {
     if status.is_none_or(is_only_watched) {
         return false;
     }
     if stored.workloads.is_empty() {
-        return stored.reason == DeliveryReason::Queued && !stored.message.contains(BELOW_PREFIX);
+        return stored.reason == DeliveryReason::Queued && !has_descendants;
     }
     let is_waiting = |workload: &Delivery| workload.state == DeliveryState::Waiting && workload.updated == 0;
     matches!(stored.reason, DeliveryReason::Queued | DeliveryReason::RolloutBlocked)

@@ -18,14 +18,25 @@ pub(super) fn has_erased_value(view: &PublishRequestView) -> bool {
         .is_some_and(|erasure| !erasure.expired && !erasure.erased_keys.is_empty())
 }
 
-fn is_erased(text: &str) -> bool {
-    text.ends_with(']') && text.contains("[erased by pr-")
+fn has_erased_reason(view: &PublishRequestView) -> bool {
+    let Some(review) = &view.review else { return false };
+    review
+        .reason_erased
+        .unwrap_or_else(|| view.reason.as_deref().is_some_and(legacy_is_erased))
 }
 
 fn has_erased_review(view: &PublishRequestView) -> bool {
+    let Some(review) = &view.review else { return false };
     let steps = view.steps.iter().filter_map(|step| step.comment.as_deref());
     let undo = view.undone.as_ref().and_then(|undone| undone.comment.as_deref());
-    steps.chain(undo).any(is_erased)
+    review
+        .comment_erased
+        .unwrap_or_else(|| steps.chain(undo).any(legacy_is_erased))
+}
+
+/// Nodes before 0.6 do not say which texts they have erased.
+fn legacy_is_erased(text: &str) -> bool {
+    text.ends_with(']') && text.contains("[erased by pr-")
 }
 
 /// Deletes the object if it is the operator's and holds something erased. Returns true if that has to wait.
@@ -37,7 +48,7 @@ pub(super) async fn delete_or_postpone(
     let Some(set_ref) = summary.spec.config_set_ref.as_ref().filter(|_| view.state.is_final()) else {
         return Ok(false);
     };
-    let is_in_spec = has_erased_value(view) || view.reason.as_deref().is_some_and(is_erased);
+    let is_in_spec = has_erased_value(view) || has_erased_reason(view);
     if !is_in_spec && !has_erased_review(view) {
         return Ok(false);
     }

@@ -14,7 +14,11 @@ use crate::runtime::conditions;
 use crate::runtime::context::EventSpec;
 
 /// Returns an Event for each step, pull request, undo and rejected review that is in `new` but not in `old`.
-pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus) -> Vec<EventSpec> {
+pub(super) fn new_events(
+    old: &PublishRequestStatus,
+    new: &PublishRequestStatus,
+    expired_in_queue: bool,
+) -> Vec<EventSpec> {
     let steps = new.recorded.iter().filter(|step| !old.recorded.contains(step));
     let pulls = new.pull_requests.iter().filter(|it| !old.pull_requests.contains(it));
     let rejected = new.refused_reviews.iter();
@@ -23,7 +27,7 @@ pub(super) fn new_events(old: &PublishRequestStatus, new: &PublishRequestStatus)
     pulls
         .map(pull_request_event)
         .chain(steps.map(|step| step_event(step, new)))
-        .chain(undo.map(|undo| undo_event(undo, new)))
+        .chain(undo.map(|undo| undo_event(undo, expired_in_queue)))
         .chain(rejected.map(rejected_review_event))
         .collect()
 }
@@ -94,10 +98,9 @@ fn pull_request_event(pull: &PullRequestStatus) -> EventSpec {
     )
 }
 
-fn undo_event(Undone { by, time: _, comment }: &Undone, status: &PublishRequestStatus) -> EventSpec {
+fn undo_event(Undone { by, time: _, comment }: &Undone, expired_in_queue: bool) -> EventSpec {
     if *by == Principal::nodes().to_string() {
-        let mut reported = status.conditions.iter();
-        if reported.any(|found| found.message.contains(EXPIRED_IN_QUEUE_MESSAGE)) {
+        if expired_in_queue {
             return EventSpec::warning("Expired", "Expire".to_owned(), EXPIRED_IN_QUEUE_MESSAGE.to_owned());
         }
         return EventSpec::normal("Expired", "Expire".to_owned(), comment.clone().unwrap_or_default());
@@ -122,16 +125,13 @@ mod tests {
 
     #[test]
     fn expiry_in_the_queue_warns_once() {
-        for (message, is_warning) in [(EXPIRED_IN_QUEUE_MESSAGE, true), ("expired", false)] {
+        for in_queue in [true, false] {
             let time = "2026-01-01T00:00:00Z";
-            let delivered = json!({"type": "Delivered", "status": "False", "reason": "Undone", "message": message,
-                "lastTransitionTime": time});
             let undone = json!({"by": Principal::nodes().to_string(), "time": time});
-            let status =
-                serde_json::from_value(json!({"undone": undone, "conditions": [delivered]})).expect("a status");
-            let events = new_events(&PublishRequestStatus::default(), &status);
-            assert_eq!(events[0].is_warning, is_warning);
-            assert!(new_events(&status, &status).is_empty());
+            let status = serde_json::from_value(json!({"undone": undone})).expect("a status");
+            let events = new_events(&PublishRequestStatus::default(), &status, in_queue);
+            assert_eq!(events[0].is_warning, in_queue);
+            assert!(new_events(&status, &status, in_queue).is_empty());
         }
     }
 }

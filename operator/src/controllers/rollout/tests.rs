@@ -5,6 +5,7 @@ mod copies;
 mod deploys;
 mod disruptions;
 mod health;
+mod hidden;
 mod incidents;
 mod nodes;
 mod ordering;

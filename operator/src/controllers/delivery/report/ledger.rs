@@ -167,11 +167,13 @@ impl ReportBuilder {
     /// Adds what belongs to no single change.
     fn add_namespace_state(&mut self, ledger: &Ledger<'_>) {
         let Ledger { status, watch, rollout } = *ledger;
+        // A waiting workload is already named as a blocker.
         let is_named = |name: &String| {
-            let mut entries = self.entries.iter();
-            entries.any(|(reason, message)| {
-                *reason == DeliveryReason::RolloutBlocked && message.contains(&format!("{name} "))
-            })
+            let mut waiting = watch
+                .workloads
+                .iter()
+                .filter(|workload| workload.state == State::Waiting);
+            waiting.any(|workload| is_among(workload, std::slice::from_ref(name)))
         };
         if rollout.missing_blocks && !rollout.missing.iter().all(is_named) {
             self.add(DeliveryReason::RolloutBlocked, "", describe_missing(status));

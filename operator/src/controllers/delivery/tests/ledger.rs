@@ -1,14 +1,16 @@
 //! Tests of the reports for a ledger that covers all rollouts and the watch.
 
 use confman_api::ids::NamespacePath;
+use confman_api::projection::Publication;
 use confman_crds::ConfigNamespaceStatus;
 use serde_json::{Value, json};
 
 use crate::controllers::delivery::below::{Descendant, inheriting_part, wait_for_undo};
+use crate::controllers::delivery::find_deciding_write;
 use crate::controllers::delivery::report::{
     DeliveryReport, PublishedChange, ValueOrigin, change_report, namespace_report,
 };
-use crate::controllers::delivery::undo::{EXPIRED_IN_QUEUE_MESSAGE, undo_report, was_still_queued};
+use crate::controllers::delivery::undo::{undo_report, was_still_queued};
 use crate::rollout_phase::{RolloutPhase, watch_name, worst_phase};
 use crate::runtime::conditions::DeliveryReason::{
     Baking, CrashLooping, Delivered, NotProjected, PartlyProjected, Queued, Replaced, RollingOut, RolloutBlocked,
@@ -175,10 +177,23 @@ fn only_a_change_that_was_waiting_expires_in_the_queue() {
             &json!({"changes": pending(running, failed)}),
             &[workload("main", "Soaking", 2)],
         );
-        assert_eq!(was_still_queued(&report(&status, 7), Some(&status)), expected);
-        let queued_undo = undo_report("undone by nodes".to_owned(), &(7..9), Some(&status));
-        assert!(!was_still_queued(&queued_undo, Some(&status)));
+        assert_eq!(was_still_queued(&report(&status, 7), Some(&status), false), expected);
+        assert!(!was_still_queued(&DeliveryReport::new(Queued, ""), Some(&status), true));
     }
-    let reported = DeliveryReport::new(Undone, format!("undone by nodes; {EXPIRED_IN_QUEUE_MESSAGE}"));
-    assert!(was_still_queued(&reported, None));
+}
+
+#[test]
+fn edit_that_lists_a_withheld_value_follows_it_and_not_a_later_undo() {
+    let writes = [7, 9].map(|index| {
+        let write = json!({"index": index, "namespace": "/shop", "isUndo": index == 9, "isUndone": false,
+            "isReplaced": false, "autoUndo": false});
+        serde_json::from_value::<Publication>(write).expect("a publication")
+    });
+    for (changes, expected) in [(pending(false, true), 7), (pending(true, false), 7), (json!([]), 9)] {
+        let status = status(&json!({"changes": changes}), &[]);
+        assert_eq!(
+            find_deciding_write(&writes, 11, &status).expect("a write").index,
+            expected
+        );
+    }
 }

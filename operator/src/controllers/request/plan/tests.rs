@@ -96,6 +96,8 @@ fn submitted_view(state: RequestState, steps: &[(StepKind, &str)]) -> RequestLoo
     });
     let request = request.expect("a view");
     let review = ReviewView {
+        reason_erased: None,
+        comment_erased: None,
         approvals_missing: None,
         own_approval: None,
         waiting: None,
@@ -507,7 +509,7 @@ fn describe_status(observed: &Observed) -> String {
             condition.reason, condition.message
         ));
     }
-    let new_events = events::new_events(&observed.object.status.clone().unwrap_or_default(), &next);
+    let new_events = events::new_events(&observed.object.status.clone().unwrap_or_default(), &next, false);
     for event in new_events {
         lines.push(format!("  event {}: {}", event.reason, event.note));
     }

@@ -201,6 +201,18 @@ impl Observed<'_> {
         is_replaced && !change.keys.is_empty() && change.keys.iter().all(|key| keys.clone().any(|later| later == key))
     }
 
+    /// Whether every reader has temporary values for all keys of `change`.
+    pub(crate) fn is_hidden_from_everyone(&self, change: &RolloutChangeView) -> bool {
+        let is_hidden = self.publication(change).is_some_and(|found| {
+            found.hidden_keys > 0 && found.hidden_keys >= found.projected_keys + found.withheld_keys
+        });
+        let baking = self
+            .running()
+            .filter(|later| later.index > change.index && later.state == RolloutChangeState::Baking);
+        let keys: BTreeSet<_> = baking.flat_map(|later| &later.keys).collect();
+        is_hidden && change.keys.iter().all(|key| keys.contains(key))
+    }
+
     pub(crate) fn published_at(&self, change: &RolloutChangeView) -> Option<Timestamp> {
         self.publication(change)?.time.map(to_time)
     }

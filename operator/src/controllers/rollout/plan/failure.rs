@@ -140,20 +140,31 @@ pub(super) fn record(pass: &mut Pass<'_>, failure: &HealthFailure, suspects: &[&
     let state = &pass.observed.state;
     let path = state.view.namespace.as_str();
     let is_blamed = failure.other_cause.is_none();
+    // A hidden change may be harmless, so it is only withheld. A watch cannot withhold it.
+    let (hidden, exposed): (Vec<&RolloutChangeView>, Vec<_>) = suspects
+        .iter()
+        .copied()
+        .partition(|change| pass.observed.plan.watch.is_none() && pass.observed.is_hidden_from_everyone(change));
     let undos = state
         .undos
         .iter()
-        .filter(|undo| is_blamed && suspects.iter().any(|change| change.index == undo.index));
+        .filter(|undo| is_blamed && exposed.iter().any(|change| change.index == undo.index));
     let undos: Vec<_> = undos.map(|undo| undo.id.to_string()).collect();
     let mut sentences = vec![format!("{} failed: {}", name(pass, failure), failure.message)];
     if suspects.len() > 1 {
         sentences.push(blame::explain_shared_failure(suspects, &undos, path));
     }
     if pass.observed.running().any(|change| change.is_urgent) && suspects.iter().all(|change| !change.is_urgent) {
-        sentences.push("An urgent change ran beside it, and goes on alone".to_owned());
+        sentences.push("An urgent change ran beside it, and goes on alone unless it repeats failed values".to_owned());
     }
-    if undos.is_empty() {
-        let sources = suspects.iter().rev().map(|change| Source::of(change));
+    for change in &hidden {
+        let source = Source::of(change).describe(path);
+        sentences.push(format!(
+            "Temporary values hide {source}, so it is withheld but not undone"
+        ));
+    }
+    if undos.is_empty() && (hidden.is_empty() || !exposed.is_empty()) {
+        let sources = exposed.iter().rev().map(|change| Source::of(change));
         let why = failure
             .other_cause
             .map_or_else(|| blame::explain_no_undo(sources, path), str::to_owned);

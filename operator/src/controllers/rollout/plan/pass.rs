@@ -162,7 +162,11 @@ impl Pass<'_> {
             let index = saturating_i64(change.index);
             let publication = observed.publication(change);
             let is_untried = change.state == RolloutChangeState::Queued && change.message.is_none();
+            // A change beneath temporary values gets its turn when they end.
+            let is_hidden =
+                publication.is_some_and(|found| found.hidden_keys > 0 && found.hidden_keys == found.replaced_keys);
             let is_replaced = publication.is_some_and(|found| found.is_replaced)
+                && !is_hidden
                 && (is_untried || observed.is_watch() || self.progress.replaced.contains(&index));
             set_listed(&mut self.progress.replaced, index, is_replaced);
             if let Some(found) = publication.filter(|found| has_only_files && found.withheld_keys > 0) {

@@ -66,7 +66,7 @@ impl Nodes {
             channels: Some(Channels::BOTH),
             ..Workflow::REVIEWED
         });
-        for version in core.cluster().version + 1..=Feature::OneRollout.version() {
+        for version in core.cluster().version + 1..=Feature::HiddenChanges.version() {
             core.raise_version(version);
         }
         core.add_namespace(
@@ -290,6 +290,10 @@ impl Nodes {
         let Ok(own_revision) = self.core.state.content_revision(&path(OWN_PATH));
         let Ok(parent_revision) = self.core.state.content_revision(&path(PARENT_PATH));
         let positions = (0..plan.stages.len() + 2).filter(|_| plan.restarts_pods());
+        let covered = ledger
+            .covered
+            .iter()
+            .filter(|change| !change.hidden_by.is_empty() && !change.is_activation());
         RolloutState {
             enabled_at: ledger.enabled_at.unwrap_or(0),
             content_revision: own_revision.max(parent_revision),
@@ -311,7 +315,7 @@ impl Nodes {
                 revision: ledger.revision,
                 stages: plan.stages.iter().map(|stage| stage.name.clone()).collect(),
                 changes: ledger.changes.iter().map(|change| self.change_view(change)).collect(),
-                covered: Vec::new(),
+                covered: covered.map(|change| self.change_view(change)).collect(),
                 decided: Vec::new(),
                 carriers: Vec::new(),
                 attempt: ledger.attempt.as_ref().map(attempt_view),
@@ -362,6 +366,9 @@ impl Nodes {
             HeldState::Running if is_in_stage => (RolloutChangeState::RollingOut, None),
             HeldState::Running | HeldState::Paused => (RolloutChangeState::Baking, None),
             HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
+            HeldState::Queued if !change.hidden_by.is_empty() => {
+                (RolloutChangeState::Queued, Some("hidden".to_owned()))
+            }
             HeldState::Queued => (RolloutChangeState::Queued, None),
         };
         RolloutChangeView {
@@ -400,6 +407,7 @@ impl Nodes {
     pub(super) fn publication(&self, change: &HeldChange) -> Publication {
         let key = change.keys().next().expect("a key");
         let Ok(top) = History::new(&self.core.state).top(&change.namespace, key);
+        let Ok(permanent) = History::new(&self.core.state).permanent_up_to(&change.namespace, key, top.number);
         Publication {
             index: change.index,
             namespace: change.namespace.clone(),
@@ -409,6 +417,7 @@ impl Nodes {
             is_undo: change.is_undo,
             is_undone: false,
             is_replaced: top.index > change.index,
+            hidden_keys: usize::from(top.index > change.index && permanent.index == change.index),
             replaced_keys: usize::from(top.index > change.index),
             is_urgent: change.is_urgent,
             is_activation: change.is_activation(),
