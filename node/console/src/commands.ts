@@ -87,9 +87,16 @@ export function kubectlSubmit(
   ].join("\n");
 }
 
-export function kubectlRevert(request: PublishRequest, reason: string, terms: Terms): string | undefined {
+/** `namespace` can be a descendant that has copied the change. */
+export function kubectlRevert(
+  request: PublishRequest,
+  reason: string,
+  terms: Terms,
+  namespace = request.namespace,
+): string | undefined {
   const target = pluginTarget(request);
   const flags = [...(reason ? [`--reason=${reason}`] : []), ...termFlags(terms)];
+  if (namespace !== request.namespace) flags.unshift("--in", namespace);
   return target && shellCommand(["kubectl", "confman", "revert", ...target, ...flags]);
 }
 

@@ -129,14 +129,13 @@ export function useIsUnreadable(path: string): boolean {
   return useNamespaces().data?.every((namespace) => namespace.path !== path) === true;
 }
 
+export async function readRequest(id: string): Promise<PublishRequest> {
+  const params = { path: { id }, query: fresh() };
+  return (await dataOf(api.GET("/api/v1/publish-requests/{id}", { params }))) as PublishRequest;
+}
+
 export function requestQuery(id: string): QueryExecuteOptions<PublishRequest> {
-  return {
-    queryKey: ["workflow", "request", id],
-    queryFn: async () => {
-      const params = { path: { id }, query: fresh() };
-      return (await dataOf(api.GET("/api/v1/publish-requests/{id}", { params }))) as PublishRequest;
-    },
-  };
+  return { queryKey: ["workflow", "request", id], queryFn: () => readRequest(id) };
 }
 
 export function useRequest(id: string): UseQueryResult<PublishRequest> {
@@ -191,7 +190,7 @@ export function useValues(namespace: string | undefined): UseQueryResult<Values>
 
 async function readValues(
   namespace: string,
-  query: { cursor?: string; permanent?: string },
+  query: { cursor?: string; permanent?: string; failures?: string },
 ): Promise<Page<EffectiveValue>> {
   const params = {
     path: { path: namespaceTarget(namespace) },
@@ -209,7 +208,9 @@ export function usePermanentValues(namespace: string | undefined): UseQueryResul
 
 export function permanentValuesQuery(namespace: string | undefined): QueryExecuteOptions<Values> {
   const read = (cursor?: string): Promise<Page<EffectiveValue>> =>
-    withNewFlag((permanent) => readValues(namespace ?? "/", { cursor, permanent }));
+    withNewFlag((permanent) =>
+      withNewFlag((failures) => readValues(namespace ?? "/", { cursor, permanent, failures })),
+    );
   return {
     ...valuesQuery(namespace),
     queryKey: ["values", namespace, "permanent"],

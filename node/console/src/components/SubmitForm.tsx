@@ -15,6 +15,7 @@ import { count } from "../text";
 import { urls } from "../urls";
 import { CodeBlock } from "./CodeBlock";
 import { Consequences, Impact } from "./consequences";
+import { Prose } from "./Prose";
 import { ErrorAlert, Notice } from "./states";
 import { TermsFields } from "./TermsFields";
 
@@ -26,6 +27,8 @@ interface Props {
   /** True while `dryRun` is of an earlier submission. */
   isBehind?: boolean;
   reason: string;
+  /** What reviewers must know. It is added to the reason. */
+  note?: string;
   onReasonChange: (reason: string) => void;
   /** The caller puts them into `submission`, so that the dry run checks them. */
   terms: TermsInput;
@@ -45,7 +48,8 @@ export function secretKeys(request: PublishRequest | undefined): Set<string> {
 
 /** The node's verdict on a submission, its reason, and the button that submits it. */
 export function SubmitForm(props: Props): ReactNode {
-  const { submission, dryRun, reason } = props;
+  const { submission, dryRun, reason, note } = props;
+  const fullReason = [reason.trim(), note].filter(Boolean).join("\n\n");
   const { config, me } = useLogin();
   const [, navigate] = useLocation();
   const namespace = useNamespace(props.namespace);
@@ -76,7 +80,7 @@ export function SubmitForm(props: Props): ReactNode {
       className="stack"
       onSubmit={(event) => {
         event.preventDefault();
-        if (submission) send.mutate({ ...submission, reason: reason.trim() || undefined });
+        if (submission) send.mutate({ ...submission, reason: fullReason || undefined });
       }}
     >
       <Textarea
@@ -87,12 +91,17 @@ export function SubmitForm(props: Props): ReactNode {
         value={reason}
         onChange={(event) => props.onReasonChange(event.target.value)}
       />
+      {note && (
+        <Notice tone="warning" title="Reviewers will also read this">
+          <Prose text={note} />
+        </Notice>
+      )}
       <TermsFields namespace={namespace} value={props.terms} onChange={props.onTermsChange} />
       {submission && <ErrorAlert error={dryRun.error} retry={isRefusal(dryRun.error) ? undefined : dryRun.refetch} />}
       {shown && <Consequences request={shown} />}
       <ErrorAlert error={send.error} />
       {isClosed ? (
-        <ClosedChannel {...props} owner={namespace} checked={checked} />
+        <ClosedChannel {...props} reason={fullReason} owner={namespace} checked={checked} />
       ) : (
         <Button type="submit" className="go" disabled={!checked || changesNothing} loading={send.isPending}>
           Submit for review

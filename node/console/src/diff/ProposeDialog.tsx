@@ -8,15 +8,17 @@ import { FreezeNotice } from "../components/FreezeNotice";
 import { Loading } from "../components/states";
 import { SubmitForm } from "../components/SubmitForm";
 import { Visible } from "../components/Visible";
-import { NO_TERMS, type Terms, termsOf } from "../terms";
+import { NO_TERMS, type Terms, termsOf, type TermsInput } from "../terms";
 import { count } from "../text";
 import { ChangeList } from "./ChangeList";
 import { changesOf } from "./changes";
 
 interface Props {
   title: string;
-  /** Its reason is a suggestion. */
+  /** Its reason and urgency are suggestions. */
   submission: Submission;
+  /** Added to whatever reason is given. */
+  note?: string;
   onClose: () => void;
   command?: (reason: string, terms: Terms) => string | undefined;
   /** Other ways to do it, below the form. */
@@ -32,9 +34,9 @@ export function ProposeDialog({ title, onClose, ...proposal }: Props): ReactNode
   );
 }
 
-export function Proposal({ submission, command, footer }: Omit<Props, "title" | "onClose">): ReactNode {
+export function Proposal({ submission, note, command, footer }: Omit<Props, "title" | "onClose">): ReactNode {
   const [reason, setReason] = useState(submission.reason ?? "");
-  const [terms, setTerms] = useState(NO_TERMS);
+  const [terms, setTerms] = useState<TermsInput>({ ...NO_TERMS, urgent: submission.urgent });
   const [settled] = useDebouncedValue(terms, TYPING_PAUSE_MS);
   const dryRun = useDryRun({ ...submission, ...termsOf(settled) });
   const changes = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
@@ -51,6 +53,7 @@ export function Proposal({ submission, command, footer }: Omit<Props, "title" | 
         terms={terms}
         onTermsChange={setTerms}
         reason={reason}
+        note={note}
         onReasonChange={setReason}
         command={command?.(reason, termsOf(terms))}
       />

@@ -10,6 +10,7 @@ import type { Schemas } from "../api/types";
 import { rollBack } from "../api/writes";
 import { useLogin, useRefusal } from "../auth/login";
 import { Expiry } from "../components/Expiry";
+import { FailureLabel } from "../components/FailureLabel";
 import { GuardedButton, RefusalNote } from "../components/GuardedButton";
 import { Label, NamespaceLink, PageHeader } from "../components/page";
 import { Principal } from "../components/Principal";
@@ -167,7 +168,8 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
       <div className="grow">
         <div className="row">
           <strong>Version {number}</strong>
-          {version.live && <Label tone="success">Live</Label>}
+          {version.live && !version.failure && <Label tone="success">Live</Label>}
+          <FailureLabel failure={version.failure} />
           {version.deleted && <Label tone="danger">Deleted</Label>}
           {version.erased && <Label tone="warning">Erased</Label>}
           <Expiry at={version.expiresAt} />

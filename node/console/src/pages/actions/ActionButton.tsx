@@ -21,10 +21,13 @@ interface Props {
   action: Action;
   /** The request that it is about, if this login can read it. */
   request?: string | null;
+  label?: string;
+  /** Offers no other way to take the request back. */
+  isOnlyWay?: boolean;
 }
 
 /** An action of a rollout or of the Now page. One that takes a review leads to the request. */
-export function ActionButton({ action, request }: Props): ReactNode {
+export function ActionButton({ action, request, label, isOnlyWay }: Props): ReactNode {
   const [pressed, setPressed] = useState<Action>();
   const onClose = (): void => setPressed(undefined);
   const takesBack = isWayBack(action);
@@ -47,11 +50,11 @@ export function ActionButton({ action, request }: Props): ReactNode {
         leftSection={takesBack && <UndoIcon />}
         onClick={() => setPressed(action)}
       >
-        {takesBack ? "Take back" : wordsOf(action).label}
+        {label ?? (takesBack ? "Take back" : wordsOf(action).label)}
       </Button>
       {pressed &&
         (request && isWayBack(pressed) ? (
-          <TakeBackDialog id={request} onClose={onClose} />
+          <TakeBackDialog id={request} only={isOnlyWay ? pressed : undefined} onClose={onClose} />
         ) : (
           <RolloutDialog action={pressed} onClose={onClose} />
         ))}

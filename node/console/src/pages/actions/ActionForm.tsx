@@ -1,14 +1,16 @@
 import { Checkbox, Textarea } from "@mantine/core";
 import { useMutation } from "@tanstack/react-query";
 import { type ReactNode, useState } from "react";
+import { useLocation } from "wouter";
 
-import { refreshAfterDecision } from "../../api/queries";
+import { readRequest, refreshAfterDecision } from "../../api/queries";
 import { decideRollout, useRollout } from "../../api/rollouts";
 import type { Action } from "../../api/types";
 import { activate, decide } from "../../api/writes";
 import { DialogFooter } from "../../components/DialogFooter";
 import { ErrorAlert, Notice } from "../../components/states";
 import { Visible } from "../../components/Visible";
+import { urls } from "../../urls";
 import { isWayBack, whoIsNeeded, wordsOf } from "./words";
 
 interface Props {
@@ -27,18 +29,30 @@ export function ActionForm({ action, digest = "", revision, onClose, children }:
   const [reason, setReason] = useState("");
   const [full, setFull] = useState(false);
   const { action: kind, namespace, request } = action;
+  const [, navigate] = useLocation();
   const send = useMutation({
     mutationFn: async () => {
       const comment = reason.trim() || undefined;
       if (kind === "promote" || kind === "retry" || kind === "abort") {
-        await decideRollout(namespace, { action: kind, request, full, revision, comment });
-      } else if (kind === "deactivate") {
-        await activate(request ?? "", { end: true, comment });
-      } else {
-        await decide({ id: request ?? "", digest }, "undo", reason);
+        const { carriers, decided = [] } = await decideRollout(namespace, {
+          action: kind,
+          request,
+          full,
+          revision,
+          comment,
+        });
+        return carriers?.length ? firstCarried(decided) : undefined;
       }
+      const id = request ?? "";
+      if (kind === "deactivate") await activate(id, { end: true, comment });
+      else await decide({ id, digest }, "undo", reason);
+      return firstCarried([id]);
     },
-    onSuccess: onClose,
+    onSuccess: (carried) => {
+      onClose();
+      // This dialog disappears with the row that opened it, so the request's page shows what is left to do.
+      if (carried) navigate(urls.request(carried));
+    },
     onSettled: refreshAfterDecision,
   });
   return (
@@ -75,12 +89,23 @@ export function ActionForm({ action, digest = "", revision, onClose, children }:
   );
 }
 
+/** The first of the requests `ids` whose values another change still has. */
+async function firstCarried(ids: string[]): Promise<string | undefined> {
+  for (const id of ids) {
+    // The decision has succeeded, even if this read fails.
+    const request = await readRequest(id).catch(() => undefined);
+    if (request?.delivery?.carriers?.length) return id;
+  }
+  return undefined;
+}
+
 export function Effect({ action, skipsStages }: { action: Action; skipsStages?: boolean }): ReactNode {
   const { label, effect } = wordsOf(action);
   const needs = skipsStages ? "secondPublisher" : action.needs;
   return (
     <Notice tone={needs === "nobody" ? "info" : "warning"} title={`${label}. ${whoIsNeeded({ ...action, needs })}`}>
       <p>{skipsStages ? "All applications get the change at once, and the bake begins." : effect}</p>
+      {action.urgent && <p>Keep it urgent, or it waits for a freeze or for other changes.</p>}
     </Notice>
   );
 }

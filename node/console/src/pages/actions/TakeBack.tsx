@@ -39,24 +39,31 @@ export function TakeBack({ id, size, refusal }: { id: string; size?: "xs"; refus
   );
 }
 
-export function TakeBackDialog({ id, onClose }: { id: string; onClose: () => void }): ReactNode {
+interface DialogProps {
+  /** The one way to offer, in place of those that the request lists. */
+  only?: Action;
+  onClose: () => void;
+}
+
+export function TakeBackDialog({ id, only, onClose }: DialogProps & { id: string }): ReactNode {
   const query = useQuery(requestQuery(id));
   const isReread = useIsReread(query);
   const title = `Take back ${query.data?.object?.name ?? shortId(id)}?`;
   return (
     <Modal opened size={720} onClose={onClose} title={<Visible text={title} />}>
-      {isReread && query.data ? <Ways request={query.data} onClose={onClose} /> : <Pending query={query} />}
+      {isReread && query.data ? <Ways request={query.data} only={only} onClose={onClose} /> : <Pending query={query} />}
     </Modal>
   );
 }
 
-function Ways({ request, onClose }: { request: PublishRequest; onClose: () => void }): ReactNode {
+function Ways({ request, only, onClose }: DialogProps & { request: PublishRequest }): ReactNode {
   const { config } = useLogin();
-  const undoRefusal = request.undoUntil && refusalFor(request, "undo", config.mode);
-  const ways = (request.actions ?? (undoRefusal ? [] : legacyWays(request))).filter(isWayBack);
+  const undoRefusal = !only && request.undoUntil && refusalFor(request, "undo", config.mode);
+  const ways = only ? [only] : (request.actions ?? (undoRefusal ? [] : legacyWays(request))).filter(isWayBack);
   // The choice stays as it was made, so that the button never changes its meaning under the pointer.
   const [chosen, choose] = useState(ways[0]);
   const others = ways.filter((way) => keyOf(way) !== (chosen && keyOf(chosen)));
+  const namespace = chosen?.namespace ?? request.namespace;
   const reason = `Revert ${request.object?.name ?? request.id}`;
   return (
     <div className="stack">
@@ -76,9 +83,15 @@ function Ways({ request, onClose }: { request: PublishRequest; onClose: () => vo
           ) : (
             <Notice tone="warning">No quicker way is open to this login. This is what a revert would come to.</Notice>
           )}
+          {namespace !== request.namespace && (
+            <p>
+              This takes the change out of the copy in <Name text={namespace} />.
+            </p>
+          )}
           <Proposal
-            submission={{ namespace: request.namespace, reverts: request.id, reason }}
-            command={(given, terms) => kubectlRevert(request, given, terms)}
+            key={chosen && keyOf(chosen)}
+            submission={{ namespace, reverts: request.id, reason, urgent: chosen?.urgent }}
+            command={(given, terms) => kubectlRevert(request, given, terms, namespace)}
           />
         </>
       )}

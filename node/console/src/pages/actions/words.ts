@@ -14,7 +14,7 @@ const WAYS_BACK: Record<string, Words | undefined> = {
     label: "Abort",
     effect: "The rollout withholds the change. It stays published until it is reverted or fixed.",
   },
-  revert: { label: "Revert", effect: "A new request restores the earlier values." },
+  revert: { label: "Revert", effect: "A new request takes the change out of the current values." },
 };
 
 const WAYS_ON: Record<string, Words | undefined> = {

@@ -6,7 +6,7 @@ import { type ReactNode, useState } from "react";
 import { Link } from "wouter";
 
 import { requestQuery, useNamespace } from "../../api/queries";
-import type { PublishRequest } from "../../api/types";
+import { useDryRun } from "../../api/writes";
 import { useLogin } from "../../auth/login";
 import { useOpenRequests } from "../../components/OpenRequests";
 import { requestedChanges } from "../../diff/changes";
@@ -18,25 +18,36 @@ import { TakeBack } from "../actions/TakeBack";
 import { type Activity, inverseOf } from "./changes";
 import { RestorePreview } from "./RestoreDialog";
 
-/** Whether the change still stands by itself: nothing has replaced it, and it is no undo. */
-function stands({ action, request, keys }: Activity): boolean {
-  return !keys.some(({ replaced }) => replaced) && (!request || action === "config.published");
+/** Whether some of the change is left to take back, and it is no undo. Nodes revert a request line by line. */
+function stands({ action, request, keys, delivery }: Activity): boolean {
+  if (request && action !== "config.published") return false;
+  if (!keys.some(({ replaced }) => replaced)) return true;
+  return Boolean(request && delivery && delivery.state !== "Replaced" && delivery.state !== "Ended");
 }
 
-/** The ID of an open request that would take `change` back. Only one for the same keys needs to be read. */
-function usePendingRevert(change: Activity, isReadable: boolean): string | undefined {
-  const { namespace, keys } = change;
-  const isRevertible = isReadable && stands(change);
-  const candidates = useOpenRequests(isRevertible ? namespace : undefined).get(keys[0]?.key ?? "") ?? [];
-  const sameKeys = candidates.filter(({ changedKeys }) => changedKeys?.length === keys.length);
-  const requests = useQueries({ queries: sameKeys.map(({ id }) => requestQuery(id)) });
-  const inverse = new Map(inverseOf(change).map((each) => [each.key, each]));
-  const reverts = (request: PublishRequest): boolean =>
-    requestedChanges(request).every(({ key, operation, toVersion }) => {
-      const wanted = inverse.get(key);
-      return wanted?.operation === operation && (wanted.toVersion ?? 0) === (toVersion ?? 0);
-    });
-  return requests.find(({ data }) => data && reverts(data))?.data?.id;
+/** Equal for two lists of changes that do the same. */
+function fingerprint(
+  changes: { key: string; operation?: string | null; toVersion?: number | null; value?: unknown }[],
+): string {
+  const each = changes.map(({ key, operation, toVersion, value }) =>
+    JSON.stringify([key, operation, operation === "Put" ? value : toVersion]),
+  );
+  return each.sort().join();
+}
+
+/** The ID of an open request that would take `change` back. Only those for its keys need to be read. */
+function usePendingRevert(change: Activity, mayRevert: boolean): string | undefined {
+  const { namespace, keys, request } = change;
+  const open = useOpenRequests(mayRevert && stands(change) ? namespace : undefined);
+  const candidates = keys
+    .flatMap(({ key }) => open.get(key) ?? [])
+    .filter(({ changedKeys }) => changedKeys && changedKeys.length <= keys.length);
+  const requests = useQueries({ queries: [...new Set(candidates.map(({ id }) => id))].map(requestQuery) });
+  const planned = useDryRun(
+    request && requests.length > 0 ? { namespace, reverts: request.id, reason: `Revert ${request.id}` } : undefined,
+  ).data;
+  const wanted = fingerprint(planned ? requestedChanges(planned) : inverseOf(change));
+  return requests.find(({ data }) => data && fingerprint(requestedChanges(data)) === wanted)?.data?.id;
 }
 
 export function RevertButton({ change }: { change: Activity }): ReactNode {
@@ -44,9 +55,10 @@ export function RevertButton({ change }: { change: Activity }): ReactNode {
   const { namespace, request, time } = change;
   const [open, setOpen] = useState<"revert" | "restore">();
   const isReadable = useNamespace(namespace) !== undefined;
-  const pending = usePendingRevert(change, isReadable);
-  if (!isReadable || !me.roles.some((held) => held.role !== "viewer" && isWithin(namespace, held.namespace)))
-    return null;
+  const mayRevert =
+    isReadable && me.roles.some((held) => held.role !== "viewer" && isWithin(namespace, held.namespace));
+  const pending = usePendingRevert(change, mayRevert);
+  if (!mayRevert) return null;
   if (change.keys.some(({ before }) => before?.erased)) return null;
   const onClose = (): void => setOpen(undefined);
   const title = `Revert the change to ${change.keys[0] ? shownKey(change.keys[0].key) : namespace}`;

@@ -9,6 +9,7 @@ import { Empty, ErrorAlert, Loading, Notice, Pending } from "../../components/st
 import { count } from "../../text";
 import { setQuery, useQueryParameters } from "../../urls";
 import { Differences } from "./Differences";
+import { FailedValues } from "./FailedValues";
 import { comparePairs, pairDescendants } from "./pairs";
 
 export function ComparePage(): ReactNode {
@@ -75,6 +76,7 @@ function Comparison({ from, to, source, target, paths }: Props): ReactNode {
   const total = sections.reduce((sum, { differences }) => sum + differences.length, 0);
   return (
     <>
+      <FailedValues compared={[source, target, ...(below.data?.values() ?? [])]} />
       {unread.length > 0 && (
         <Notice tone="warning" title="Some namespaces were not compared">
           <p>

@@ -7,6 +7,7 @@ import { type ReactNode, useState } from "react";
 import type { Submission } from "../../api/types";
 import { useRefusal } from "../../auth/login";
 import { Expiry } from "../../components/Expiry";
+import { FailureLabel } from "../../components/FailureLabel";
 import { GuardedButton, RefusalNote } from "../../components/GuardedButton";
 import { Label } from "../../components/page";
 import { Notice } from "../../components/states";
@@ -17,15 +18,16 @@ import { ProposeDialog } from "../../diff/ProposeDialog";
 import { shownKey } from "../../keys";
 import { count } from "../../text";
 import { putOf } from "../../values";
-import type { Difference, Pair } from "./pairs";
+import { type Difference, failureNote, type Pair } from "./pairs";
 
 export function Differences({ from, to, differences }: Pair & { differences: Difference[] }): ReactNode {
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set());
-  const [promotion, setPromotion] = useState<Submission>();
+  const [promotion, setPromotion] = useState<{ submission: Submission; note?: string }>();
   const refusal = useRefusal(to, "editor");
   // Promoting copies values: it deletes nothing, and secrets are never read.
   const promotable = differences.filter((each) => each.source && !each.source.sensitive);
   const keys = new Set(promotable.map(({ key }) => key));
+  const failures = new Map(differences.map(({ key, source }) => [key, source?.failure]));
   const chosen = promotable.filter(({ key }) => selected.has(key));
   // Only nodes that cannot list permanent values return these.
   const temporary = differences.flatMap((each) =>
@@ -36,7 +38,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
       ...putOf(each.key, each.source ?? {}),
       expectedVersion: each.target?.origin === to ? each.target.version : 0,
     }));
-    setPromotion({ namespace: to, changes, reason: `Promote from ${from}` });
+    setPromotion({ submission: { namespace: to, changes, reason: `Promote from ${from}` }, note: failureNote(chosen) });
   };
   const select = (changes: Change[], isSelected: boolean): void => {
     const next = new Set(selected);
@@ -44,7 +46,8 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
     setSelected(next);
   };
   const toolbar = (visible: Change[]): ReactNode => {
-    const shown = visible.filter(({ key }) => keys.has(key));
+    // A failed value must be selected by itself.
+    const shown = visible.filter(({ key }) => keys.has(key) && (!failures.get(key) || selected.has(key)));
     const ticked = shown.filter(({ key }) => selected.has(key)).length;
     return (
       <div className="row">
@@ -86,6 +89,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
         changes={differences}
         columns={["Target", "Source"]}
         toolbar={toolbar}
+        labels={({ key }) => <FailureLabel failure={failures.get(key)} />}
         heading={
           <>
             {count(differences.length, "difference")}{" "}
@@ -110,11 +114,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
         }
       />
       {promotion && (
-        <ProposeDialog
-          title={`Promote from ${from} to ${to}`}
-          submission={promotion}
-          onClose={() => setPromotion(undefined)}
-        />
+        <ProposeDialog title={`Promote from ${from} to ${to}`} {...promotion} onClose={() => setPromotion(undefined)} />
       )}
     </div>
   );

@@ -2,7 +2,9 @@
 import type { Values } from "../../api/queries";
 import type { EffectiveValue } from "../../api/types";
 import type { Change } from "../../diff/changes";
+import { shownKeys } from "../../keys";
 import { isWithin, joinPath } from "../../paths";
+import { count } from "../../text";
 import { contentOf } from "../../values";
 
 export interface Pair {
@@ -35,6 +37,17 @@ export function pairDescendants(paths: string[], from: string, to: string): { pa
       .map(({ path, missing }) => ({ from: path, to: missing })),
     unpaired: [...sources, ...below(to, from)].filter(({ missing }) => !known.has(missing)),
   };
+}
+
+/** Keeps the note well within the length of a reason. */
+const MAX_NAMED_KEYS = 5;
+
+/** Tells the target's reviewers which promoted values have failed. It names no request, which they might not read. */
+export function failureNote(promoted: Difference[]): string | undefined {
+  const keys = promoted.filter(({ source }) => source?.failure).map(({ key }) => key);
+  if (keys.length === 0) return undefined;
+  const rest = keys.length > MAX_NAMED_KEYS ? ` and ${count(keys.length - MAX_NAMED_KEYS, "more key")}` : "";
+  return `Failed or aborted in the source namespace: ${shownKeys(keys.slice(0, MAX_NAMED_KEYS))}${rest}.`;
 }
 
 /** Returns the pairs that differ. Ancestors must come first: a difference that is inherited is not repeated. */

@@ -31,6 +31,7 @@ import { EraseSection } from "../erasure/EraseSection";
 import { RequestRollout } from "../rollout/RolloutPanel";
 import { Activate, ActiveUntil, Failure, Unreached } from "../standby/Activation";
 import { AffectedReaders } from "./AffectedReaders";
+import { Carriers } from "./Carriers";
 import { FollowUp } from "./FollowUp";
 import { GovernanceDiff } from "./GovernanceDiff";
 import { Outdated } from "./Outdated";
@@ -131,6 +132,7 @@ function Request({ request }: { request: PublishRequest }): ReactNode {
       <div className="with-sidebar">
         <div className="stack">
           <LaterRevision request={request} />
+          <Carriers request={request} />
           {reason && !deletesNamespace && !erases && (reason.trim() !== title || splitLinks(reason).length > 1) && (
             <section className="panel" aria-label="Reason">
               <div className="panel-header">

@@ -13,6 +13,7 @@ import { isOnStandby } from "../../terms";
 import { count } from "../../text";
 import { useUnsentComment } from "./comments";
 import { refusalFor, Refused, useDecision } from "./decision";
+import { WithdrawStandby } from "./WithdrawStandby";
 
 /** A click that was aimed at Approve must not land on Publish. */
 const BUTTON_CHANGE_MS = 1000;
@@ -105,7 +106,14 @@ export function ReviewForm({ request, isCut, onShowAll }: Props): ReactNode {
             Reject
           </Button>
         )}
-        {canWithdraw && (
+        {canWithdraw && isOnStandby(request) && (
+          <WithdrawStandby
+            request={request}
+            disabled={decision.isPending}
+            onConfirm={() => decision.mutate("withdraw")}
+          />
+        )}
+        {canWithdraw && !isOnStandby(request) && (
           <Button variant="default" {...button("withdraw")}>
             Withdraw
           </Button>

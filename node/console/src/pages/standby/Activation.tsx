@@ -22,6 +22,10 @@ interface Props {
   standby: Pick<PublishRequest, "id" | "namespace" | "temporary">;
 }
 
+function activationLabel({ temporary }: Props["standby"]): "Activate" | "Extend" {
+  return temporary?.isActive ? "Extend" : "Activate";
+}
+
 /** The node judges each attempt, so a reported failure does not disable the button. */
 export function Activate({ standby }: Props): ReactNode {
   const { me } = useLogin();
@@ -30,7 +34,7 @@ export function Activate({ standby }: Props): ReactNode {
   return (
     <div className="row">
       <Button className="go" disabled={lacksRole || !me.person} onClick={() => setConfirming(true)}>
-        Activate
+        {activationLabel(standby)}
       </Button>
       {(lacksRole || !me.person) && (
         <span className="muted small">
@@ -112,6 +116,7 @@ function Active({ standby, last }: Props & { last?: PublishRequest }): ReactNode
 function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onClose: () => void }): ReactNode {
   const { id, namespace, temporary } = standby;
   const query = useRequest(id);
+  const [label] = useState(activationLabel(standby));
   const longest = temporary?.duration ?? "";
   const [duration, setDuration] = useState(longest);
   const [comment, setComment] = useState("");
@@ -126,7 +131,7 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
       opened
       size={640}
       onClose={onClose}
-      title={<Visible text={`${isEnd ? "End" : "Activate"} ${temporary?.standby ?? id}?`} />}
+      title={<Visible text={`${isEnd ? "End" : label} ${temporary?.standby ?? id}?`} />}
     >
       <form
         className="stack"
@@ -135,10 +140,16 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
           send.mutate();
         }}
       >
-        <p>
-          This {isEnd ? "restores the previous" : "publishes the approved"} values in <Name text={namespace} /> at once,
-          without another review.
-        </p>
+        {!isEnd && label === "Extend" ? (
+          <p>
+            It is active in <Name text={namespace} /> already. The duration counts from now, and never shortens it.
+          </p>
+        ) : (
+          <p>
+            This {isEnd ? "restores the previous" : "publishes the approved"} values in <Name text={namespace} /> at
+            once, without another review.
+          </p>
+        )}
         {!isEnd &&
           (query.data ? (
             <>
@@ -172,7 +183,7 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
           loading={send.isPending}
           onCancel={onClose}
         >
-          {isEnd ? "End now" : "Activate"}
+          {isEnd ? "End now" : label}
         </DialogFooter>
       </form>
     </Modal>

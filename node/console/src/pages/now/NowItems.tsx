@@ -1,0 +1,97 @@
+import { type ReactNode, useState } from "react";
+import { Link } from "wouter";
+
+import { useRollout } from "../../api/rollouts";
+import type { Action, Schemas } from "../../api/types";
+import { Label, NamespaceLink } from "../../components/page";
+import { Principal } from "../../components/Principal";
+import { ShowMore } from "../../components/ShowMore";
+import { Countdown, Time } from "../../components/Time";
+import { Visible } from "../../components/Visible";
+import { capitalized, shortId } from "../../text";
+import { titleOf } from "../../title";
+import { urls } from "../../urls";
+import { ActionButton } from "../actions/ActionButton";
+import { isWayBack } from "../actions/words";
+import { useReadableRequest, ValuesOf } from "../request/RequestValues";
+
+/** How many items are shown at first. Each row fetches its request, and a long list would push the inbox away. */
+const FIRST_ITEMS = 6;
+
+const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
+  failure: ["Failed", "danger"],
+  promotion: ["Waits for you", "warning"],
+  switch: ["Active switch", "warning"],
+  rollout: ["Rollout", "info"],
+  temporary: ["Temporary", "done"],
+  freeze: ["Frozen", "neutral"],
+};
+
+export function NowItems({ items }: { items: Schemas["NowItem"][] }): ReactNode {
+  const [shown, setShown] = useState(FIRST_ITEMS);
+  return (
+    <>
+      {items.slice(0, shown).map((item) => (
+        <Item
+          key={`${item.kind} ${item.namespace} ${item.request ?? item.action?.request ?? item.keys.join()}`}
+          item={item}
+        />
+      ))}
+      <ShowMore shown={shown} total={items.length} noun="item" step={20} onChange={setShown} />
+    </>
+  );
+}
+
+function Item({ item }: { item: Schemas["NowItem"] }): ReactNode {
+  const { kind, namespace, request: id, who, keys, message, since, until, action } = item;
+  const request = useReadableRequest(id);
+  // A standby change is listed if it cannot be activated, or lapses soon.
+  const isStandby = Boolean(request?.standby) && request?.state !== "Published";
+  const [label, tone] = kind === "failure" && isStandby ? ["Standby", "danger"] : (LOOKS[kind] ?? [kind, "neutral"]);
+  const hasRollout =
+    kind === "rollout" || kind === "promotion" || (kind === "failure" && !isStandby && !request?.temporary?.failure);
+  const promotesFix = kind === "failure" && action?.action === "promote";
+  const wayBack = action && isWayBack(action) ? action : request?.actions?.find(isWayBack);
+  return (
+    <article className="activity now" data-tone={tone} aria-label={`${label} in ${namespace}`} tabIndex={-1} data-item>
+      <div className="row">
+        <Label tone={tone}>{label}</Label>
+        <NamespaceLink path={namespace} />
+        {id && (
+          <Link className="title" href={urls.request(id)}>
+            <Visible text={request ? titleOf({ ...request, keys: request.changes?.length }) : shortId(id)} />
+          </Link>
+        )}
+      </div>
+      <ValuesOf id={id} keys={keys} />
+      {message !== request?.reason && (
+        <p className="prose">
+          <Visible text={kind === "switch" ? message : capitalized(message)} />
+        </p>
+      )}
+      <div className="row spread">
+        <div className="row muted small">
+          {who && <Principal name={who} />}
+          {since && <Time at={since} />}
+          {until && <Countdown to={until} />}
+          {hasRollout && <Link href={urls.browse(namespace, { tab: "rollout" })}>See the rollout</Link>}
+          {kind === "freeze" && <Link href={urls.settings(namespace, "freeze")}>See the freeze</Link>}
+        </div>
+        <div className="row">
+          {action && !isWayBack(action) && (
+            <ActionButton action={action} request={id} label={promotesFix ? "Promote the fix" : undefined} />
+          )}
+          {wayBack && <ActionButton action={wayBack} request={id} />}
+          {!id && action && kind === "promotion" && <AbortInstead promotion={action} />}
+        </div>
+      </div>
+    </article>
+  );
+}
+
+/** For a change without a readable request, only its rollout lists the way back. */
+function AbortInstead({ promotion }: { promotion: Action }): ReactNode {
+  const actions = useRollout(promotion.namespace).data?.actions;
+  const abort = actions?.find(({ action, request }) => action === "abort" && request === promotion.request);
+  return abort && <ActionButton action={abort} />;
+}
