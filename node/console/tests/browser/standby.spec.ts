@@ -40,6 +40,14 @@ test("a standby change is reviewed, activated and ended by one person, and inval
   expect(await node.values("/standby")).toEqual({ limit: 0 });
   await inspect(bob, "standby");
 
+  const activation = bob.getByRole("link", { name: "activated" });
+  const first = await activation.getAttribute("href");
+  const firstEnd = await bob.getByText("Active until").textContent();
+  await button(bob, "Extend").click();
+  await button(dialog, "Extend").click();
+  await expect(bob.getByText("Active until")).not.toHaveText(firstEnd ?? "");
+  await expect(activation).toHaveAttribute("href", first ?? "");
+
   await visit(ada, "/browse/standby");
   await expect(ada.getByRole("row", { name: /limit/ })).toContainText("Until");
 
@@ -50,6 +58,23 @@ test("a standby change is reviewed, activated and ended by one person, and inval
 
   await node.publish("/standby", { limit: 6 });
   await expect(bob.getByRole("list", { name: "Standby changes" })).toContainText("submit it again");
+});
+
+test("a standby change is not withdrawn or disarmed unannounced", async ({ node, open }) => {
+  await node.createNamespace("/armed", { roles: { publisher: ["user:dev/pat"] } });
+  const { id, digest } = await node.submit("/armed", { shed: true }, undefined, { standby: "shed" });
+  await node.call("pat", "POST", `/publish-requests/${id}/approve`, { digest });
+  const spare = await node.publish("/armed", { limit: 0 }, undefined, { standby: "spare" });
+
+  const ada = await open("ada", `/requests/${spare.id}`);
+  await button(ada, "Withdraw").click();
+  await button(ada.getByRole("dialog", { name: "Withdraw spare?" }), "Withdraw").click();
+  await expectState(ada, "Withdrawn");
+
+  await visit(ada, "/settings/armed?tab=roles");
+  await button(ada, /^Remove/).click();
+  await button(ada, "Save").click();
+  await expect(ada.getByRole("listitem").filter({ hasText: "DisarmsStandby" })).toContainText("shed");
 });
 
 test("an edit starts from the permanent value, and its review names the temporary one", async ({ node, open }) => {

@@ -31,6 +31,13 @@ test("the review command names the object and the digest", () => {
   );
 });
 
+test("a revert of a copy names the descendant", () => {
+  const request = { namespace: "/shop", object: OBJECT } as PublishRequest;
+  expect(kubectlRevert(request, "", { urgent: true }, "/shop/eu")).toBe(
+    "kubectl confman revert payments -n config --in /shop/eu --urgent",
+  );
+});
+
 test("a manifest reaches kubectl with its text unchanged", () => {
   const changes = AWKWARD.map((text, index) => ({ key: `k${index}`, text, expectedVersion: index }));
   const manifest = shell(`kubectl() { cat; }\n${kubectlSubmit(OBJECT, "edit", changes, "$(id)", TERMS, 7)}`);
