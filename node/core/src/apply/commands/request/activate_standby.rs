@@ -56,9 +56,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         detail: reason.to_string(),
     })?;
     let period = check_available(&standby, name, command.duration, context.time)?;
-    reject_hold(standby.current_hold(&lineage, identity, context.time))?;
     let effect = effect_of_request(context, &standby, &lineage, verdict)?;
-    check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
 
     let approvers = count_approvals(&standby, &lineage, identity).approvers;
     let approvers: Vec<_> = approvers
@@ -67,7 +65,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         .collect();
     let reason = comment.map(|it| format!(": {it}")).unwrap_or_default();
     if let Some(extension) = Extension::find(context.view, &standby, &lineage).map_err(ApplyError::Storage)? {
-        // Readers have the values already, so it does not matter what has happened beneath them.
+        // Readers have the values already, so neither a freeze nor a change beneath them matters.
         require_approvals(context, &mut standby, &lineage, effect.as_ref())?;
         check_reading_is_recent(context, &standby, &lineage)?;
         let end = period.end_from(context.time);
@@ -78,6 +76,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         );
         return extension.apply(context, &lineage, end, &note);
     }
+    reject_hold(standby.current_hold(&lineage, identity, context.time))?;
+    check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
     let note = format!(
         "activates {name} for {period}, approved by {}{reason}",
         approvers.join(", ")
