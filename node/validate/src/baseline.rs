@@ -179,6 +179,11 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                     {
                         continue;
                     }
+                    // A version stays a secret after its schema has stopped marking the key.
+                    let failed = self.gate.view.version(&provider, key, failure.version)?;
+                    if !is_stored && self.gate.has_secrets(&failed) {
+                        continue;
+                    }
                     let is_same = value.map(ConfigValue::digest) == failure.digest && failure.digest != settled.digest;
                     let change = self
                         .history

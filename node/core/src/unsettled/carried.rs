@@ -1,7 +1,7 @@
 //! Tells whether a value carries part of an earlier change, as the next edit of a file usually does.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -49,10 +49,11 @@ impl<V: StateView> History<'_, V> {
         let mut shares = Vec::new();
         for (layer, unsettled) in stack.unsettled.iter().rev() {
             let after = count_parts(self.value(namespace, key, layer.number)?.as_ref());
-            let mut change = ValueChange::from_parts(&before, &after);
-            if tells_fixes_apart {
-                change.ignore_structure();
-            }
+            let change = if tells_fixes_apart {
+                ValueChange::from_settings(&before, &after)
+            } else {
+                ValueChange::from_parts(&before, &after)
+            };
             let share = if after == later {
                 Carried::All
             } else {
@@ -117,14 +118,14 @@ pub struct ValueChange {
     parts: Parts,
     /// `Greater` if they were added, and `Less` if they were removed.
     direction: Ordering,
+    /// The settings that it removed altogether. A value that sets one again, to anything, does not carry its removal.
+    unset: BTreeSet<String>,
 }
 
 impl ValueChange {
     /// `None` stands for a key without a value.
     pub fn between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> Self {
-        let mut change = Self::from_parts(&count_parts(before), &count_parts(after));
-        change.ignore_structure();
-        change
+        Self::from_settings(&count_parts(before), &count_parts(after))
     }
 
     pub fn carried_by(&self, later: Option<&ConfigValue>) -> Carried {
@@ -134,10 +135,21 @@ impl ValueChange {
     /// Leaves out the lines or members that `other` carries.
     #[must_use]
     pub fn beyond(mut self, other: Option<&ConfigValue>) -> Self {
-        let other = count_parts(other);
-        self.parts
-            .retain(|part, before| count(&other, part).cmp(before) != self.direction);
+        let carried: BTreeSet<_> = self.parts_in(&count_parts(other)).into_iter().cloned().collect();
+        self.parts.retain(|part, _| !carried.contains(part));
         self
+    }
+
+    /// Like [`Self::from_parts`], but tells a fix from a repeat.
+    fn from_settings(before: &Parts, after: &Parts) -> Self {
+        let mut change = Self::from_parts(before, after);
+        change.ignore_structure();
+        if change.direction == Ordering::Less {
+            let remaining: BTreeSet<_> = setting_names(after).collect();
+            let removed = setting_names(&change.parts).filter(|name| !remaining.contains(name));
+            change.unset = removed.map(str::to_owned).collect();
+        }
+        change
     }
 
     fn from_parts(before: &Parts, after: &Parts) -> Self {
@@ -150,7 +162,11 @@ impl ValueChange {
                 parts.insert(part.clone(), count(before, part));
             }
         }
-        Self { parts, direction }
+        Self {
+            parts,
+            direction,
+            unset: BTreeSet::new(),
+        }
     }
 
     /// A fix keeps the headings, brackets and comments around the setting that it corrects. They count only in a change
@@ -161,12 +177,21 @@ impl ValueChange {
         }
     }
 
+    /// Lists the parts whose addition or removal `later` carries.
+    fn parts_in(&self, later: &Parts) -> Vec<&String> {
+        let set_again: BTreeSet<_> = setting_names(later).filter(|name| self.unset.contains(*name)).collect();
+        let mut carried = Vec::new();
+        for (part, before) in &self.parts {
+            let is_set_again = setting_name(part).is_some_and(|name| set_again.contains(name));
+            if !is_set_again && count(later, part).cmp(before) == self.direction {
+                carried.push(part);
+            }
+        }
+        carried
+    }
+
     fn share_of(&self, later: &Parts) -> Carried {
-        let parts = self.parts.iter();
-        match parts
-            .filter(|(part, before)| count(later, part).cmp(before) == self.direction)
-            .count()
-        {
+        match self.parts_in(later).len() {
             0 => Carried::Nothing,
             kept if kept < self.parts.len() => Carried::Part,
             _ => Carried::All,
@@ -176,6 +201,16 @@ impl ValueChange {
 
 fn count(parts: &Parts, part: &str) -> usize {
     parts.get(part).copied().unwrap_or(0)
+}
+
+/// Returns the path of a member, or what a line has before its `:` or `=`.
+fn setting_name(part: &str) -> Option<&str> {
+    let (name, _) = part.strip_prefix(':').unwrap_or(part).split_once([':', '='])?;
+    Some(name.trim_end())
+}
+
+fn setting_names(parts: &Parts) -> impl Iterator<Item = &str> {
+    parts.keys().map(String::as_str).filter_map(setting_name)
 }
 
 /// Returns whether `part` is a line of a text that sets nothing by itself.

@@ -268,6 +268,7 @@ fn of_replaced_change(
 }
 
 /// Returns whether one of `layers` keeps a line or member that version `number` of a file or object has changed.
+/// A secret is never compared.
 fn has_lines_of(
     view: &SnapshotView<'_>,
     source: &NamespacePath,
@@ -276,7 +277,10 @@ fn has_lines_of(
     layers: &[Layer],
 ) -> Result<bool, ReadError> {
     let history = History::new(view);
-    let Some(written) = history.value(source, key, number)?.filter(has_parts) else {
+    let version = view
+        .version(source, key, number)?
+        .filter(|version| !version.is_secret());
+    let Some(written) = version.and_then(|version| version.value).filter(has_parts) else {
         return Ok(false);
     };
     let change = ValueChange::between(history.value(source, key, number - 1)?.as_ref(), Some(&written));
@@ -294,10 +298,10 @@ fn has_lines_of(
     Ok(false)
 }
 
-/// Returns whether a later edit can keep some of `value`. A secret is never compared.
+/// Returns whether a later edit can keep some of `value`.
 fn has_parts(value: &ConfigValue) -> bool {
     let is_file = value.value_type() == ValueType::String && value.canonical_bytes().contains(&b'\n');
-    value.protection().is_none() && (is_file || value.value_type() == ValueType::Json)
+    is_file || value.value_type() == ValueType::Json
 }
 
 fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {

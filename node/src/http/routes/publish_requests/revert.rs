@@ -86,7 +86,7 @@ pub(super) fn plan_revert(
         plan_exact_inverse(view, request)
     } else {
         Ok(Err(format!(
-            "{namespace} has no copy of publish request {}; revert it in {}",
+            "{namespace} has no copy of publish request {}, and secrets are not compared; revert it in {}",
             request.id, request.namespace
         )))
     }
@@ -187,6 +187,11 @@ impl Planner<'_, '_, '_> {
 
     fn revert_in(&mut self, layer: &Layer, change: &RequestedChange<'_>) -> Result<Reverted, ReadError> {
         let key = change.key;
+        // Recognising a descendant's copy of a secret would confirm a guess.
+        let source = &self.request.namespace;
+        if self.namespace != source && (change.is_masked() || self.gate.is_secret_key(source, key)) {
+            return Ok(Reverted::NothingLeft);
+        }
         if let Some(beneath) = self.beneath_same_value(layer, change)? {
             return Ok(Reverted::To(Target::Earlier(beneath)));
         }
