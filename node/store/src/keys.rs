@@ -62,6 +62,7 @@
 //! | `audit` | 30 | index u64, seq u32 | `AuditEvent` |
 //! | `audit` | 31 | subtree, 00, index u64, seq u32 | index: audit events of a subtree, by time |
 //! | `audit` | 32 | index u64, seq u32 | `SettingsRecord` of that audit event |
+//! | `audit` | 33 | index u64, seq u32 | index: audit events with `change.undoes` |
 //!
 //! Index rows have an empty value. *Subtree* means one row for the namespace's own path and one for each ancestor.
 //! Index 31 also lists ancestors' events that changed the subtree's effective values, and has no rows for `/`. The
@@ -126,6 +127,7 @@ pub const VERSIONS_PREFIX: u8 = 0x20;
 pub const AUDIT_EVENTS_PREFIX: u8 = 0x30;
 pub const AUDIT_BY_SUBTREE_PREFIX: u8 = 0x31;
 const SETTINGS_RECORDS_PREFIX: u8 = 0x32;
+pub(crate) const UNDOS_BENEATH_PREFIX: u8 = 0x33;
 
 /// A column family of the state database.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -145,7 +147,9 @@ impl Family {
     pub fn for_key(key: &[u8]) -> Self {
         match key.first() {
             Some(&VERSIONS_PREFIX) => Self::History,
-            Some(&(AUDIT_EVENTS_PREFIX | AUDIT_BY_SUBTREE_PREFIX | SETTINGS_RECORDS_PREFIX)) => Self::Audit,
+            Some(&(AUDIT_EVENTS_PREFIX | AUDIT_BY_SUBTREE_PREFIX | SETTINGS_RECORDS_PREFIX | UNDOS_BENEATH_PREFIX)) => {
+                Self::Audit
+            }
             Some(_) | None => Self::State,
         }
     }
@@ -393,6 +397,10 @@ pub fn open_request_index_key(namespace: &NamespacePath, id: &RequestId) -> Vec<
 
 pub fn audit_event_key(index: u64, seq: u32) -> Vec<u8> {
     Key::new(AUDIT_EVENTS_PREFIX).push_u64(index).push_u32(seq).build()
+}
+
+pub(crate) fn undo_beneath_index_key(index: u64, seq: u32) -> Vec<u8> {
+    Key::new(UNDOS_BENEATH_PREFIX).push_u64(index).push_u32(seq).build()
 }
 
 pub fn settings_record_key(index: u64, seq: u32) -> Vec<u8> {

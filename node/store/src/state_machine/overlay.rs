@@ -317,6 +317,9 @@ impl View<Overlay> {
         for path in subtrees.filter(|path| !path.is_root()) {
             self.put_index_row(keys::audit_subtree_index_key(&path, index, seq));
         }
+        if event.change.as_ref().is_some_and(|change| change.undoes.is_some()) {
+            self.put_index_row(keys::undo_beneath_index_key(index, seq));
+        }
         self.0.audit_head = Some(AuditHead {
             count: head.count + 1,
             hash: event.hash,

@@ -28,7 +28,7 @@ use crate::http::response::reply;
 /// Media types that request an export. The response uses the first.
 const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
 const BATCH_SIZE: usize = 64;
-/// How many events an export searches for `change.restsOn` or `change.undoes` before it sends its first line.
+/// How many events an export searches for `change.restsOn` before it sends its first line.
 const MAX_EVENTS_SEARCHED: usize = 100_000;
 
 /// Selects the events that an export shows in full.
@@ -45,6 +45,12 @@ pub(super) struct ExportScope {
 }
 
 impl ExportScope {
+    /// Whether `event` is inside the namespace, and the caller may read it.
+    fn covers(&self, event: &AuditEvent) -> bool {
+        let namespace = &event.resource.namespace;
+        (*namespace == self.namespace || namespace.is_below(&self.namespace)) && (self.is_readable)(event)
+    }
+
     /// Whether the first line must say `filtered`, so that released verifiers accept what follows a version that they
     /// do not see: a hidden one or, for 0.5.0, one with `change.undoes`. That flag also makes them check less, so this
     /// searches the log to avoid setting it needlessly.
@@ -52,12 +58,10 @@ impl ExportScope {
         if !self.filter.is_empty() {
             return Ok(true);
         }
-        let feature = if self.is_full {
-            Feature::HiddenChanges
-        } else {
-            Feature::UnsettledChanges
-        };
-        if !cluster.has(feature) {
+        if self.is_full {
+            return view.has_undo_beneath(|event| self.covers(event));
+        }
+        if !cluster.has(Feature::UnsettledChanges) {
             return Ok(false);
         }
         let range = AuditRange {
@@ -71,12 +75,7 @@ impl ExportScope {
             walk: MAX_EVENTS_SEARCHED,
         };
         let found = view.audit_in_subtree(&self.namespace, range, |event| {
-            let is_unseen = if self.is_full {
-                is_undo_beneath(event)
-            } else {
-                needs_full_export(event)
-            };
-            if is_unseen && (self.is_readable)(event) {
+            if needs_full_export(event) && (self.is_readable)(event) {
                 FilterAction::Keep
             } else {
                 FilterAction::PassOver
@@ -266,13 +265,10 @@ impl AuditExporter {
 
     /// An erased event is shown only together with its attestation, without which it would count as altered.
     fn is_shown(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
-        let namespace = &event.resource.namespace;
-        let is_inside = *namespace == self.scope.namespace || namespace.is_below(&self.scope.namespace);
         // Without this undo, the later expiry would seem to skip a version that still stands.
         let is_needed = is_undo_beneath(event) && written_key(event).is_some_and(|key| self.shown_keys.contains(&key));
-        let is_visible = is_inside
+        let is_visible = self.scope.covers(event)
             && (self.scope.is_full || !needs_full_export(event))
-            && (self.scope.is_readable)(event)
             && (is_needed || self.scope.filter.matches(view, event).map_err(io::Error::other)?);
         let Some((index, seq)) = event.erased_in().filter(|_| is_visible) else {
             return Ok(is_visible);
