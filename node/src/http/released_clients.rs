@@ -237,6 +237,14 @@ pub(super) fn hides_comments(headers: &HeaderMap) -> bool {
     Release::of(headers) < Release::V3
 }
 
+/// Whether the client may be a plugin up to 0.5, which submits the plan of a revert without its values.
+pub(super) fn drops_planned_values(headers: &HeaderMap) -> bool {
+    let Some(agent) = headers.get(USER_AGENT) else {
+        return false;
+    };
+    Release::of(headers) < Release::Current || agent.as_bytes().starts_with(b"confman-client/0.5.")
+}
+
 /// Whether responses have `delivery`, `actions` and `unreached`. Handlers ask beforehand, because removing these from a
 /// finished response would encode its JSON again, and could change how values are written.
 pub(super) fn shows_delivery(headers: &HeaderMap) -> bool {

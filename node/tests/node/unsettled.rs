@@ -8,6 +8,7 @@ mod endings;
 mod failures;
 mod histories;
 mod moves;
+mod older_tools;
 mod reviews;
 mod served;
 mod shields;

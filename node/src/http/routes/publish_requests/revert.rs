@@ -16,6 +16,7 @@ use confman_store::{ReadError, SnapshotView};
 use crate::auth::access::{inheritance_layers, is_allowed};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, storage_problem};
+use crate::http::released_clients::drops_planned_values;
 use crate::merge::merge_inverse;
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
@@ -43,9 +44,20 @@ pub(super) async fn changes_to_revert(
         return Err(conflict(format!("publish request {id} has not published any value")));
     }
     let namespace = namespace.clone();
-    app.read_values(move |gate| plan_revert(gate, &request, &namespace))
-        .await?
-        .map_err(conflict)
+    let plan = app.read_values(move |gate| plan_revert(gate, &request, &namespace));
+    let changes = plan.await?.map_err(conflict)?;
+    // Without its value, a `Put` would publish the key's draft.
+    if let Some(merged) = changes.iter().find(|change| change.operation == Operation::Put)
+        && drops_planned_values(ctx.headers())
+        && ctx.bool_parameter("dryRun")?
+    {
+        return Err(conflict(format!(
+            "reverting publish request {id} gives {} a new value, which needs a client of 0.6 or later; upgrade the \
+             plugin, or submit the values that you want",
+            merged.key
+        )));
+    }
+    Ok(changes)
 }
 
 /// The changes that revert a request, or else why there are none.
