@@ -2,7 +2,6 @@
 
 use crate::apply::StateUpdate;
 use crate::apply::context::{ApplyError, ApplyResult, Context};
-use crate::apply::failures::FailureRecords;
 use crate::apply::staging::upgrade_ledgers;
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::Feature;
@@ -28,11 +27,6 @@ pub(crate) fn apply<V: StateView>(
     if raised.has(Feature::UnsettledChanges) && !cluster.has(Feature::UnsettledChanges) {
         raised.layers_since = Some(context.position.index);
         changes = upgrade_ledgers(context.view).map_err(ApplyError::Storage)?;
-    }
-    if cluster.has(Feature::UnsettledChanges) && !cluster.has(Feature::LastingFailures) {
-        let mut failures = FailureRecords::new(context);
-        failures.add_from_ledgers().map_err(ApplyError::Storage)?;
-        changes.extend(failures.into_rows());
     }
     changes.push(Change::PutCluster(raised));
     Ok(StateUpdate { outcome, changes })
