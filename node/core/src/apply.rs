@@ -79,6 +79,7 @@ pub fn apply<V: StateView>(view: &V, position: LogPosition, proposal: &Proposal)
         Ok(Some(replayed)) => Ok(replayed),
         Ok(None) => commands::dispatch(&context, &proposal.command).and_then(|mut update| {
             staging::stage_changes(&context, &proposal.command, &mut update.changes)?;
+            failures::record_on_upgrade(&context, &mut update.changes).map_err(ApplyError::Storage)?;
             settings_history::record_settings(&context, &mut update.changes)?;
             idempotency::record_outcome(&context, proposal, update)
         }),

@@ -155,7 +155,7 @@ impl MemoryState {
             // These rows only serve queries of the audit log. Apply never reads them, so they are not stored here.
             Change::ListInheritedEvent { .. } => {}
             Change::PutSettingsRecord(record) => {
-                drop(self.settings_records.insert((record.index, record.seq), *record))
+                self.settings_records.insert((record.index, record.seq), *record);
             }
         }
     }

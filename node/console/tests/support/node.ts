@@ -146,14 +146,6 @@ export class DevNode {
     return request;
   }
 
-  /** Issues the API key `name`, which must have a role, and reads with it. People do not count as readers. */
-  async addReader(name: string, namespace: string): Promise<void> {
-    const { key } = await this.call<{ key: string }>("ada", "POST", "/keys", { name, environment: "dev" });
-    const response = await fetch(`${this.url}/api/v1/effective${namespace}`, { headers: { "X-API-Key": key } });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`${name} cannot read ${namespace}: ${text}`);
-  }
-
   /** The effective values. */
   async values(namespace: string): Promise<Record<string, unknown>> {
     const page = await this.call<{ items: { key: string; value: unknown }[] }>("ada", "GET", `/effective${namespace}`);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::context::Context;
+use crate::cluster_version::Feature;
 use crate::entry::{ConfigEntry, Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 use crate::rollout::HeldChange;
@@ -50,17 +51,6 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
                 at: self.time,
             });
             self.updated.insert((namespace.clone(), key.clone()), entry);
-        }
-        Ok(())
-    }
-
-    /// Records the failures that the ledgers have from before cluster version 6, with the time of the upgrade.
-    pub(super) fn add_from_ledgers(&mut self) -> Result<(), V::Error> {
-        for owner in rollouts_around(self.view, &NamespacePath::root())? {
-            let entries = owner.rollout.iter().flat_map(|rollout| rollout.entries());
-            for change in entries.filter(|change| change.has_failed()) {
-                self.add(&owner.path, change)?;
-            }
         }
         Ok(())
     }
@@ -119,5 +109,34 @@ pub(super) fn clear_without_rollout<V: StateView>(
     for version in delivered {
         entry.outcomes.forget_failure(version);
     }
+    Ok(())
+}
+
+/// If `rows` raise the cluster version to 6 or beyond, records the failures that the ledgers have, with the time of the
+/// upgrade.
+pub(super) fn record_on_upgrade<V: StateView>(
+    context: &Context<'_, V>,
+    rows: &mut Vec<Change>,
+) -> Result<(), V::Error> {
+    let raises = |row: &Change| matches!(row, Change::PutCluster(cluster) if cluster.has(Feature::LastingFailures));
+    if context.has(Feature::LastingFailures) || !rows.iter().any(raises) {
+        return Ok(());
+    }
+    let stored = rollouts_around(context.view, &NamespacePath::root())?;
+    let mut owners: BTreeMap<_, _> = stored.iter().map(|owner| (&owner.path, owner.as_ref())).collect();
+    // An upgrade from cluster version 4 also rewrites the ledgers.
+    for row in rows.iter() {
+        if let Change::PutNamespace(owner) = row {
+            owners.insert(&owner.path, owner.as_ref());
+        }
+    }
+    let mut records = FailureRecords::new(context);
+    for (path, owner) in owners {
+        let entries = owner.rollout.iter().flat_map(|rollout| rollout.entries());
+        for change in entries.filter(|change| change.has_failed()) {
+            records.add(path, change)?;
+        }
+    }
+    rows.extend(records.into_rows());
     Ok(())
 }

@@ -42,10 +42,7 @@ pub(super) fn stage_changes<V: StateView>(
         }
     }
     // These write entries only to record failures.
-    if matches!(
-        command,
-        Command::MoveRollout(_) | Command::DecideRollout(_) | Command::RaiseClusterVersion(_)
-    ) {
+    if matches!(command, Command::MoveRollout(_) | Command::DecideRollout(_)) {
         return Ok(());
     }
     // An extension writes its versions again, with the same values.

@@ -51,7 +51,7 @@ impl Row {
         {
             let reason = format!("the open request {} has it; withdraw or reject that first", request.id);
             edit_request(request, &mut |_, text| {
-                drop(in_use.insert(text.clone(), reason.clone()))
+                in_use.insert(text.clone(), reason.clone());
             });
         }
         let Some((namespace, key)) = self.described(view)? else {

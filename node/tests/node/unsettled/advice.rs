@@ -299,3 +299,16 @@ async fn now_offers_to_promote_where_no_operator_does() {
     }
     assert_served(&site, json!({"mode": "new"})).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_keeps_line_that_failed_only_in_a_child() {
+    let site = Site::new(json!({}), json!({})).await;
+    site.publish(PARENT, file(5, "info")).await;
+    site.add_rollout(PROD).await;
+    let larger = site.publish(PARENT, file(50, "info")).await;
+    site.decide(PROD, "abort", &larger).await;
+    let harm = site.publish_body(PARENT, changes(file(50, "off"))).await;
+
+    take_back(&site, &harm, "revert").await;
+    assert_eq!(json!(site.views(PARENT).await[1]), file(50, "info"));
+}

@@ -115,7 +115,7 @@ fn undone_warning<V: Snapshot>(
         return Ok(None);
     }
     let undo = state.version(&request.namespace, change.key, change.base_version)?;
-    let Some(undo) = undo.filter(|undo| undo.published_by == Principal::operator()) else {
+    let Some(undo) = undo.filter(|undo| undo.published_by == Principal::operator() && undo.expiry.is_none()) else {
         return Ok(None);
     };
     let (number, at) = (undo.number - 1, undo.published_at);

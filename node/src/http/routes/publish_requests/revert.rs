@@ -276,6 +276,17 @@ impl Planner<'_, '_, '_> {
         let namespace = self.namespace;
         let outcomes = self.history.outcomes(namespace, key)?;
         for failure in outcomes.failures().iter().rev() {
+            // What has failed only in a descendant is not taken from the other applications that have it.
+            if failure.rollout.is_below(namespace) {
+                let top = self.history.top(namespace, key)?;
+                let published = self.history.value(namespace, key, top.number)?;
+                if self
+                    .history
+                    .repeats_failure(namespace, key, failure, published.as_ref())?
+                {
+                    continue;
+                }
+            }
             let value = match &target {
                 Target::Earlier(layer) if layer.original < failure.version => continue,
                 Target::Earlier(layer) if layer.original == failure.version => {

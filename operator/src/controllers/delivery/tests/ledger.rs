@@ -145,7 +145,7 @@ fn watch_withholds_nothing() {
     let failed = watched(true);
     assert!(report(&failed, 7).message.starts_with("request a has failed"));
     assert_eq!(undo_report(String::new(), &(7..9), Some(&failed)).reason, Undone);
-    assert!(!was_still_queued(&report(&failed, 9), Some(&failed)));
+    assert!(!was_still_queued(&report(&failed, 9), Some(&failed), false));
     assert_eq!(watch_name(&failed.watch_progress.expect("progress")), "watch");
 }
 
