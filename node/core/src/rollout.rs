@@ -11,6 +11,7 @@ mod held_values;
 mod hidden;
 mod ledger;
 mod legacy;
+mod needs;
 mod progress;
 mod skipped;
 

@@ -10,15 +10,17 @@ mod failures;
 mod history;
 mod uncover;
 mod views;
+mod withheld;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 pub use self::carried::{Carried, ValueChange};
+pub(crate) use self::history::HistoryCache;
 pub use self::history::{Changed, History, Layer, Stack};
 pub use self::views::{View, combinations};
-use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+pub use self::withheld::Withheld;
+use crate::ids::{NamespacePath, Timestamp};
 use crate::namespace::ConfigNamespace;
 use crate::outcome::Rejection;
 use crate::publish_request::PublishRequest;
@@ -104,57 +106,6 @@ impl fmt::Display for Unsettled {
                  --request {id}`"
             ),
         }
-    }
-}
-
-/// The changes that any of several rollouts has not accepted, each listed once.
-#[derive(Default)]
-pub struct Withheld(Vec<Arc<Unsettled>>);
-
-impl Withheld {
-    /// Collects the ledgers of `namespaces`, which list ancestors first. A change is attributed to the first rollout in
-    /// which it has failed, or else to the first that lists it.
-    pub fn by<'n>(namespaces: impl IntoIterator<Item = &'n Arc<ConfigNamespace>>) -> Self {
-        let mut found = BTreeMap::<_, (&NamespacePath, &HeldChange)>::new();
-        let rank = |change: &HeldChange| {
-            // This is cheaper than iterating over `keys()`, which matters when thousands of descendants list each
-            // change.
-            let has_keys = !(change.versions.is_empty() && change.finals.is_empty());
-            (!change.is_remainder, change.has_failed(), has_keys)
-        };
-        for namespace in namespaces {
-            let Some(rollout) = namespace.active_rollout() else {
-                continue;
-            };
-            for change in rollout.entries() {
-                let listed = (&namespace.path, change);
-                let known = found.entry((change.index, change.first_index)).or_insert(listed);
-                if rank(change) > rank(known.1) {
-                    *known = listed;
-                }
-            }
-        }
-        let changes = found.into_values();
-        Self(
-            changes
-                .map(|(path, change)| Arc::new(Unsettled::in_rollout(path, change)))
-                .collect(),
-        )
-    }
-
-    /// Collects the ledgers that concern the readers at and below `path`.
-    pub fn around<V: StateView>(view: &V, path: &NamespacePath) -> Result<Self, V::Error> {
-        Ok(Self::by(&rollouts_around(view, path)?))
-    }
-
-    pub fn changes(&self) -> &[Arc<Unsettled>] {
-        &self.0
-    }
-
-    /// Finds a change that has flipped the `final` flag of a key.
-    pub(crate) fn flipping_final(&self, namespace: &NamespacePath, key: &ConfigKey) -> Option<&Arc<Unsettled>> {
-        let flips = |change: &HeldChange| change.namespace == *namespace && change.finals.contains_key(key);
-        self.0.iter().find(|unsettled| flips(&unsettled.change))
     }
 }
 

@@ -162,17 +162,18 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
         is_stored: bool,
     ) -> Result<Vec<(NamespacePath, VersionFailure)>, V::Error> {
         let mut repeated = Vec::new();
-        for provider in self.providers.clone() {
-            let outcomes = self.history.outcomes(&provider, key)?;
+        let gate = self.gate;
+        for provider in &self.providers {
+            let outcomes = self.history.outcomes(provider, key)?;
             let is_secret =
-                self.gate.is_secret_key(&provider, key) || value.is_some_and(|value| value.protection().is_some());
-            if !outcomes.failures().is_empty() && (is_stored || !is_secret) {
-                let stack = self.history.stack(&provider, key, &self.withheld)?;
+                || gate.is_secret_key(provider, key) || value.is_some_and(|value| value.protection().is_some());
+            if !outcomes.failures().is_empty() && (is_stored || !is_secret()) {
+                let stack = self.history.stack(provider, key, &self.withheld)?;
                 let settled = match &stack {
                     Some(stack) => stack.settled.clone(),
-                    None => self.history.top(&provider, key)?,
+                    None => self.history.top(provider, key)?,
                 };
-                let good = self.history.value(&provider, key, settled.number)?;
+                let good = self.history.value(provider, key, settled.number)?;
                 for failure in outcomes.failures() {
                     let mut unsettled = stack.iter().flat_map(|stack| &stack.unsettled);
                     if unsettled.any(|(layer, listed)| layer.original == failure.version && listed.change.has_failed())
@@ -180,15 +181,15 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                         continue;
                     }
                     // A version stays a secret after its schema has stopped marking the key.
-                    let failed = self.gate.view.version(&provider, key, failure.version)?;
+                    let failed = self.gate.view.version(provider, key, failure.version)?;
                     if !is_stored && self.gate.has_secrets(&failed) {
                         continue;
                     }
                     let is_same = value.map(ConfigValue::digest) == failure.digest && failure.digest != settled.digest;
                     let change = self
                         .history
-                        .failed_change(&provider, key, failure)?
-                        .filter(|_| !is_secret && value.is_some());
+                        .failed_change(provider, key, failure)?
+                        .filter(|_| !is_secret() && value.is_some());
                     if is_same
                         || change
                             .is_some_and(|change| change.beyond(good.as_ref()).carried_by(value) != Carried::Nothing)
@@ -197,7 +198,7 @@ impl<'a, V: Snapshot> Baseline<'a, V> {
                     }
                 }
             }
-            if value.is_none() || self.gate.view.live_head(&provider, key)?.is_some() {
+            if value.is_none() || self.gate.view.live_head(provider, key)?.is_some() {
                 break;
             }
         }

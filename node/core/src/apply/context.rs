@@ -1,5 +1,6 @@
 //! The `Context` that every command handler receives, and the lookups and checks that the handlers share.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -17,6 +18,7 @@ use crate::proposal::Proposal;
 use crate::publish_request::PublishRequest;
 use crate::stamp::{Signed, StampedUser, Statement};
 use crate::state::StateView;
+use crate::unsettled::{History, HistoryCache};
 
 /// Maximum length of a Kubernetes object name, which is an RFC 1123 subdomain.
 const MAX_KUBERNETES_NAME_BYTES: usize = 253;
@@ -47,6 +49,7 @@ pub(crate) struct Context<'a, V: StateView> {
     pub(crate) is_dry_run: bool,
     /// The cluster record, or `None` before bootstrap.
     cluster: Option<Arc<ClusterRecord>>,
+    history: Cell<Option<HistoryCache>>,
 }
 
 /// A namespace and its existing ancestors, nearest first, ending with `/`.
@@ -74,6 +77,7 @@ impl<'a, V: StateView> Context<'a, V> {
             audit_head,
             is_dry_run: false,
             cluster: view.cluster()?,
+            history: Cell::new(None),
         })
     }
 
@@ -89,6 +93,20 @@ impl<'a, V: StateView> Context<'a, V> {
     pub(crate) fn has(&self, feature: Feature) -> bool {
         self.cluster_if_initialised()
             .is_some_and(|cluster| cluster.has(feature))
+    }
+
+    /// Lends `read` the command's history, so that checks of single keys share the rows and ledgers that they load.
+    pub(crate) fn with_history<T>(
+        &self,
+        read: impl FnOnce(&mut History<'a, V>) -> Result<T, V::Error>,
+    ) -> ApplyResult<T, V> {
+        let mut history = match self.history.take() {
+            Some(cache) => History::with_cache(self.view, cache),
+            None => History::new(self.view),
+        };
+        let found = read(&mut history);
+        self.history.set(Some(history.into_cache()));
+        found.map_err(ApplyError::Storage)
     }
 
     pub(crate) fn namespace(&self, path: &NamespacePath) -> ApplyResult<Option<Arc<ConfigNamespace>>, V> {
@@ -336,4 +354,23 @@ pub(crate) fn check_not_erased(version: &Version) -> Result<(), Rejection> {
 /// entry opens at most one request.
 pub(crate) fn new_request_id<V: StateView>(context: &Context<'_, V>) -> Result<RequestId, Rejection> {
     RequestId::parse(&format!("pr-{}", context.position.index)).map_err(|error| invalid_field("id", error.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::memory::MemoryState;
+
+    #[test]
+    fn checks_of_one_command_walk_the_ledgers_once() {
+        let state = MemoryState::default();
+        let context = Context::for_reading(&state, Timestamp::default()).expect("a context");
+        let load = || {
+            context
+                .with_history(|history| history.withheld_around(&NamespacePath::root()))
+                .ok()
+        };
+        let (first, second) = load().zip(load()).expect("the ledgers");
+        assert!(Arc::ptr_eq(&first, &second));
+    }
 }

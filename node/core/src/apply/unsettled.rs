@@ -25,8 +25,10 @@ pub(super) fn search<'v, V: StateView, T: Default>(
     if !context.has(Feature::UnsettledChanges) {
         return Ok(T::default());
     }
-    let withheld = Withheld::around(context.view, path).map_err(ApplyError::Storage)?;
-    find(&mut History::new(context.view), &withheld).map_err(ApplyError::Storage)
+    context.with_history(|history| {
+        let withheld = history.withheld_around(path)?;
+        find(history, &withheld)
+    })
 }
 
 /// Like [`check_reveals_settled_values`], for what `request` publishes.
@@ -198,13 +200,14 @@ pub(super) fn check_not_final_beneath<V: StateView>(
     if !may_be_final || !context.has(Feature::UnsettledChanges) {
         return Ok(());
     }
-    let withheld = Withheld::by(lineage.iter().rev());
-    let hiding = if is_marked_final {
-        let deletion = History::new(context.view).unsettled_deletion(ancestor, key, &withheld);
-        deletion.map_err(ApplyError::Storage)?
-    } else {
-        withheld.flipping_final(ancestor, key).cloned()
-    };
+    let hiding = context.with_history(|history| {
+        let withheld = history.withheld_in(lineage);
+        if is_marked_final {
+            history.unsettled_deletion(ancestor, key, &withheld)
+        } else {
+            Ok(withheld.flipping_final(ancestor, key).cloned())
+        }
+    })?;
     hiding.map_or(Ok(()), |change| {
         Err(change.refuse(format!("{key} can still be final in {ancestor}")).into())
     })
@@ -248,8 +251,7 @@ pub(super) fn check_overrides_no_activation<V: StateView>(
     if !context.has(Feature::OneActivation) {
         return Ok(());
     }
-    let inherited = History::new(context.view).inherited_activation(lineage, key);
-    match inherited.map_err(ApplyError::Storage)? {
+    match context.with_history(|history| history.inherited_activation(lineage, key))? {
         Some(activation) => Err(activation.refuse(format!("only a reviewed change can override {key}")))?,
         None => Ok(()),
     }

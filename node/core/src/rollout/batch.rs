@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::needs::Needs;
 use super::{HeldChange, Rollout};
-use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::ids::{NamespacePath, RequestId};
 use crate::namespace::{ConfigNamespace, inheritance_chain};
 
 /// Changes with which the leader found the served views valid.
@@ -110,14 +111,20 @@ impl Rollout {
             batches.push(indexes(&queued, &|it| it.is_undo));
             batches.push(indexes(&queued, &HeldChange::is_activation));
             batches.push(indexes(&queued, &|it| it.is_urgent));
-            let sources = queued.iter().map(|it| &it.namespace);
+            let mut seen_sources = BTreeSet::new();
+            let sources = queued
+                .iter()
+                .map(|it| &it.namespace)
+                .filter(|source| seen_sources.insert(*source));
             batches.extend(sources.map(|source| indexes(&queued, &|it| it.namespace == *source)));
             batches.push(all_queued);
         } else if !all_failed.is_empty() {
             batches.extend([all_failed.clone(), &all_failed | &all_queued]);
         }
         let mut seen = BTreeSet::from([BTreeSet::new()]);
-        let whole = batches.into_iter().map(|batch| self.with_needs_met(batch));
+        batches.dedup();
+        let mut needs = Needs::new(self);
+        let whole = batches.into_iter().map(|batch| needs.drop_unmet(batch));
         let named_fix = queued
             .first()
             .filter(|change| choice.named.is_some() && !choice.is_retry && !change.corrects.is_empty());
@@ -129,35 +136,6 @@ impl Rollout {
             .chain(with_fix)
             .filter(|batch| seen.insert(batch.clone()))
             .collect()
-    }
-
-    /// Drops the changes from `batch` that need one which it lacks.
-    pub(super) fn with_needs_met(&self, mut batch: BTreeSet<u64>) -> BTreeSet<u64> {
-        loop {
-            let unmet =
-                self.indexes(|change| batch.contains(&change.index) && self.unmet_need(change, &batch).is_some());
-            if unmet.is_empty() {
-                return batch;
-            }
-            batch = &batch - &unmet;
-        }
-    }
-
-    /// Finds a withheld change whose value `change` lists or carries, and that `batch` neither includes nor overwrites.
-    /// An urgent change waits for none.
-    pub fn unmet_need(&self, change: &HeldChange, batch: &BTreeSet<u64>) -> Option<&HeldChange> {
-        if change.is_urgent {
-            return None;
-        }
-        let writes = |other: &HeldChange, key: &ConfigKey| {
-            other.namespace == change.namespace && other.versions.contains_key(key)
-        };
-        change.needs.iter().find_map(|(key, index)| {
-            let mut same_key = self.changes.iter().filter(|other| writes(other, key));
-            let needed = same_key.find(|other| other.overlaps(&change.namespace, *index, *index))?;
-            let is_overwritten = same_key.any(|later| later.index > change.index && batch.contains(&later.index));
-            (!is_overwritten && !batch.contains(&needed.index)).then_some(needed)
-        })
     }
 
     /// Whether `batch` can start now: nothing is running, or it has only undos or only urgent changes.

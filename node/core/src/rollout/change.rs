@@ -139,7 +139,7 @@ impl HeldChange {
 
     /// Whether this entry has a publish in common with the log indexes `first..=last` of `namespace`.
     pub fn overlaps(&self, namespace: &NamespacePath, first: u64, last: u64) -> bool {
-        self.namespace == *namespace && self.first_index <= last && first <= self.index
+        self.first_index <= last && first <= self.index && self.namespace == *namespace
     }
 
     pub fn keys(&self) -> impl Iterator<Item = &ConfigKey> {

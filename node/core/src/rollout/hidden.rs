@@ -27,10 +27,13 @@ impl Rollout {
     pub(crate) fn requeue_hidden(&mut self, owner: &NamespacePath, batch: &BTreeSet<u64>, index: u64) -> BTreeSet<u64> {
         let mut hidden = self.hiding_changes(owner);
         hidden.retain(|_, hiding| !hiding.is_disjoint(batch));
+        if hidden.is_empty() {
+            return batch.clone();
+        }
         let indexes = hidden.keys().copied().collect();
         let remaining = &self.with_needs_met(&self.served() - &indexes) | &self.indexes(HeldChange::is_activation);
         // A temporary change that needs what it hides cannot be served alone.
-        if hidden.is_empty() || hidden.values().any(|hiding| hiding.is_disjoint(&remaining)) {
+        if hidden.values().any(|hiding| hiding.is_disjoint(&remaining)) {
             return batch.clone();
         }
         self.withdraw(&indexes, &HeldState::Queued, index);

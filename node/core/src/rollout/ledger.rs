@@ -201,20 +201,19 @@ impl Rollout {
                 .versions
                 .keys()
                 .all(|key| later.iter().any(|other| hides(other, key)));
+        let others: Vec<_> = self.entries().filter(|other| !batch.contains(&other.index)).collect();
         let is_withheld = |index| {
-            let mut others = self.entries().filter(|other| !batch.contains(&other.index));
-            others.any(|other| other.overlaps(&change.namespace, index, index))
+            others
+                .iter()
+                .any(|other| other.overlaps(&change.namespace, index, index))
         };
+        let is_corrected =
+            change.failed_at.is_some() && later.iter().any(|other| other.corrects.contains(&change.index));
         let is_suspect = |key: &ConfigKey| {
             let is_hidden =
                 !change.versions.contains_key(key) || later.iter().any(|other| other.versions.contains_key(key));
-            let is_corrected =
-                change.failed_at.is_some() && later.iter().any(|other| other.corrects.contains(&change.index));
-            let carries_withheld = change
-                .needs
-                .iter()
-                .any(|(needed, index)| needed == key && is_withheld(*index));
-            is_hidden && !change.is_activation() && (is_corrected || carries_withheld)
+            let mut needs = change.needs.range((key.clone(), 0)..=(key.clone(), u64::MAX));
+            is_hidden && !change.is_activation() && (is_corrected || needs.any(|(_, index)| is_withheld(*index)))
         };
         let mut remainder = change.clone();
         remainder.bases.retain(|key, _| is_untested || is_suspect(key));

@@ -39,6 +39,7 @@ pub(crate) fn prune_versions<V: StateView>(
 /// is open. Temporary changes and their endings must not use up the retention of that version.
 pub(crate) fn base_of_undo<V: StateView>(
     view: &V,
+    history: &mut History<'_, V>,
     entry: &ConfigEntry,
     number: u64,
     now: Timestamp,
@@ -46,10 +47,13 @@ pub(crate) fn base_of_undo<V: StateView>(
     if !view.has(Feature::HiddenChanges)? {
         return Ok(None);
     }
-    let mut history = History::new(view);
     let permanent = history.permanent_up_to(&entry.namespace, &entry.key, number)?;
-    let request = permanent.request_id.map(|id| view.request(&id)).transpose()?.flatten();
-    let deadline = request.and_then(|request| request.undo_deadline(request.terms.undo_window?));
+    let request = permanent
+        .request_id
+        .map(|id| history.request_summary(&id))
+        .transpose()?
+        .flatten();
+    let deadline = request.and_then(|request| request.undo_deadline);
     if deadline <= Some(now) {
         return Ok(None);
     }
@@ -142,9 +146,10 @@ fn expire_versions<V: StateView>(
         prune_up_to(view, &mut entry, previous, cutoff)?
     } else {
         let undo = view.permanent_version(namespace, key, previous)?;
-        let unsettled = unsettled_stack(view, namespace, key)?.map(|stack| stack.oldest_version());
+        let mut history = History::new(view);
+        let unsettled = unsettled_stack(view, &mut history, namespace, key)?.map(|stack| stack.oldest_version());
         let needed = held_versions(view, namespace, key)?.into_iter().chain(unsettled);
-        let needed = needed.chain(base_of_undo(view, &entry, entry.last_version, now)?);
+        let needed = needed.chain(base_of_undo(view, &mut history, &entry, entry.last_version, now)?);
         let first_needed = needed.fold(undo.map_or(0, |it| it.number), u64::min);
         prune_versions(view, &mut entry, retention, first_needed, now)?
     };

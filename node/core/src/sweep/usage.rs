@@ -9,7 +9,7 @@ use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath, RequestId};
 use crate::safeguards::RolloutScope;
 use crate::state::StateView;
-use crate::unsettled::{History, Stack, Withheld};
+use crate::unsettled::{History, Stack};
 
 /// The open request that has each value, and whether that is a standby change.
 type ProposedValues = BTreeMap<(ConfigKey, Digest), (RequestId, bool)>;
@@ -17,6 +17,7 @@ type ProposedValues = BTreeMap<(ConfigKey, Digest), (RequestId, bool)>;
 /// Tells which values are in use in one state. It loads each namespace's open requests only once.
 pub struct Usage<'v, V> {
     pub(super) view: &'v V,
+    history: History<'v, V>,
     proposed: BTreeMap<NamespacePath, ProposedValues>,
 }
 
@@ -24,6 +25,7 @@ impl<'v, V: StateView> Usage<'v, V> {
     pub const fn new(view: &'v V) -> Self {
         Self {
             view,
+            history: History::new(view),
             proposed: BTreeMap::new(),
         }
     }
@@ -49,7 +51,7 @@ impl<'v, V: StateView> Usage<'v, V> {
                 "{path} returns to it when a temporary change ends; publish another value first"
             )));
         }
-        if let Some(stack) = unsettled_stack(view, namespace, key)? {
+        if let Some(stack) = unsettled_stack(view, &mut self.history, namespace, key)? {
             let mut beneath = stack.changes().zip(stack.layers().skip(1));
             if let Some((above, _)) = beneath.find(|(_, layer)| layer.digest == Some(digest)) {
                 return Ok(Some(format!(
@@ -150,11 +152,13 @@ pub(super) fn held_versions<V: StateView>(
 /// The states that `key` can have, if it is unsettled. Before cluster version 5, only [`held_versions`] are known.
 pub(super) fn unsettled_stack<V: StateView>(
     view: &V,
+    history: &mut History<'_, V>,
     namespace: &NamespacePath,
     key: &ConfigKey,
 ) -> Result<Option<Stack>, V::Error> {
     if !view.has(Feature::UnsettledChanges)? {
         return Ok(None);
     }
-    History::new(view).stack(namespace, key, &Withheld::around(view, namespace)?)
+    let withheld = history.withheld_around(namespace)?;
+    history.stack(namespace, key, &withheld)
 }

@@ -72,7 +72,6 @@ impl<V: StateView> History<'_, V> {
         // An earlier version may be an undo that a rollout still withholds. That undo must stay a layer of its own,
         // rather than stand for the version that it restored.
         let withheld = self.withheld_around(namespace)?;
-        let entries: Vec<_> = withheld.changes().iter().map(|unsettled| &unsettled.change).collect();
-        self.layer_at(namespace, key, base, &entries)
+        self.layer_at(namespace, key, base, |index| !withheld.at(index).is_empty())
     }
 }

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use super::{Unsettled, Withheld};
 use crate::digest::Digest;
 use crate::entry::{Origin, Version, VersionOutcomes};
-use crate::ids::{ConfigKey, NamespacePath, RequestId};
+use crate::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use crate::namespace::ConfigNamespace;
+use crate::publish_request::Terms;
 use crate::rollout::HeldChange;
 use crate::state::StateView;
 
@@ -104,15 +106,32 @@ struct Row {
     undone_by: Option<u64>,
 }
 
+/// What rules ask about the request behind a version. A request can have thousands of keys, so it is not loaded for each.
+#[derive(Clone, Copy)]
+pub(crate) struct RequestSummary {
+    pub(crate) terms: Terms,
+    /// Log index of its submission.
+    pub(crate) submitted: Option<u64>,
+    /// The end of the undo window that it was approved with.
+    pub(crate) undo_deadline: Option<Timestamp>,
+}
+
 /// Reads the layers in one state. It loads each version and request only once.
 pub struct History<'v, V> {
     pub(super) view: &'v V,
     /// Log index of a change that counts as ended, although the state does not say so yet.
     ending: Option<u64>,
+    cache: HistoryCache,
+}
+
+/// What a [`History`] has loaded from its state.
+pub(crate) struct HistoryCache {
     rows: BTreeMap<(NamespacePath, ConfigKey, u64), Row>,
     /// The temporary requests that were loaded; `None` for one that has ended.
     temporary: BTreeMap<RequestId, Option<Arc<Unsettled>>>,
-    withheld: BTreeMap<NamespacePath, Arc<Withheld>>,
+    requests: BTreeMap<RequestId, Option<RequestSummary>>,
+    withheld_around: BTreeMap<NamespacePath, Arc<Withheld>>,
+    withheld_in: BTreeMap<NamespacePath, Arc<Withheld>>,
     outcomes: BTreeMap<(NamespacePath, ConfigKey), Arc<VersionOutcomes>>,
 }
 
@@ -121,11 +140,28 @@ impl<'v, V: StateView> History<'v, V> {
         Self {
             view,
             ending: None,
-            rows: BTreeMap::new(),
-            temporary: BTreeMap::new(),
-            withheld: BTreeMap::new(),
-            outcomes: BTreeMap::new(),
+            cache: HistoryCache {
+                rows: BTreeMap::new(),
+                temporary: BTreeMap::new(),
+                requests: BTreeMap::new(),
+                withheld_around: BTreeMap::new(),
+                withheld_in: BTreeMap::new(),
+                outcomes: BTreeMap::new(),
+            },
         }
+    }
+
+    /// Goes on with what an earlier history of the same `view` has loaded.
+    pub(crate) const fn with_cache(view: &'v V, cache: HistoryCache) -> Self {
+        Self {
+            view,
+            ending: None,
+            cache,
+        }
+    }
+
+    pub(crate) fn into_cache(self) -> HistoryCache {
+        self.cache
     }
 
     /// Shows the history as it will be once the change that was published at log `index` has ended.
@@ -138,34 +174,59 @@ impl<'v, V: StateView> History<'v, V> {
 
     /// Like [`Withheld::around`], but walks the ledgers only once for each `path`.
     pub fn withheld_around(&mut self, path: &NamespacePath) -> Result<Arc<Withheld>, V::Error> {
-        if let Some(known) = self.withheld.get(path) {
+        if let Some(known) = self.cache.withheld_around.get(path) {
             return Ok(Arc::clone(known));
         }
         let withheld = Arc::new(Withheld::around(self.view, path)?);
-        self.withheld.insert(path.clone(), Arc::clone(&withheld));
+        self.cache.withheld_around.insert(path.clone(), Arc::clone(&withheld));
         Ok(withheld)
+    }
+
+    /// Like [`Self::withheld_around`], for only the ledgers of a namespace and its ancestors, nearest first.
+    pub fn withheld_in(&mut self, lineage: &[Arc<ConfigNamespace>]) -> Arc<Withheld> {
+        let Some(nearest) = lineage.iter().find(|namespace| namespace.rollout.is_some()) else {
+            return Arc::default();
+        };
+        let known = self.cache.withheld_in.entry(nearest.path.clone());
+        Arc::clone(known.or_insert_with(|| Arc::new(Withheld::by(lineage.iter().rev()))))
+    }
+
+    pub(crate) fn request_summary(&mut self, id: &RequestId) -> Result<Option<RequestSummary>, V::Error> {
+        if let Some(known) = self.cache.requests.get(id) {
+            return Ok(*known);
+        }
+        let summary = self.view.request(id)?.map(|request| RequestSummary {
+            terms: request.terms,
+            submitted: request.steps.first().map(|step| step.position.index),
+            undo_deadline: request
+                .terms
+                .undo_window
+                .and_then(|window| request.undo_deadline(window)),
+        });
+        self.cache.requests.insert(id.clone(), summary);
+        Ok(summary)
     }
 
     /// Returns what has happened to the versions of a key since they were published.
     pub fn outcomes(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Arc<VersionOutcomes>, V::Error> {
         let id = (namespace.clone(), key.clone());
-        if let Some(known) = self.outcomes.get(&id) {
+        if let Some(known) = self.cache.outcomes.get(&id) {
             return Ok(Arc::clone(known));
         }
         let entry = self.view.described_entry(namespace, key)?;
         let outcomes = Arc::new(entry.map(|entry| entry.outcomes).unwrap_or_default());
-        self.outcomes.insert(id, Arc::clone(&outcomes));
+        self.cache.outcomes.insert(id, Arc::clone(&outcomes));
         Ok(outcomes)
     }
 
     /// Returns the published layer of a key.
     pub fn top(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Layer, V::Error> {
-        self.layer_at(namespace, key, self.last_version(namespace, key)?, &[])
+        self.layer_at(namespace, key, self.last_version(namespace, key)?, |_| false)
     }
 
     /// Returns the newest layer among the versions up to `number`.
     pub fn at(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Layer, V::Error> {
-        self.layer_at(namespace, key, number, &[])
+        self.layer_at(namespace, key, number, |_| false)
     }
 
     /// Returns the permanent layer that the key had at version `number`, even if that has been undone since.
@@ -191,9 +252,9 @@ impl<'v, V: StateView> History<'v, V> {
         number: u64,
         as_of: u64,
     ) -> Result<Layer, V::Error> {
-        let mut layer = self.layer_as_of(namespace, key, number, &[], as_of)?;
+        let mut layer = self.layer_as_of(namespace, key, number, |_| false, as_of)?;
         while layer.temporary.is_some() {
-            layer = self.layer_as_of(namespace, key, layer.original - 1, &[], as_of)?;
+            layer = self.layer_as_of(namespace, key, layer.original - 1, |_| false, as_of)?;
         }
         Ok(layer)
     }
@@ -226,17 +287,20 @@ impl<'v, V: StateView> History<'v, V> {
         withheld: &Withheld,
     ) -> Result<Option<Stack>, V::Error> {
         let last = self.last_version(namespace, key)?;
-        let is_own = |unsettled: &&Arc<Unsettled>| unsettled.change.namespace == *namespace;
-        let own: Vec<_> = withheld.changes().iter().filter(is_own).collect();
-        let is_plain = own.is_empty() && self.ending.is_none();
+        let is_plain = !withheld.has_changes_of(namespace) && self.ending.is_none();
         if last == 0 || (is_plain && self.view.temporary_version(namespace, key, last)?.is_none()) {
             return Ok(None);
         }
-        let entries: Vec<_> = own.iter().map(|unsettled| &unsettled.change).collect();
+        let is_staged = |index: u64| {
+            withheld
+                .at(index)
+                .iter()
+                .any(|listed| listed.change.namespace == *namespace)
+        };
         let mut unsettled = Vec::new();
-        let mut layer = self.layer_at(namespace, key, last, &entries)?;
+        let mut layer = self.layer_at(namespace, key, last, is_staged)?;
         loop {
-            let listed = own.iter().find_map(|listed| {
+            let listed = withheld.including(namespace, layer.index).find_map(|listed| {
                 let beneath = version_beneath(&listed.change, namespace, key, &layer)?;
                 Some((Arc::clone(listed), beneath))
             });
@@ -248,7 +312,7 @@ impl<'v, V: StateView> History<'v, V> {
                 (None, None) => break,
             };
             unsettled.push((layer, change));
-            layer = self.layer_at(namespace, key, beneath, &entries)?;
+            layer = self.layer_at(namespace, key, beneath, is_staged)?;
         }
         let settled = layer;
         Ok((!unsettled.is_empty()).then_some(Stack { unsettled, settled }))
@@ -281,13 +345,14 @@ impl<'v, V: StateView> History<'v, V> {
         key: &ConfigKey,
         omitted: &[&HeldChange],
     ) -> Result<Vec<(u64, Layer)>, V::Error> {
+        let is_staged = |index: u64| omitted.iter().any(|change| change.index == index);
         let mut uncovered = Vec::new();
-        let mut layer = self.layer_at(namespace, key, self.last_version(namespace, key)?, omitted)?;
+        let mut layer = self.layer_at(namespace, key, self.last_version(namespace, key)?, is_staged)?;
         while let Some((index, beneath)) = omitted
             .iter()
             .find_map(|change| Some((change.index, version_beneath(change, namespace, key, &layer)?)))
         {
-            layer = self.layer_at(namespace, key, beneath, omitted)?;
+            layer = self.layer_at(namespace, key, beneath, is_staged)?;
             uncovered.push((index, layer.clone()));
         }
         Ok(uncovered)
@@ -297,16 +362,16 @@ impl<'v, V: StateView> History<'v, V> {
         Ok(self.view.entry(namespace, key)?.map_or(0, |entry| entry.last_version))
     }
 
-    /// Returns the newest layer among the versions up to `number`. A restored version stands for its original, unless it
-    /// is one of the `entries`: before cluster version 5, a rollout could stage an undo like any other change.
+    /// Returns the newest layer among the versions up to `number`. A restored version stands for its original, unless its
+    /// log index `is_staged`: before cluster version 5, a rollout could stage an undo like any other change.
     pub(super) fn layer_at(
         &mut self,
         namespace: &NamespacePath,
         key: &ConfigKey,
         number: u64,
-        entries: &[&HeldChange],
+        is_staged: impl Fn(u64) -> bool,
     ) -> Result<Layer, V::Error> {
-        self.layer_as_of(namespace, key, number, entries, u64::MAX)
+        self.layer_as_of(namespace, key, number, is_staged, u64::MAX)
     }
 
     /// Like [`Self::layer_at`], but ignores the undos that came after version `as_of`.
@@ -315,14 +380,16 @@ impl<'v, V: StateView> History<'v, V> {
         namespace: &NamespacePath,
         key: &ConfigKey,
         mut number: u64,
-        entries: &[&HeldChange],
+        is_staged: impl Fn(u64) -> bool,
         as_of: u64,
     ) -> Result<Layer, V::Error> {
         let mut copy = None::<Layer>;
         while number > 0 {
             let row = self.row(namespace, key, number)?;
-            let is_staged = entries.iter().any(|entry| entry.index == row.layer.index);
-            if let Some(original) = row.restores.filter(|original| *original < number && !is_staged) {
+            if let Some(original) = row
+                .restores
+                .filter(|original| *original < number && !is_staged(row.layer.index))
+            {
                 copy.get_or_insert(row.layer);
                 number = original;
             } else if row.has_ended || row.undone_by.is_some_and(|undo| undo <= as_of) {
@@ -344,7 +411,7 @@ impl<'v, V: StateView> History<'v, V> {
 
     fn row(&mut self, namespace: &NamespacePath, key: &ConfigKey, number: u64) -> Result<Row, V::Error> {
         let id = (namespace.clone(), key.clone(), number);
-        if let Some(known) = self.rows.get(&id) {
+        if let Some(known) = self.cache.rows.get(&id) {
             return Ok(known.clone());
         }
         let mut row = Row::default();
@@ -355,7 +422,7 @@ impl<'v, V: StateView> History<'v, V> {
             Some(version) => self.describe(&version, &mut row)?,
             None => row.layer.is_lost = true,
         }
-        self.rows.insert(id, row.clone());
+        self.cache.rows.insert(id, row.clone());
         Ok(row)
     }
 
@@ -377,7 +444,7 @@ impl<'v, V: StateView> History<'v, V> {
     }
 
     fn temporary_change(&mut self, id: &RequestId) -> Result<Option<Arc<Unsettled>>, V::Error> {
-        if let Some(known) = self.temporary.get(id) {
+        if let Some(known) = self.cache.temporary.get(id) {
             return Ok(known.clone());
         }
         let change = self
@@ -386,7 +453,7 @@ impl<'v, V: StateView> History<'v, V> {
             .as_ref()
             .and_then(Unsettled::temporary)
             .map(Arc::new);
-        self.temporary.insert(id.clone(), change.clone());
+        self.cache.temporary.insert(id.clone(), change.clone());
         Ok(change)
     }
 }

@@ -59,7 +59,10 @@ impl<V: StateView> History<'_, V> {
             Some((_, remaining)) => remaining,
             None => self.top(namespace, key)?,
         };
-        let own = view.omitted.iter().filter(|change| change.namespace == *namespace);
+        let own = view
+            .omitted
+            .iter()
+            .filter(|change| !change.finals.is_empty() && change.namespace == *namespace);
         let first_flip = own
             .filter_map(|change| Some((change.index, *change.finals.get(key)?)))
             .min();
@@ -125,10 +128,15 @@ impl<V: StateView> History<'_, V> {
         key: &ConfigKey,
     ) -> Result<Option<Arc<Unsettled>>, V::Error> {
         for ancestor in inheritance_chain(iter_lineage(lineage)).skip(1) {
+            // Most ancestors have never had a value. One cached row says so, while a new key's rows are in no cache.
+            if self.view.content_revision(&ancestor.path)? == 0 {
+                continue;
+            }
             let Some(entry) = self.view.entry(&ancestor.path, key)? else {
                 continue;
             };
-            if let Some(stack) = self.stack(&ancestor.path, key, &Withheld::by(lineage.iter().rev()))? {
+            let withheld = self.withheld_in(lineage);
+            if let Some(stack) = self.stack(&ancestor.path, key, &withheld)? {
                 let mut temporary = stack.layers().filter_map(|layer| layer.temporary.as_ref());
                 let activation = temporary.find(|unsettled| unsettled.change.is_activation());
                 if activation.is_some() || !stack.may_lack_value() {

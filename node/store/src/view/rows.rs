@@ -391,7 +391,9 @@ mod tests {
     use confman_core::principal::{Actor, Principal};
     use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
     use confman_core::publish_request::RequestState;
+    use confman_core::rollout::{HeldChange, Rollout};
     use confman_core::state::Change;
+    use confman_core::unsettled::History;
     use confman_store_samples::{
         cluster_record, key, namespace, path, position, proposal, pull_requests, request, version,
     };
@@ -518,6 +520,41 @@ mod tests {
                 .into(),
         );
         assert_eq!(rows_read(), alone);
+    }
+
+    #[test]
+    fn queued_edits_of_a_key_are_read_once() {
+        let (_dir, store) = temp_store();
+        let (own, name) = (path("/a"), key("K"));
+        let mut rollout = Rollout {
+            enabled_at: Some(1),
+            ..Rollout::default()
+        };
+        let mut changes = vec![Change::PutEntry(ConfigEntry::plain(&own, &name, 60))];
+        for number in 1..=60 {
+            let edit = Version {
+                request_id: None,
+                ..version("/a", "K", number, "v")
+            };
+            rollout.changes.push(HeldChange::for_direct_write(&edit));
+            changes.push(Change::PutVersion(Box::new(edit)));
+        }
+        changes.push(Change::PutNamespace(Box::new(ConfigNamespace {
+            rollout: Some(Arc::new(rollout)),
+            ..namespace("/a")
+        })));
+        write(&store, 1, changes);
+        let view = View(CountedRows {
+            rows: View::with_overlay(store.stats.state.visible_state()).0,
+            count: Cell::new(0),
+        });
+        let mut history = History::new(&view);
+        for most_rows in [3 * 60, 3] {
+            let withheld = history.withheld_around(&own).expect("a read");
+            assert_eq!(history.layers(&own, &name, &withheld).expect("a read").len(), 61);
+            let rows = view.0.count.take();
+            assert!(rows <= most_rows, "{rows} rows");
+        }
     }
 
     #[test]

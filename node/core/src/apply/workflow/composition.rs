@@ -7,6 +7,7 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::effect::spring_may_merge;
 use crate::ids::{ConfigKey, NamespacePath};
+use crate::outcome::Rejection;
 use crate::publish_request::{Operation, PublishRequest, RequestedChange};
 use crate::state::StateView;
 use crate::unsettled::{Changed, History, Layer, Withheld};
@@ -41,11 +42,10 @@ pub(super) fn check_replaces_nothing_unseen<V: StateView>(
     if !context.has(Feature::UnsettledChanges) || request.activates().is_some() {
         return Ok(());
     }
-    let mut history = History::new(context.view);
     for change in request.effective_changes() {
         let (namespace, key) = (&request.namespace, change.key);
-        let changed = history.changed_since(namespace, key, change.base_version);
-        if let Changed::Temporarily(later) = changed.map_err(ApplyError::Storage)?
+        let changed = context.with_history(|history| history.changed_since(namespace, key, change.base_version))?;
+        if let Changed::Temporarily(later) = changed
             && !composes_with_later_versions(context, request, &change, context.last_version(namespace, key)?)?
         {
             Err(later.refuse(format!("{key} has a temporary value that is newer than this request")))?;
@@ -92,7 +92,7 @@ fn composes_with_later_versions<V: StateView>(
     if !context.has(Feature::TemporaryChanges) || count.is_none_or(|it| it > MAX_LATER_VERSIONS) {
         return Ok(false);
     }
-    let submitted = |it: &PublishRequest| it.steps.first().map(|step| step.position.index);
+    let submitted = request.steps.first().map(|step| step.position.index);
     // A revert takes back one version, and no later one.
     let is_revert = (change.operation == Operation::Delete && change.expected_version.is_some_and(|it| it > 0))
         || change.operation == Operation::Rollback;
@@ -102,10 +102,11 @@ fn composes_with_later_versions<V: StateView>(
         let Some((id, expiry)) = version.and_then(|it| Some((it.request_id?, it.expiry))) else {
             return Ok(false);
         };
-        let other = context.load_request(&id)?;
+        let other = context.with_history(|history| history.request_summary(&id))?;
+        let other = other.ok_or(Rejection::RequestNotFound { request_id: id })?;
         let would_end_it = number == last && expiry.is_some() && !change.is_unchanged;
         let follows = request.terms.publish_at.is_some_and(|own| {
-            let was_waiting = submitted(&other) < submitted(request);
+            let was_waiting = other.submitted < submitted;
             other.terms.publish_at.map_or(was_waiting, |it| it <= own)
         });
         let composes =

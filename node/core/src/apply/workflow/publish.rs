@@ -99,8 +99,10 @@ pub(crate) fn publish_version<V: StateView>(
     if let Some(retention) = retention {
         let mut first_needed = expiry.map_or(returns_to, |expiry| expiry.returns_to);
         if !matches!(new.lifetime, Lifetime::Permanent) {
-            let base = base_of_undo(context.view, &entry, restores.unwrap_or(last), context.time);
-            first_needed = first_needed.min(base.map_err(ApplyError::Storage)?.unwrap_or(u64::MAX));
+            let base = context.with_history(|history| {
+                base_of_undo(context.view, history, &entry, restores.unwrap_or(last), context.time)
+            })?;
+            first_needed = first_needed.min(base.unwrap_or(u64::MAX));
         }
         let pruned = prune_versions(context.view, &mut entry, retention, first_needed, context.time);
         journal.put_all(pruned.map_err(ApplyError::Storage)?);

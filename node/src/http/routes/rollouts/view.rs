@@ -12,7 +12,7 @@ use confman_core::namespace::{ConfigNamespace, effective_workflow, inheritance_c
 use confman_core::rollout::{Attempt, HeldChange, HeldState, Rollout, direct_write_id, waits_for_ancestor};
 use confman_core::safeguards::{RolloutPlan, RolloutScope};
 use confman_core::state::StateView as _;
-use confman_core::unsettled::{History, Unsettled, Withheld};
+use confman_core::unsettled::{History, Unsettled};
 use confman_store::{ReadError, SnapshotView};
 
 use super::readers::{belongs_to, reader_views};
@@ -58,8 +58,20 @@ pub(super) fn load(
     let is_watch = rollout.scope == RolloutScope::Watch;
     records.retain(|record| belongs_to(state.namespaces(), record, path));
     let (mut changes, mut undos, mut content_revision) = (Vec::new(), Vec::new(), 0);
+    let queued = rollout
+        .changes
+        .iter()
+        .filter(|other| other.state == HeldState::Queued && other.hidden_by.is_empty());
+    let startable: BTreeSet<_> = queued.map(|other| other.index).collect();
+    let unmet_needs = rollout.unmet_needs(&startable);
     for change in &rollout.changes {
-        let mut view = change_view(state, &lineage, rollout, change)?;
+        let mut view = change_view(
+            state,
+            &lineage,
+            rollout,
+            change,
+            unmet_needs.get(&change.index).copied(),
+        )?;
         if is_watch && audience == Audience::Public && waits_only_for_its_turn(&lineage, change) {
             // The applications have it already, and the operator is monitoring them.
             view.state = RolloutChangeState::Baking;
@@ -154,12 +166,12 @@ fn covered_views(
     rollout: &Rollout,
 ) -> Result<Vec<RolloutChangeView>, ReadError> {
     let mut history = History::new(state);
-    let withheld = Withheld::by(lineage.iter().rev());
     let mut views = Vec::new();
     for change in &rollout.covered {
         if change.hidden_by.is_empty() || change.is_activation() {
             continue;
         }
+        let withheld = history.withheld_in(lineage);
         let mut keys = Vec::new();
         for key in change.bases.keys() {
             let layers = history.layers(&change.namespace, key, &withheld)?;
@@ -176,7 +188,7 @@ fn covered_views(
         if !keys.is_empty() {
             views.push(RolloutChangeView {
                 keys,
-                ..change_view(state, lineage, rollout, change)?
+                ..change_view(state, lineage, rollout, change, None)?
             });
         }
     }
@@ -184,7 +196,11 @@ fn covered_views(
 }
 
 /// Says what keeps the queued `change` from starting, apart from the running attempt.
-fn explain_wait(lineage: &[Arc<ConfigNamespace>], rollout: &Rollout, change: &HeldChange) -> Option<String> {
+fn explain_wait(
+    lineage: &[Arc<ConfigNamespace>],
+    change: &HeldChange,
+    unmet_need: Option<&HeldChange>,
+) -> Option<String> {
     let own = &lineage.first()?.path;
     let range = (change.first_index, change.index);
     if let Some((path, entry)) = waits_for_ancestor(iter_lineage(lineage), &change.namespace, range) {
@@ -198,12 +214,7 @@ fn explain_wait(lineage: &[Arc<ConfigNamespace>], rollout: &Rollout, change: &He
     if change.keys().next().is_none() {
         return Some("temporary values hide all of its keys; it gets its turn when they end".to_owned());
     }
-    let queued = rollout
-        .changes
-        .iter()
-        .filter(|other| other.state == HeldState::Queued && other.hidden_by.is_empty());
-    let startable: BTreeSet<_> = queued.map(|other| other.index).collect();
-    if let Some(needed) = rollout.unmet_need(change, &startable) {
+    if let Some(needed) = unmet_need {
         if needed.has_failed() && change.corrects.contains(&needed.index) {
             return Some(format!(
                 "it corrects {}, which has failed, and keeps a part of it; if that part is sound, run \
@@ -232,6 +243,7 @@ fn change_view(
     lineage: &[Arc<ConfigNamespace>],
     rollout: &Rollout,
     change: &HeldChange,
+    unmet_need: Option<&HeldChange>,
 ) -> Result<RolloutChangeView, ReadError> {
     let request = change
         .request_id
@@ -252,7 +264,7 @@ fn change_view(
             Some(format!("it {KEPT}, and spreads no further: {cause}")),
         ),
         HeldState::Failed(cause) => (RolloutChangeState::Failed, Some(cause.clone())),
-        HeldState::Queued => (RolloutChangeState::Queued, explain_wait(lineage, rollout, change)),
+        HeldState::Queued => (RolloutChangeState::Queued, explain_wait(lineage, change, unmet_need)),
     };
     Ok(RolloutChangeView {
         index: change.index,
