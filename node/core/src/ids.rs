@@ -1,7 +1,10 @@
 //! Validated identifiers and timestamps. They are parsed once at the boundary and trusted from then on.
+//!
+//! Clones of a path, key or request ID share their text, because a publish copies them for every row and ledger.
 
 use std::borrow::{Borrow, Cow};
 use std::fmt;
+use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
@@ -57,9 +60,9 @@ fn format_error(what: &'static str, given: &str, shape: &'static str) -> IdError
 }
 
 /// Path of a config namespace: `/` or `/teams/payments`. At most 16 segments and 512 bytes.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct NamespacePath(String);
+pub struct NamespacePath(Arc<str>);
 
 /// Lets a map keyed by path be queried with a path prefix without allocating. Order and hash are those of the string.
 impl Borrow<str> for NamespacePath {
@@ -73,7 +76,7 @@ impl NamespacePath {
     pub const MAX_SEGMENTS: usize = 16;
 
     pub fn root() -> Self {
-        Self("/".to_owned())
+        Self(Arc::from("/"))
     }
 
     /// Parses `/` or `/segment/segment…`; no trailing slash, no empty segment, no `.` or `..`.
@@ -98,7 +101,7 @@ impl NamespacePath {
         }
         match rest.split('/').find(|segment| !is_segment(segment)) {
             Some(bad) => Err(format_error("path segment", bad, SEGMENT_PATTERN)),
-            None => Ok(Self(text.to_owned())),
+            None => Ok(Self(Arc::from(text))),
         }
     }
 
@@ -107,7 +110,7 @@ impl NamespacePath {
     }
 
     pub fn is_root(&self) -> bool {
-        self.0 == "/"
+        self.as_str() == "/"
     }
 
     /// The segments of the path, from the root down. Yields nothing for `/`.
@@ -121,7 +124,7 @@ impl NamespacePath {
         match (self.is_root(), cut) {
             (true, _) => None,
             (false, 0) => Some(Self::root()),
-            (false, cut) => Some(Self(self.0[..cut].to_owned())),
+            (false, cut) => Some(Self(Arc::from(&self.0[..cut]))),
         }
     }
 
@@ -147,7 +150,7 @@ impl NamespacePath {
     pub fn is_below(&self, other: &Self) -> bool {
         self != other
             && (other.is_root()
-                || (self.0.starts_with(&other.0) && self.0.as_bytes().get(other.0.len()) == Some(&b'/')))
+                || (self.0.starts_with(other.as_str()) && self.0.as_bytes().get(other.0.len()) == Some(&b'/')))
     }
 
     /// The full path of `key` in this namespace.
@@ -169,9 +172,12 @@ impl NamespacePath {
 }
 
 /// The name of a value: 1 to 253 bytes of visible characters and inner spaces, without `/`, and neither `.` nor `..`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct ConfigKey(String);
+pub struct ConfigKey(
+    // A thin pointer halves the size of a map with one key, which every entry of every ledger has.
+    Arc<String>,
+);
 
 impl ConfigKey {
     pub const MAX_BYTES: usize = 253;
@@ -186,7 +192,7 @@ impl ConfigKey {
             });
         }
         match invalid_key_reason(text) {
-            None => Ok(Self(text.to_owned())),
+            None => Ok(Self(Arc::new(text.to_owned()))),
             Some(reason) => Err(IdError::Key {
                 given: nested::to_shown(text).chars().take(64).collect(),
                 reason,
@@ -272,14 +278,14 @@ impl ClusterId {
 
 /// ID of a publish request: the UID of its object, or `pr-` and a log index if it has none. 1 to 64 characters of
 /// `[A-Za-z0-9_-]`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct RequestId(String);
+pub struct RequestId(Arc<str>);
 
 impl RequestId {
     pub fn parse(text: &str) -> Result<Self, IdError> {
         if is_id(text) {
-            Ok(Self(text.to_owned()))
+            Ok(Self(Arc::from(text)))
         } else {
             Err(format_error("publish request id", text, ID_PATTERN))
         }
@@ -290,6 +296,18 @@ impl RequestId {
     }
 }
 
+macro_rules! serialize_as_text {
+    ($($name:ident),+) => {$(
+        impl Serialize for $name {
+            fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                serializer.serialize_str(self.as_str())
+            }
+        }
+    )+};
+}
+
+serialize_as_text!(NamespacePath, ConfigKey, RequestId);
+
 macro_rules! text_conversions {
     ($error:ty: $($name:ident),+) => {$(
         impl std::fmt::Display for $name {
@@ -299,7 +317,7 @@ macro_rules! text_conversions {
         }
         impl From<$name> for String {
             fn from(name: $name) -> Self {
-                name.0
+                Self::from(&name.0[..])
             }
         }
         impl TryFrom<String> for $name {

@@ -230,7 +230,7 @@ pub struct RequestObject {
 /// What a publish request changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-#[expect(clippy::large_enum_variant, reason = "most requests are for keys")]
+#[allow(clippy::large_enum_variant, reason = "most requests are for keys")]
 pub enum Subject {
     /// One key, or a change set.
     Key(RequestSpec),

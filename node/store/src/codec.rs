@@ -24,6 +24,7 @@ mod document;
 mod entry;
 mod field;
 mod files;
+mod inherited_changes;
 mod live;
 mod namespace;
 mod principal;
@@ -42,6 +43,7 @@ pub mod wire;
 
 pub use applied::AppliedRow;
 pub use cluster::NonceUse;
+pub(crate) use inherited_changes::InheritedChanges;
 pub(crate) use live::PermanentLiveVersion;
 pub use live::{InlineLiveRow, LiveRow, LiveRowHead};
 pub use namespace::ClaimedPath;
@@ -168,7 +170,10 @@ pub trait Record: Sized {
 }
 
 pub fn encode<R: Record>(record: &R) -> Vec<u8> {
-    let body = record.to_body();
+    encode_body(record, &record.to_body())
+}
+
+fn encode_body<R: Record>(record: &R, body: &R::Body) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(HEADER_BYTES + body.encoded_len());
     bytes.push(FORMAT);
     bytes.extend_from_slice(&(R::KIND as u16).to_le_bytes());

@@ -254,18 +254,20 @@ impl Generation {
     }
 
     /// Writes `rows` atomically and updates the caches. Skips the WAL, because the Raft log already has every change.
-    pub(crate) fn write_rows(&self, rows: RowChanges) -> Result<(), rocksdb::Error> {
+    pub(crate) fn write_rows(&self, mut rows: RowChanges) -> Result<(), rocksdb::Error> {
         let row_bytes = |(key, row): (&Vec<u8>, &Option<Row>)| {
             BATCH_ROW_OVERHEAD_BYTES + key.len() + row.as_ref().map_or(0, |row| row.bytes().len())
         };
         let mut batch =
             WriteBatch::with_capacity_bytes(BATCH_ROW_OVERHEAD_BYTES + rows.iter().map(row_bytes).sum::<usize>());
-        for (key, row) in &rows {
+        for (key, row) in &mut rows {
             let family = self.column_family(Family::for_key(key));
             match row {
                 Some(row) => batch.put_cf(family, key, row.bytes()),
                 None => batch.delete_cf(family, key),
             }
+            // Free what the cache will not keep, before the database makes another copy.
+            drop(row.take_if(|row| !row.is_read_back()));
         }
         self.idempotency_expiry_head.lock().record_writes(&rows);
         let live = rows.keys().filter(|key| {

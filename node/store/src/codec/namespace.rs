@@ -224,44 +224,51 @@ impl TryFrom<SettingsBody> for NamespaceSettings {
     }
 }
 
+pub(super) fn body_without_rollout(namespace: &ConfigNamespace) -> ConfigNamespaceBody {
+    let ConfigNamespace {
+        path,
+        claim,
+        settings,
+        governance_stamp,
+        created_at,
+        created_by,
+        updated_at,
+        updated_by,
+        revision,
+        governance_request,
+        pull_requests_merged_after,
+        pull_request_ledger,
+        rollout: _,
+        schema_bound_at,
+        created_over_keys,
+    } = namespace;
+    ConfigNamespaceBody {
+        path: path.to_string(),
+        claim: claim.as_ref().map(Into::into),
+        settings: Some(settings.into()),
+        governance_stamp: governance_stamp.map(encode_digest),
+        created_at: created_at.as_millis(),
+        created_by: Some(created_by.into()),
+        updated_at: updated_at.as_millis(),
+        updated_by: Some(updated_by.into()),
+        revision: *revision,
+        governance_request: governance_request.as_ref().map(ToString::to_string),
+        pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
+        pull_request_ledger: pull_request_ledger.as_deref().map(DocumentBody::from_value),
+        schema_bound_at: schema_bound_at.0.map(u32::from),
+        created_over_keys: *created_over_keys,
+        rollout: None,
+    }
+}
+
 impl Record for ConfigNamespace {
     const KIND: Kind = Kind::ConfigNamespace;
     type Body = ConfigNamespaceBody;
 
     fn to_body(&self) -> ConfigNamespaceBody {
-        let Self {
-            path,
-            claim,
-            settings,
-            governance_stamp,
-            created_at,
-            created_by,
-            updated_at,
-            updated_by,
-            revision,
-            governance_request,
-            pull_requests_merged_after,
-            pull_request_ledger,
-            rollout,
-            schema_bound_at,
-            created_over_keys,
-        } = self;
         ConfigNamespaceBody {
-            path: path.to_string(),
-            claim: claim.as_ref().map(Into::into),
-            settings: Some(settings.into()),
-            governance_stamp: governance_stamp.map(encode_digest),
-            created_at: created_at.as_millis(),
-            created_by: Some(created_by.into()),
-            updated_at: updated_at.as_millis(),
-            updated_by: Some(updated_by.into()),
-            revision: *revision,
-            governance_request: governance_request.as_ref().map(ToString::to_string),
-            pull_requests_merged_after: pull_requests_merged_after.map(Timestamp::as_millis),
-            pull_request_ledger: pull_request_ledger.as_deref().map(DocumentBody::from_value),
-            schema_bound_at: schema_bound_at.0.map(u32::from),
-            created_over_keys: *created_over_keys,
-            rollout: rollout.as_deref().map(DocumentBody::from_value),
+            rollout: self.rollout.as_deref().map(DocumentBody::from_value),
+            ..body_without_rollout(self)
         }
     }
 

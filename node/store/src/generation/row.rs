@@ -61,6 +61,14 @@ impl Row {
         }
     }
 
+    /// Wraps an encoded namespace. Namespaces are read from memory, so caching their rows would only evict others.
+    pub(crate) fn from_namespace(bytes: Vec<u8>) -> Self {
+        Self {
+            is_read_back: false,
+            ..Self::from_bytes(bytes)
+        }
+    }
+
     /// Wraps a row from the database. A damaged one stays undecoded, so that reading it reports the damage.
     pub(super) fn from_stored(key: &[u8], bytes: Vec<u8>) -> Self {
         let mut row = Self::from_bytes(bytes);
@@ -111,7 +119,7 @@ impl Row {
         &self.bytes
     }
 
-    /// Returns false for rows that are rarely read after their write: index rows and closed requests.
+    /// Returns false for rows that are rarely read after their write: index rows, namespaces and closed requests.
     pub(super) fn is_read_back(&self) -> bool {
         self.is_read_back
     }

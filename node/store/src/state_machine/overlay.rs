@@ -16,7 +16,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::{Change, StateView as _};
 
-use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, LiveRow, NonceUse, Record, Revision};
+use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InheritedChanges, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateRecord, read_row};
 use crate::keys::{self, Family};
@@ -35,6 +35,7 @@ pub(crate) struct Overlay {
     staged_bytes: usize,
     /// The namespaces that this batch changed; `None` marks a deleted one.
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
+    inherited_changes: InheritedChanges,
     cluster: Option<Arc<ClusterRecord>>,
     standby: Arc<StandbyIndex>,
     changes_api_keys: bool,
@@ -122,6 +123,7 @@ impl View<Overlay> {
             rows: RowChanges::new(),
             staged_bytes: 0,
             namespaces: BTreeMap::new(),
+            inherited_changes: InheritedChanges::default(),
             changes_api_keys: false,
             changes_open_requests: false,
             audit_head: None,
@@ -161,7 +163,8 @@ impl View<Overlay> {
                 &AppliedSpec { request_id },
             ),
             Change::PutNamespace(namespace) => {
-                self.put(keys::namespace_key(&namespace.path), &*namespace);
+                let row = Row::from_namespace(self.0.inherited_changes.encode(&namespace));
+                self.stage_row(keys::namespace_key(&namespace.path), Some(row));
                 let path = namespace.path.clone();
                 self.0.namespaces.insert(path, Some(Arc::from(namespace)));
             }

@@ -13,7 +13,7 @@ use super::Oracle;
 use super::keys::{KeyPath, key_path};
 
 /// A change that one admin may not make alone.
-#[expect(clippy::large_enum_variant, reason = "a history has few of them")]
+#[allow(clippy::large_enum_variant, reason = "a history has few of them")]
 enum PendingChange {
     Settings {
         path: NamespacePath,
