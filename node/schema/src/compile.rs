@@ -66,6 +66,8 @@ pub(super) struct SchemaSummary {
     pub(super) rule_tables: Vec<KeyRuleTable>,
     pub(super) key_names: KeyNames,
     pub(super) is_property_only: bool,
+    /// Whether `required` is the only keyword about the whole namespace, if there is any.
+    pub(super) has_independent_keys: bool,
     pub(super) cluster_version: u16,
     /// Whether the schema has a content keyword that can be enforced.
     pub(super) has_content: bool,
@@ -272,10 +274,10 @@ impl Analysis {
             .run(|| charge(upfront_steps))
             .map_err(|BudgetExhausted| too_complex_error())?;
         let root_subschemas = analysis::root_subschemas(&graph);
-        let relates_keys = |index: &usize| {
+        let relates_keys = |index: &usize, ignored: &[&str]| {
             let subschema = &graph.subschemas[*index];
             let mut keywords = subschema.keywords().map(|(keyword, _)| keyword.as_str());
-            keywords.any(|keyword| vocabulary::CROSS_KEY_KEYWORDS.contains(&keyword))
+            keywords.any(|keyword| vocabulary::CROSS_KEY_KEYWORDS.contains(&keyword) && !ignored.contains(&keyword))
                 || subschema
                     .edges
                     .iter()
@@ -289,7 +291,8 @@ impl Analysis {
             digest,
             rule_tables,
             key_names: KeyNames::find(&graph, &order.leaves_first, &rules, compiled, &compile_name_pattern),
-            is_property_only: !root_subschemas.iter().any(relates_keys),
+            is_property_only: !root_subschemas.iter().any(|index| relates_keys(index, &[])),
+            has_independent_keys: !root_subschemas.iter().any(|index| relates_keys(index, &["required"])),
             cluster_version: if is_version_one { 1 } else { 2 },
             has_content: reachable
                 .iter()

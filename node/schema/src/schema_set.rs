@@ -161,6 +161,11 @@ impl SchemaSet {
         self.schemas.iter().all(|schema| schema.is_property_only())
     }
 
+    /// Returns true if each violation depends on one key alone: on its value, or on its absence if it is `required`.
+    pub fn has_independent_keys(&self) -> bool {
+        self.schemas.iter().all(|schema| schema.summary().has_independent_keys)
+    }
+
     /// Returns true if validating `object` fits in the quick budget of about a millisecond per schema, and no
     /// validator needs to be compiled again.
     pub fn fits_quick_budget(&self, object: &NamespaceDocument) -> bool {

@@ -13,11 +13,15 @@ pub mod baseline;
 mod binding_keys;
 pub mod changes;
 mod deadline;
+mod endings;
 mod gate;
+#[cfg(test)]
+mod growth_tests;
 mod host;
 pub mod large_work;
 mod namespaces;
 pub mod offline;
+mod origins;
 mod plain_secrets;
 mod relations;
 mod rollout;
@@ -28,6 +32,7 @@ mod secret_schemas;
 mod served;
 mod spec;
 mod spring_overrides;
+mod temporary;
 mod verdict;
 mod view_object;
 mod view_schemas;
@@ -66,6 +71,7 @@ use self::relations::Intent;
 pub use self::schemas::{compile_with_references, own_schema_text};
 use self::secret_schemas::SecretSchemaCache;
 use self::spec::{http_reviewer, reject_plain_secrets};
+use self::temporary::ExpiringRequests;
 use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
 pub use self::warnings::{
@@ -96,6 +102,7 @@ pub struct Validator {
     limits: CacheLimits,
     active_schemas: Arc<RwLock<ActiveSchemaCache>>,
     secret_schemas: Arc<SecretSchemaCache>,
+    expiring: Arc<RwLock<ExpiringRequests>>,
 }
 
 impl Validator {
@@ -108,6 +115,7 @@ impl Validator {
             limits,
             active_schemas: Arc::new(RwLock::new(ActiveSchemaCache::new(limits.schema_bytes / 4))),
             secret_schemas: Arc::default(),
+            expiring: Arc::default(),
         }
     }
 

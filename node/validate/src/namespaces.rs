@@ -68,6 +68,19 @@ impl Validator {
         let mut served = ServedViews::new(self, view);
         let temporary = served.temporary_changes(&Vec::from_iter(&layers))?;
         let changes: Vec<_> = temporary.iter().map(|unsettled| &unsettled.change).collect();
+        // If no two changes share a key, the view without all of them has every value that can return.
+        let mut keys = BTreeSet::new();
+        if changes.len() > 1
+            && schema_set.has_independent_keys()
+            && changes
+                .iter()
+                .copied()
+                .flat_map(HeldChange::keys)
+                .all(|key| keys.insert(key))
+            && served.added_violations(schema_set, &layers, &[], &changes)?.is_empty()
+        {
+            return Ok(Vec::new());
+        }
         let mut seen = BTreeSet::new();
         let mut violations = Vec::new();
         for ended in combinations(&changes) {

@@ -9,10 +9,11 @@ use confman_core::namespace::{inheritance_chain, iter_lineage};
 use confman_core::rollout::{HeldChange, Rollout, governing_rollout};
 use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::Snapshot;
-use confman_core::unsettled::{Unsettled, View, Withheld, combinations};
+use confman_core::unsettled::{Unsettled, View, Withheld};
 use confman_schema::SchemaSet;
 
 use super::ValidationError;
+use super::endings::DecidingKeys;
 use super::served::{Comparison, ServedViews, Unpublished};
 
 /// Keyword of the violation that names the unsettled change behind the other violations.
@@ -150,6 +151,20 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         Ok(changes)
     }
 
+    fn deciding_keys(&self) -> DecidingKeys {
+        let stored_providers = inheritance_chain(iter_lineage(self.effect.lineage())).map(|provider| &provider.path);
+        let keeps_providers = stored_providers.eq(self.effect.layers().map(|provider| &provider.path));
+        if !(keeps_providers && self.schemas.has_independent_keys()) {
+            return DecidingKeys::All;
+        }
+        let mut keys: BTreeSet<ConfigKey> = self.effect.keys().map(KeyEffect::key).cloned().collect();
+        keys.extend(self.edit.keys().cloned());
+        if let Delivery::Ending(ended) = self.delivery {
+            keys.extend(ended.keys().cloned());
+        }
+        DecidingKeys::Only(keys)
+    }
+
     /// An urgent change must not need a failed one. If it needs another withheld change, it waits for that.
     fn check_urgent(
         &mut self,
@@ -242,7 +257,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         if matches!(self.delivery, Delivery::Ending(ended) if ended.is_temporary()) {
             return Ok(Vec::new());
         }
-        for ended in combinations(&Vec::from_iter(may_end)) {
+        for ended in self.deciding_keys().combinations(&Vec::from_iter(may_end)) {
             let without = ended
                 .iter()
                 .map(|unsettled| &unsettled.change)
@@ -268,7 +283,7 @@ impl<V: Snapshot> Relations<'_, '_, V> {
             .filter(|suspect| suspect.change.keys().next().is_some() && seen.insert(suspect.change.index))
             .collect();
         let is_omitted = |suspect: &Unsettled| omitted.iter().any(|change| change.index == suspect.change.index);
-        for blamed in combinations(&suspects) {
+        for blamed in self.deciding_keys().combinations(&suspects) {
             let mut toggled = omitted.to_vec();
             toggled.retain(|change| blamed.iter().all(|suspect| suspect.change.index != change.index));
             toggled.extend(

@@ -14,9 +14,10 @@ use confman_core::rollout::{Batch, Choice, HeldChange, HeldValues, Rollout, gove
 use confman_core::safeguards::RolloutScope;
 use confman_core::schema::Violation;
 use confman_core::snapshot::{RolloutSnapshot, Snapshot, inheritance_layers, iter_ancestry, lineage};
-use confman_core::unsettled::{History, Unsettled, View, Withheld, combinations};
+use confman_core::unsettled::{History, Unsettled, View, Withheld};
 use confman_core::verdict::Verdict;
 
+use super::endings::DecidingKeys;
 use super::relations::Intent;
 use super::served::{Comparison, ServedViews, Unpublished};
 use super::view_object::ViewObject;
@@ -208,6 +209,11 @@ impl Validator {
                 unsettled.change.is_running() && next.entries().all(|own| own.index != unsettled.change.index)
             });
             let may_end: Vec<_> = temporary.iter().chain(may_fail).collect();
+            let deciding = if schemas.has_independent_keys() {
+                DecidingKeys::Only(views.staged_keys(next, &providers, &temporary)?)
+            } else {
+                DecidingKeys::All
+            };
             let mut violations_without = |omitted: &[&HeldChange], ended: &[&HeldChange]| {
                 let view_without = |omitted| View {
                     providers: providers.clone(),
@@ -226,9 +232,10 @@ impl Validator {
                 &[],
                 &temporary.iter().map(|unsettled| &unsettled.change).collect::<Vec<_>>(),
             )?;
-            for ended in std::iter::once(Vec::new()).chain(combinations(&may_end)) {
+            let next_views = next.views();
+            for ended in std::iter::once(Vec::new()).chain(deciding.combinations(&may_end)) {
                 let ended_changes: Vec<_> = ended.iter().map(|unsettled| &unsettled.change).collect();
-                for omitted in next.views().iter().skip(1) {
+                for omitted in next_views.iter().skip(1) {
                     let mut found = violations_without(omitted, &ended_changes)?;
                     remove_known(&mut found, &known);
                     self.mask_violations(state, &layers, schemas, &mut found)?;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use confman_core::effect::{Edit, Origin};
 use confman_core::ids::{ConfigKey, NamespacePath};
-use confman_core::rollout::HeldChange;
+use confman_core::rollout::{HeldChange, Rollout};
 use confman_core::schema::Violation;
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{History, Unsettled, View, Withheld};
@@ -14,8 +14,13 @@ use confman_core::value::ConfigValue;
 use confman_schema::{NamespaceDocument, ParsedValue, SchemaSet, Stopwatch};
 
 use super::deadline::check_deadline;
+use super::origins::{Omissions, OriginCache};
+use super::temporary::TemporaryChanges;
 use super::view_object::ViewObject;
 use super::{ValidationError, Validator};
+
+/// A larger value is parsed again for each view, to bound the memory.
+const MAX_KEPT_VALUE_BYTES: usize = 4 << 10;
 
 /// Keys with their effective values; `None` for a key without one.
 pub(super) type Values<'k> = Vec<(&'k ConfigKey, Option<ParsedValue>)>;
@@ -60,6 +65,10 @@ impl<'a> Unpublished<'a> {
         self.values.contains_key(key)
     }
 
+    pub(super) fn keys(&self) -> impl Iterator<Item = &'a ConfigKey> {
+        self.values.keys().chain(self.finals.keys()).copied()
+    }
+
     fn apply(
         &self,
         namespace: &NamespacePath,
@@ -96,8 +105,9 @@ pub(super) struct ServedViews<'a, V> {
     history: History<'a, V>,
     started: Stopwatch,
     pub(super) object: ViewObject<'a, V>,
-    /// The temporary changes of the whole cluster, the first to expire first. Loaded when they are first needed.
-    temporary: Option<Vec<Arc<Unsettled>>>,
+    temporary: TemporaryChanges,
+    origins: OriginCache,
+    parsed: BTreeMap<(ConfigKey, u64, NamespacePath), ParsedValue>,
 }
 
 impl<'a, V: Snapshot> ServedViews<'a, V> {
@@ -108,7 +118,9 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
             history: History::new(state),
             started: Stopwatch::start(),
             object: ViewObject::new(validator, state),
-            temporary: None,
+            temporary: TemporaryChanges::default(),
+            origins: OriginCache::default(),
+            parsed: BTreeMap::new(),
         }
     }
 
@@ -117,25 +129,34 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         &mut self,
         providers: &[&NamespacePath],
     ) -> Result<Vec<Arc<Unsettled>>, ValidationError<V::Error>> {
-        if self.temporary.is_none() {
-            let ids = self.state.list_expiring_request_ids()?;
-            self.validator.defer_if(!ids.is_empty())?;
-            let mut by_end = BTreeMap::new();
-            for id in ids {
-                let Some(request) = self.state.request(&id)? else {
-                    continue;
-                };
-                by_end.extend(
-                    Unsettled::temporary(&request).map(|change| ((request.expires_at(), id), Arc::new(change))),
-                );
-            }
-            self.temporary = Some(by_end.into_values().collect());
+        self.temporary.list(self.validator, self.state, providers)
+    }
+
+    /// Lists the keys in which the views of `rollout` can differ, now or once some of the `temporary` changes have ended.
+    pub(super) fn staged_keys(
+        &mut self,
+        rollout: &Rollout,
+        providers: &[&NamespacePath],
+        temporary: &[Arc<Unsettled>],
+    ) -> Result<BTreeSet<ConfigKey>, ValidationError<V::Error>> {
+        let mut keys = BTreeSet::new();
+        for entry in rollout.entries() {
+            keys.extend(entry.keys().chain(entry.bases.keys()).cloned());
         }
-        let all = self.temporary.iter().flatten();
-        Ok(all
-            .filter(|unsettled| providers.contains(&&unsettled.change.namespace))
-            .cloned()
-            .collect())
+        let covered: BTreeSet<_> = temporary.iter().flat_map(|unsettled| unsettled.change.keys()).collect();
+        for key in covered {
+            for provider in providers {
+                for layer in self.history.layers(provider, key, &Withheld::default())? {
+                    if rollout
+                        .entries()
+                        .any(|entry| entry.overlaps(provider, layer.index, layer.index))
+                    {
+                        keys.insert(key.clone());
+                    }
+                }
+            }
+        }
+        Ok(keys)
     }
 
     pub(super) fn new_violations(
@@ -210,6 +231,8 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         view: &View<'_>,
         edit: &Unpublished<'_>,
     ) -> Result<NamespaceDocument, ValidationError<V::Error>> {
+        #[cfg(test)]
+        crate::growth_tests::count(&crate::growth_tests::VIEWS);
         let omitted = comparison.before.omitted.iter().chain(&comparison.after.omitted);
         let omitted_keys = omitted.flat_map(|change| change.keys());
         let keys: BTreeSet<_> = omitted_keys.chain(comparison.keys.iter().copied()).collect();
@@ -228,26 +251,81 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         edit: &Unpublished<'_>,
     ) -> Result<Values<'k>, ValidationError<V::Error>> {
         let mut resolved = Vec::new();
-        for key in keys {
-            let origin = self
-                .history
-                .effective_value(view, key, |namespace, stored| edit.apply(namespace, key, stored))?;
-            let Some(origin) = origin else {
-                resolved.push((key, None));
-                continue;
+        for (key, origin) in self.find_origins(keys, view, edit)? {
+            let value = match origin {
+                Some(origin) => self.load_value(key, &origin, edit)?,
+                None => None,
             };
-            let stored = self
-                .state
-                .version(&origin.namespace, key, origin.version)?
-                .and_then(|version| version.value);
-            let written = edit.values.get(key).and_then(Option::as_ref).map(|(value, _)| *value);
-            let value = if origin.is_new() { written } else { stored.as_ref() };
-            let parsed = value.map(|value| {
-                self.validator
-                    .schema_value(&origin.namespace, key, value, &mut self.object.meter)
-            });
-            resolved.push((key, parsed.transpose()?));
+            resolved.push((key, value));
         }
         Ok(resolved)
+    }
+
+    fn find_origins<'k>(
+        &mut self,
+        keys: BTreeSet<&'k ConfigKey>,
+        view: &View<'_>,
+        edit: &Unpublished<'_>,
+    ) -> Result<Vec<(&'k ConfigKey, Option<Origin>)>, V::Error> {
+        let mut found = Vec::new();
+        if keys.is_empty() {
+            return Ok(found);
+        }
+        let omissions = Omissions::new(view, &self.temporary);
+        let known = self.origins.for_view(&view.providers, &omissions);
+        for key in keys {
+            let omitted = omissions.concerning(key);
+            let id = (
+                key.clone(),
+                omitted.iter().map(|change| change.index).collect::<Vec<_>>(),
+            );
+            let is_stored = !edit.writes(key) && !edit.finals.contains_key(key);
+            if is_stored && let Some(origin) = known.get(&id) {
+                found.push((key, origin.clone()));
+                continue;
+            }
+            #[cfg(test)]
+            crate::growth_tests::count(&crate::growth_tests::LOOKUPS);
+            let narrowed = View {
+                providers: view.providers.clone(),
+                omitted,
+            };
+            let origin = self
+                .history
+                .effective_value(&narrowed, key, |namespace, stored| edit.apply(namespace, key, stored))?;
+            if is_stored {
+                known.insert(id, origin.clone());
+            }
+            found.push((key, origin));
+        }
+        Ok(found)
+    }
+
+    fn load_value(
+        &mut self,
+        key: &ConfigKey,
+        origin: &Origin,
+        edit: &Unpublished<'_>,
+    ) -> Result<Option<ParsedValue>, ValidationError<V::Error>> {
+        let id = (key.clone(), origin.version, origin.namespace.clone());
+        if let Some(known) = self.parsed.get(&id) {
+            return Ok(Some(known.clone()));
+        }
+        let stored = self
+            .state
+            .version(&origin.namespace, key, origin.version)?
+            .and_then(|version| version.value);
+        let written = edit.values.get(key).and_then(Option::as_ref).map(|(value, _)| *value);
+        let value = if origin.is_new() { written } else { stored.as_ref() };
+        let Some(value) = value else {
+            return Ok(None);
+        };
+        let parsed = self
+            .validator
+            .schema_value(&origin.namespace, key, value, &mut self.object.meter)?;
+        if !origin.is_new() && value.canonical_bytes().len() <= MAX_KEPT_VALUE_BYTES {
+            self.parsed.insert(id, parsed.clone());
+        }
+        Ok(Some(parsed))
     }
 }
