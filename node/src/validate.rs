@@ -2,6 +2,7 @@
 
 mod loading;
 mod reencryption;
+mod target;
 #[cfg(test)]
 mod tests;
 

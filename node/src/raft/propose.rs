@@ -14,6 +14,7 @@ use std::time::Instant;
 
 use confman_api::limits;
 use confman_core::idempotency::Idempotency;
+use confman_core::ids::NamespacePath;
 use confman_core::proposal::{Command, Proposal};
 use confman_replication::leader::{Leader, wait_for_metrics_change};
 pub use confman_replication::write::ProposeError;
@@ -35,6 +36,7 @@ pub use crate::compat::raft_propose::*;
 use crate::raft::forward::{Forwarder, write_timeouts};
 use crate::raft::wire::ForwardedWrite;
 use crate::raft::{Raft, leadership};
+use crate::shares::Shares;
 use crate::telemetry::applies::ApplyTimings;
 use crate::telemetry::metrics::{self, Metrics};
 use crate::telemetry::spans::Span;
@@ -64,8 +66,8 @@ struct Inner {
     checks: LeaderChecks,
     /// An inline-mode copy of the validator in `checks`, which fails with `TakesLong` instead of doing expensive work.
     inline_validator: Validator,
-    /// Limits how many expensive validations run on blocking threads at once.
-    validation_permits: Arc<Semaphore>,
+    /// Limits how many expensive validations run on blocking threads at once, and shares them among namespaces.
+    validation_permits: Shares<Option<NamespacePath>>,
     /// Limits the number of writes in flight.
     write_permits: Arc<Semaphore>,
     metrics: Metrics,
@@ -123,7 +125,7 @@ impl Proposer {
                 raft,
                 forwarder,
                 inline_validator: checks.validator().inline(),
-                validation_permits: Arc::new(Semaphore::new(append::MAX_BLOCKING_VALIDATIONS)),
+                validation_permits: Shares::new(append::MAX_BLOCKING_VALIDATIONS),
                 checks,
                 write_permits,
                 metrics,

@@ -2,7 +2,6 @@
 //!
 //! Validation is tried inline first, and moves to a blocking thread if it turns out to be expensive.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::limits;
@@ -20,7 +19,8 @@ use crate::raft::leader_transfer::is_disk_behind;
 use crate::telemetry::spans::Span;
 use crate::validate::{ValidationError, Validator};
 
-pub(super) const MAX_BLOCKING_VALIDATIONS: usize = 2;
+/// One namespace gets at most two of them, so its backlog leaves one for the others.
+pub(super) const MAX_BLOCKING_VALIDATIONS: usize = 3;
 
 enum PrepareError {
     /// The write was rejected or failed; this is its result.
@@ -73,7 +73,8 @@ impl Proposer {
         limit: Duration,
     ) -> impl Future<Output = WriteAttempt> + Send + 'static {
         let task = tokio::spawn(async move {
-            let Ok(Ok(permit)) = timeout(limit / 2, Arc::clone(&self.inner.validation_permits).acquire_owned()).await
+            let namespace = self.inner.inline_validator.namespace_of(&proposal.command);
+            let Ok(permit) = timeout(limit / 2, self.inner.validation_permits.take_when_free(namespace, 1)).await
             else {
                 return WriteAttempt::Overloaded;
             };
