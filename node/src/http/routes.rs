@@ -26,6 +26,7 @@ pub mod keys;
 pub(super) mod merge;
 pub mod namespaces;
 pub(super) mod now;
+mod page_history;
 pub mod parse;
 pub mod poll;
 mod preview;

@@ -3,6 +3,7 @@
 //! With `CONFMAN_RELEASED` set, the tests run against that release's node, which shows the laws that it breaks.
 
 mod advice;
+mod backlog;
 mod comparisons;
 mod endings;
 mod failures;

@@ -17,6 +17,7 @@ use self::events::{MergedEvents, first_position_at};
 use super::audit::filter::{ActorFilter, parse_parameter};
 use super::audit::parse_position;
 use super::audit::values::{PUBLISHING_ACTIONS, ValueLoader};
+use super::page_history::PageHistory;
 use super::scan::{self, Scan, ScanResult};
 use crate::http::App;
 use crate::http::extract::context::{RequestContext, bad_parameter};
@@ -59,6 +60,7 @@ pub(crate) async fn list(app: &App, ctx: &RequestContext) -> Result<Response<Bod
 
 fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>) -> ScanResult<ActivityView> {
     let mut events = MergedEvents::new(scan, before)?;
+    let mut history = PageHistory::new(scan.view);
     let gate = Gate::new(scan.view, scan.validator);
     let mut values = ValueLoader::new(&gate);
     let mut items: Vec<ActivityView> = Vec::new();
@@ -89,7 +91,7 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
             }
             item.settings = values.load_settings(&scan.caller, &event)?;
             if filter.with_delivery && PUBLISHING_ACTIONS.contains(&event.action) {
-                item.delivery = changes::describe_delivery(scan, &event, request.as_ref())?;
+                item.delivery = changes::describe_delivery(scan, &mut history, &event, request.as_ref())?;
             }
             items.push(item);
         }

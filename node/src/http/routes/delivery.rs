@@ -22,6 +22,7 @@ use confman_store::{ReadError, SnapshotView};
 use crate::auth::access::{Namespaces, inheritance_layers, is_allowed, iter_ancestry};
 use crate::auth::caller::AuthenticatedCaller;
 use crate::http::App;
+use crate::http::routes::page_history::PageHistory;
 
 /// With several rollouts, the first of these states counts. A descendant queues what its ancestor is rolling out.
 const PRECEDENCE: [DeliveryState; 4] = [
@@ -49,7 +50,7 @@ pub(super) fn relatives<'n>(namespaces: &'n Namespaces, path: &'n NamespacePath)
 }
 
 pub(super) fn of_request(
-    view: &SnapshotView<'_>,
+    page: &mut PageHistory<'_, '_>,
     caller: &AuthenticatedCaller,
     request: &PublishRequest,
 ) -> Result<Option<DeliveryView>, ReadError> {
@@ -72,13 +73,13 @@ pub(super) fn of_request(
         .effective_changes()
         .filter_map(|change| Some((change.key, change.published_version?)))
         .collect();
-    let delivery = of_change(view, caller, &request.namespace, index, &versions, &BTreeSet::new())?;
+    let delivery = of_change(page, caller, &request.namespace, index, &versions, &BTreeSet::new())?;
     let is_delivered = delivery
         .as_ref()
         .is_some_and(|found| found.state == DeliveryState::Delivered);
     if is_delivered && request.activates().is_some() {
         // People rely on an active switch, so it is in doubt even if the rollout is blocked on a later change.
-        return Ok(find_blocked(view.namespaces(), caller, &request.namespace, |_| true).or(delivery));
+        return Ok(find_blocked(page.view.namespaces(), caller, &request.namespace, |_| true).or(delivery));
     }
     Ok(delivery)
 }
@@ -87,13 +88,14 @@ pub(super) fn of_request(
 /// An undo or expiry is no further than the changes whose values it brought back; `restored` has their namespaces and
 /// log indexes.
 pub(super) fn of_change(
-    view: &SnapshotView<'_>,
+    page: &mut PageHistory<'_, '_>,
     caller: &AuthenticatedCaller,
     source: &NamespacePath,
     index: u64,
     versions: &[(&ConfigKey, u64)],
     restored: &BTreeSet<(NamespacePath, u64)>,
 ) -> Result<Option<DeliveryView>, ReadError> {
+    let view = page.view;
     let namespaces = view.namespaces();
     let may_read = |owner: &ConfigNamespace| is_allowed(namespaces, caller, Action::ReadPublished, &owner.path);
     // The stored rows can be newer than the ledgers in memory. A change that is not in those ledgers yet must not be
@@ -146,7 +148,7 @@ pub(super) fn of_change(
     if worst.is_some() {
         return Ok(worst);
     }
-    if let Some(replaced) = of_replaced_change(view, source, versions)? {
+    if let Some(replaced) = of_replaced_change(page, source, versions)? {
         return Ok(Some(replaced));
     }
     if !versions.is_empty() && !awaited_folders(view, source)?.is_empty() {
@@ -234,10 +236,11 @@ pub(super) fn find_blocked(
 
 /// Describes the change that wrote `versions` if no application has any of it, or will have it again.
 fn of_replaced_change(
-    view: &SnapshotView<'_>,
+    page: &mut PageHistory<'_, '_>,
     source: &NamespacePath,
     versions: &[(&ConfigKey, u64)],
 ) -> Result<Option<DeliveryView>, ReadError> {
+    let view = page.view;
     for &(key, number) in versions {
         if view
             .entry(source, key)?
@@ -246,18 +249,16 @@ fn of_replaced_change(
             return Ok(None);
         }
     }
-    let mut history = History::new(view);
     let mut is_carried = false;
     for (position, &(key, number)) in versions.iter().enumerate() {
-        let withheld = history.withheld_around(source)?;
-        let layers = history.layers(source, key, &withheld)?;
+        let layers = page.layers(source, key)?;
         if layers
             .iter()
             .any(|layer| layer.original == number || layer.number == number)
         {
             return Ok(None);
         }
-        if history.outcomes(source, key)?.failure_of(number).is_some() {
+        if page.history.outcomes(source, key)?.failure_of(number).is_some() {
             let mut failed = plain(DeliveryState::Failed);
             failed.message.push_str(", and a later change has replaced it");
             return Ok(Some(failed));

@@ -16,12 +16,12 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::reviewers::assess_approval;
 use confman_core::rollout::{HeldChange, HeldState, Rollout};
 use confman_core::state::StateView as _;
-use confman_core::unsettled::History;
 use confman_store::{ReadError, SnapshotView};
 use http::Response;
 
 use super::delivery;
-use super::publish_requests::actions::{ActionFinder, offer, with_approvals};
+use super::page_history::PageHistory;
+use super::publish_requests::actions::{ActionFinder, MAX_POLLED_REHEARSALS, offer, with_approvals};
 use super::publish_requests::list::read_inbox;
 use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::http::App;
@@ -50,6 +50,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, Re
     let mut collector = Collector {
         view,
         finder,
+        rehearsals: BTreeMap::new(),
         found: NowView::default(),
     };
     collector.add_rollouts()?;
@@ -68,6 +69,9 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, Re
 struct Collector<'a, 'r> {
     view: &'a SnapshotView<'r>,
     finder: &'a ActionFinder,
+    /// The rehearsals so far, by the kind of item and the namespace that made the change. They are counted apart so that
+    /// one team's backlog takes no action from another team's items, or from a switch.
+    rehearsals: BTreeMap<(NowKind, NamespacePath), usize>,
     found: NowView,
 }
 
@@ -80,6 +84,24 @@ impl Collector<'_, '_> {
         self.found.truncated |= items.len() > MAX_ITEMS;
         items.truncate(MAX_ITEMS);
         items
+    }
+
+    /// Runs `find` and returns `true`, unless the items of that `kind` from `source` have used up their rehearsals.
+    fn within_allowance(
+        &mut self,
+        kind: NowKind,
+        source: &NamespacePath,
+        find: impl FnOnce(&Self) -> Result<(), ReadError>,
+    ) -> Result<bool, ReadError> {
+        let group = (kind, source.clone());
+        let used = self.rehearsals.get(&group).copied().unwrap_or(0);
+        if used >= MAX_POLLED_REHEARSALS {
+            return Ok(false);
+        }
+        let before = self.finder.rehearsals();
+        find(self)?;
+        self.rehearsals.insert(group, used + self.finder.rehearsals() - before);
+        Ok(true)
     }
 
     fn add_rollouts(&mut self) -> Result<(), ReadError> {
@@ -123,7 +145,7 @@ impl Collector<'_, '_> {
     }
 
     fn describe_entry(
-        &self,
+        &mut self,
         owner: &ConfigNamespace,
         rollout: &Rollout,
         change: &HeldChange,
@@ -149,6 +171,32 @@ impl Collector<'_, '_> {
         }
         item.message = state.message;
         item.until = state.ends_at;
+        let fix = (change.has_failed() && self.may_read(&owner.path))
+            .then(|| rollout.fix_of(change))
+            .flatten();
+        if let Some(fix) = fix {
+            item.message = format!("{}; {} replaces it", item.message, fix.id());
+        }
+        let is_rehearsed = self.within_allowance(kind, &change.namespace, |collector| {
+            collector.add_action(&mut item, owner, rollout, change, fix)
+        })?;
+        if !is_rehearsed && fix.is_none() {
+            item.action = self.finder.known_way_back(change);
+            if needs_promotion(owner, rollout, change) && self.may_read(&owner.path) {
+                item.message.push_str("; needs a promotion");
+            }
+        }
+        Ok(item)
+    }
+
+    fn add_action(
+        &self,
+        item: &mut NowItem,
+        owner: &ConfigNamespace,
+        rollout: &Rollout,
+        change: &HeldChange,
+        fix: Option<&HeldChange>,
+    ) -> Result<(), ReadError> {
         if needs_promotion(owner, rollout, change) {
             let promotion = self.finder.way_forward(self.view, owner, change)?;
             item.action = promotion.filter(|promotion| promotion.needs == ActionNeeds::Nobody);
@@ -156,24 +204,20 @@ impl Collector<'_, '_> {
         if item.action.is_some() {
             item.kind = NowKind::Promotion;
             item.message.push_str("; waits for you to promote it");
-            return Ok(item);
+            return Ok(());
         }
-        if let Some(fix) = rollout
-            .fix_of(change)
-            .filter(|_| change.has_failed() && self.may_read(&owner.path))
-        {
-            item.message = format!("{}; {} replaces it", item.message, fix.id());
+        if let Some(fix) = fix {
             if needs_promotion(owner, rollout, fix) {
                 item.action = self.finder.way_forward(self.view, owner, fix)?;
             }
-            return Ok(item);
+            return Ok(());
         }
         item.action = self.finder.way_back(self.view, owner, change)?;
         // A failed change is withheld already, so sending it again is never the next step. A switch has yet to spread.
         if item.action.is_none() && change.has_failed() && change.is_activation() {
             item.action = self.finder.way_forward(self.view, owner, change)?;
         }
-        Ok(item)
+        Ok(())
     }
 
     fn add_temporary_changes(&mut self) -> Result<(), ReadError> {
@@ -188,13 +232,12 @@ impl Collector<'_, '_> {
             }
         }
         items.sort_by_key(|(_, item)| (item.kind, Reverse(item.since)));
-        let mut history = History::new(view);
+        let mut history = PageHistory::new(view);
         let mut switches = BTreeMap::new();
         for (id, mut item) in self.limit(items) {
-            let withheld = history.withheld_around(&item.namespace)?;
             // Requests can be large, so each is read again rather than kept.
             if let Some(request) = view.request(&id)?
-                && request.can_be_served(&mut history, &withheld)?
+                && history.can_be_served(&request)?
             {
                 if let Some(name) = request.terms.standby.filter(|_| item.kind == NowKind::Switch) {
                     let first = switches.entry((item.namespace.clone(), name.to_string()));
@@ -204,7 +247,10 @@ impl Collector<'_, '_> {
                         continue;
                     }
                 }
-                item.action = self.finder.undo(view, &request)?;
+                self.within_allowance(item.kind, &request.namespace, |collector| {
+                    item.action = collector.finder.undo(view, &request)?;
+                    Ok(())
+                })?;
                 if item.kind == NowKind::Switch
                     && let Some(blocked) =
                         delivery::find_blocked(view.namespaces(), &self.finder.caller, &item.namespace, |_| true)

@@ -36,6 +36,7 @@ use http::Response;
 
 use self::actions::ActionFinder;
 use super::delivery;
+use super::page_history::PageHistory;
 use super::write::{self, IncomingWrite};
 use crate::auth::access::{Namespaces, is_allowed, lineage, may_read_request};
 use crate::auth::caller::AuthenticatedCaller;
@@ -148,7 +149,7 @@ async fn with_delivery(
         let Some(request) = view.request(&shown.id)?.filter(|request| request.state == shown.state) else {
             return Ok(shown);
         };
-        shown.delivery = delivery::of_request(view, &finder.caller, &request)?;
+        shown.delivery = delivery::of_request(&mut PageHistory::new(view), &finder.caller, &request)?;
         if let Some(found) = &mut shown.delivery {
             found.carriers = carriers::find(view, &finder, &request)?;
             found.steps = delivery::steps::find(view, &finder.caller, &request)?;

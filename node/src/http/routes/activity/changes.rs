@@ -18,6 +18,7 @@ use confman_store::{ReadError, SnapshotView};
 use crate::auth::access::{inheritance_layers, lineage};
 use crate::http::routes::audit::values::{LoadError, PUBLISHING_ACTIONS, ValueLoader};
 use crate::http::routes::delivery;
+use crate::http::routes::page_history::PageHistory;
 use crate::http::routes::scan::Scan;
 use crate::time::now;
 
@@ -64,17 +65,18 @@ pub(super) fn describe(
 
 pub(super) fn describe_delivery(
     scan: &Scan<'_, '_>,
+    page: &mut PageHistory<'_, '_>,
     event: &AuditEvent,
     request: Option<&PublishRequest>,
 ) -> Result<Option<DeliveryView>, ReadError> {
     let index = event.position.index;
     if let Some(request) = request.filter(|request| request.published_index() == Some(index)) {
-        return delivery::of_request(scan.view, &scan.caller, request);
+        return delivery::of_request(page, &scan.caller, request);
     }
     let namespace = &event.resource.namespace;
     let versions = written_versions(scan.view, event, request)?;
     let restored = restored_changes(scan.view, namespace, index, &versions)?;
-    delivery::of_change(scan.view, &scan.caller, namespace, index, &versions, &restored)
+    delivery::of_change(page, &scan.caller, namespace, index, &versions, &restored)
 }
 
 /// Lists the earlier changes whose values the `versions` brought back at log `index`, each as its namespace and log

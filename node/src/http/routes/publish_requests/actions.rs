@@ -1,7 +1,8 @@
 //! Finds what the caller can do with a request or a rollout. It has no rules of its own: each command is tried against
 //! the state machine, and nothing is stored.
 
-use std::collections::BTreeSet;
+use std::cell::{Cell, RefCell};
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
 use confman_api::problem::Problem;
@@ -33,13 +34,19 @@ use crate::validate::{Gate, Validator};
 
 /// The most ledger entries for which one response offers actions.
 const MAX_ENTRIES: usize = 10;
+/// After this many rehearsals, a list that is polled starts none for its further rows.
+pub(in crate::http::routes) const MAX_POLLED_REHEARSALS: usize = 8;
 
 type Offer = Result<Option<ActionView>, ReadError>;
 
+/// It remembers its answers, so use it with one snapshot only.
 pub(in crate::http::routes) struct ActionFinder {
     pub(in crate::http::routes) caller: AuthenticatedCaller,
     validator: Validator,
     is_kubernetes_login: bool,
+    rehearsals: Cell<usize>,
+    undos: RefCell<BTreeMap<RequestId, Option<ActionView>>>,
+    reverts: RefCell<BTreeMap<(RequestId, NamespacePath), Option<ActionView>>>,
 }
 
 impl ActionFinder {
@@ -48,7 +55,24 @@ impl ActionFinder {
             caller: ctx.authenticated()?.clone(),
             validator: app.validator().clone(),
             is_kubernetes_login: matches!(&ctx.caller, Caller::Known(_, credential) if credential.login_token().is_some()),
+            rehearsals: Cell::new(0),
+            undos: RefCell::default(),
+            reverts: RefCell::default(),
         })
+    }
+
+    /// The number of commands that were tried so far.
+    pub(in crate::http::routes) fn rehearsals(&self) -> usize {
+        self.rehearsals.get()
+    }
+
+    fn rehearse(
+        &self,
+        view: &SnapshotView<'_>,
+        command: Command,
+    ) -> Result<Option<Result<Outcome, Rejection>>, ReadError> {
+        self.rehearsals.set(self.rehearsals() + 1);
+        self.validator.rehearse(view, command)
     }
 
     /// Lists the decisions on an open request that `review` has no refusal for.
@@ -129,6 +153,9 @@ impl ActionFinder {
         let mut changes: Vec<_> = owner.rollout.iter().flat_map(|rollout| rollout.unfinished()).collect();
         changes.sort_by_key(|change| (!change.is_running(), !change.has_failed()));
         for change in changes.into_iter().take(MAX_ENTRIES) {
+            if self.rehearsals() >= MAX_POLLED_REHEARSALS {
+                break;
+            }
             match self.decide(view, owner, change, ActionKind::Abort)? {
                 Some(abort) => actions.push(abort),
                 None => actions.extend(self.way_back(view, owner, change)?),
@@ -162,6 +189,19 @@ impl ActionFinder {
         }
     }
 
+    /// Returns a way to take back `change` that was found for another rollout, and holds for all of them.
+    pub(in crate::http::routes) fn known_way_back(&self, change: &HeldChange) -> Option<ActionView> {
+        let id = change.request_id.as_ref()?;
+        let undo = self.undos.borrow().get(id).cloned().flatten();
+        let revert = self
+            .reverts
+            .borrow()
+            .get(&(id.clone(), change.namespace.clone()))
+            .cloned()
+            .flatten();
+        undo.or(revert)
+    }
+
     pub(in crate::http::routes) fn way_forward(
         &self,
         view: &SnapshotView<'_>,
@@ -184,6 +224,15 @@ impl ActionFinder {
 
     /// Offers to undo a request or, if it is an activation, to end it.
     pub(in crate::http::routes) fn undo(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Offer {
+        if let Some(known) = self.undos.borrow().get(&request.id) {
+            return Ok(known.clone());
+        }
+        let found = self.find_undo(view, request)?;
+        self.undos.borrow_mut().insert(request.id.clone(), found.clone());
+        Ok(found)
+    }
+
+    fn find_undo(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Offer {
         if request.activates().is_some()
             && let Some(end) = self.switch(view, request, ActionKind::Deactivate)?
         {
@@ -199,7 +248,7 @@ impl ActionFinder {
             comment: None,
         };
         let command = decision_command(Decision::Undo, request.id.clone(), review);
-        let works = match self.validator.rehearse(view, command)? {
+        let works = match self.rehearse(view, command)? {
             Some(Ok(_)) => true,
             Some(Err(Rejection::ChannelClosed { .. })) if self.is_kubernetes_login => {
                 confman_core::apply::undoable_until(view, request, now())?.is_some()
@@ -221,12 +270,22 @@ impl ActionFinder {
             comment: None,
             verdict: None,
         });
-        let works = matches!(self.validator.rehearse(view, command)?, Some(Ok(_)));
+        let works = matches!(self.rehearse(view, command)?, Some(Ok(_)));
         Ok(works.then(|| offer(kind, request)))
     }
 
     /// Offers a revert in the namespace `path`. It is an urgent one if another would wait, for a freeze or in a rollout.
     pub(super) fn revert(&self, view: &SnapshotView<'_>, request: &PublishRequest, path: &NamespacePath) -> Offer {
+        let id = (request.id.clone(), path.clone());
+        if let Some(known) = self.reverts.borrow().get(&id) {
+            return Ok(known.clone());
+        }
+        let found = self.find_revert(view, request, path)?;
+        self.reverts.borrow_mut().insert(id, found.clone());
+        Ok(found)
+    }
+
+    fn find_revert(&self, view: &SnapshotView<'_>, request: &PublishRequest, path: &NamespacePath) -> Offer {
         let lineage = lineage(view.namespaces(), path);
         // A dry run does not check the channel.
         let channels = effective_channels(iter_lineage(&lineage));
@@ -287,7 +346,7 @@ impl ActionFinder {
             resubmits: None,
             verdict: None,
         });
-        let Some(Ok(Outcome::Request(revert))) = self.validator.rehearse(view, command)? else {
+        let Some(Ok(Outcome::Request(revert))) = self.rehearse(view, command)? else {
             return Ok(None);
         };
         Ok((revert.state != RequestState::Superseded).then_some(revert))
@@ -326,7 +385,7 @@ impl ActionFinder {
             request_id: request.clone(),
             batch: None,
         });
-        let Some(Ok(Outcome::RolloutMoved { revision, decided })) = self.validator.rehearse(view, command)? else {
+        let Some(Ok(Outcome::RolloutMoved { revision, decided })) = self.rehearse(view, command)? else {
             return Ok(None);
         };
         let has_moved = !decided.is_empty() || revision != rollout.revision;

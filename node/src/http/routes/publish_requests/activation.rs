@@ -9,28 +9,28 @@ use confman_core::cluster_version::Feature;
 use confman_core::ids::RequestId;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
-use confman_core::unsettled::{History, Withheld};
-use confman_store::{ReadError, SnapshotView};
+use confman_store::ReadError;
 
 use crate::http::App;
+use crate::http::routes::page_history::PageHistory;
 
-fn is_active(view: &SnapshotView<'_>, request: &PublishRequest) -> Result<bool, ReadError> {
+fn is_active(page: &mut PageHistory<'_, '_>, request: &PublishRequest) -> Result<bool, ReadError> {
     if request.activates().is_none() || !request.awaits_expiry() {
         return Ok(false);
     }
-    request.can_be_served(&mut History::new(view), &Withheld::around(view, &request.namespace)?)
+    page.can_be_served(request)
 }
 
 /// Returns the wanted ones among the active activations, by their log index.
 pub(super) fn find_active(
-    view: &SnapshotView<'_>,
+    page: &mut PageHistory<'_, '_>,
     is_wanted: impl Fn(&PublishRequest) -> bool,
 ) -> Result<BTreeMap<u64, PublishRequest>, ReadError> {
     let mut found = BTreeMap::new();
-    for id in view.list_expiring_request_ids()? {
-        if let Some(request) = view.request(&id)?
+    for id in page.view.list_expiring_request_ids()? {
+        if let Some(request) = page.view.request(&id)?
             && is_wanted(&request)
-            && is_active(view, &request)?
+            && is_active(page, &request)?
         {
             found.insert(request.steps.first().map_or(0, |step| step.position.index), request);
         }
@@ -38,13 +38,17 @@ pub(super) fn find_active(
     Ok(found)
 }
 
-fn find_by_name(view: &SnapshotView<'_>, standby: &PublishRequest) -> Result<Vec<RequestId>, ReadError> {
-    let has_name =
-        |other: &PublishRequest| other.namespace == standby.namespace && other.terms.standby == standby.terms.standby;
-    Ok(find_active(view, has_name)?
-        .into_values()
-        .map(|request| request.id)
-        .collect())
+/// Lists the active activations that have the name of `standby`, oldest first.
+fn find_by_name(page: &mut PageHistory<'_, '_>, standby: &PublishRequest) -> Result<Vec<RequestId>, ReadError> {
+    let mut found = BTreeMap::new();
+    for id in page.activations_of(standby)? {
+        if let Some(request) = page.view.request(&id)?
+            && is_active(page, &request)?
+        {
+            found.insert(request.steps.first().map_or(0, |step| step.position.index), id);
+        }
+    }
+    Ok(found.into_values().collect())
 }
 
 /// Lists the activations that ending `standby` must end one by one, oldest first. Before cluster version 5 there are
@@ -54,7 +58,7 @@ pub(super) async fn list_to_end(app: &App, standby: &PublishRequest) -> Result<V
     let standby = standby.clone();
     app.read_blocking(move |view| {
         if view.has(Feature::UnsettledChanges)? {
-            find_by_name(view, &standby)
+            find_by_name(&mut PageHistory::new(view), &standby)
         } else {
             Ok(Vec::new())
         }
@@ -64,16 +68,16 @@ pub(super) async fn list_to_end(app: &App, standby: &PublishRequest) -> Result<V
 
 /// Like [`TemporaryView::from_request`], with `is_active` derived from what can be served.
 pub(super) fn temporary_view(
-    view: &SnapshotView<'_>,
+    page: &mut PageHistory<'_, '_>,
     request: &PublishRequest,
 ) -> Result<Option<TemporaryView>, ReadError> {
     let Some(mut temporary) = TemporaryView::from_request(request) else {
         return Ok(None);
     };
     if request.is_standby() {
-        temporary.is_active = Some(!find_by_name(view, request)?.is_empty());
+        temporary.is_active = Some(!find_by_name(page, request)?.is_empty());
     } else if request.activates().is_some() {
-        temporary.is_active = Some(is_active(view, request)?);
+        temporary.is_active = Some(is_active(page, request)?);
     }
     Ok(Some(temporary))
 }
@@ -83,5 +87,6 @@ pub(super) async fn load_temporary_view(app: &App, request: &PublishRequest) -> 
         return Ok(TemporaryView::from_request(request));
     }
     let request = request.clone();
-    app.read_blocking(move |view| temporary_view(view, &request)).await
+    app.read_blocking(move |view| temporary_view(&mut PageHistory::new(view), &request))
+        .await
 }

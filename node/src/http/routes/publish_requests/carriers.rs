@@ -83,10 +83,12 @@ pub(super) fn find(
         history,
         request,
         index,
-        reverts: BTreeMap::new(),
         found: Vec::new(),
     };
     for change in request.effective_changes().take(MAX_LOOKUPS.div_ceil(namespaces.len())) {
+        if search.found.len() >= MAX_CARRIERS {
+            break;
+        }
         for &namespace in &namespaces {
             let mut layers = search.history.layers(namespace, change.key, &withheld)?;
             let lists_permanent = is_taken_back || namespace != source || request.awaits_expiry();
@@ -128,8 +130,6 @@ struct Search<'a, 'v> {
     request: &'a PublishRequest,
     /// The log index at which `request` was published.
     index: u64,
-    /// One revert serves all permanent carriers of a namespace.
-    reverts: BTreeMap<NamespacePath, Option<ActionView>>,
     found: Vec<CarrierView>,
 }
 
@@ -156,12 +156,10 @@ impl Search<'_, '_> {
                 .request_id
                 .as_ref()
                 .map_or_else(|| format!("write-{}", layer.index), ToString::to_string);
-            let Some(version) = self
-                .gate
-                .view
-                .version(namespace, key, layer.number)?
-                .filter(|_| self.has_room_for(&id))
-            else {
+            if !self.has_room_for(&id) {
+                continue;
+            }
+            let Some(version) = self.gate.view.version(namespace, key, layer.number)? else {
                 continue;
             };
             match lines.as_ref().filter(|_| !self.gate.is_secret(&version)) {
@@ -256,7 +254,7 @@ impl Search<'_, '_> {
         Ok(None)
     }
 
-    fn way_back(&mut self, namespace: &NamespacePath, layer: &Layer) -> Result<Option<ActionView>, ReadError> {
+    fn way_back(&self, namespace: &NamespacePath, layer: &Layer) -> Result<Option<ActionView>, ReadError> {
         let view = self.gate.view;
         if layer.temporary.is_some()
             && let Some(id) = &layer.request_id
@@ -264,12 +262,7 @@ impl Search<'_, '_> {
         {
             return self.finder.undo(view, &temporary);
         }
-        if let Some(known) = self.reverts.get(namespace) {
-            return Ok(known.clone());
-        }
-        let revert = self.finder.revert(view, self.request, namespace)?;
-        self.reverts.insert(namespace.clone(), revert.clone());
-        Ok(revert)
+        self.finder.revert(view, self.request, namespace)
     }
 
     fn has_room_for(&self, id: &str) -> bool {

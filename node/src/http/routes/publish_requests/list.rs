@@ -12,7 +12,7 @@ use confman_api::listing::Page;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::PublishRequestItem;
 use confman_core::access::Action;
-use confman_core::apply::{outdated_reason, undoable_until};
+use confman_core::apply::outdated_reason;
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
@@ -34,6 +34,7 @@ use crate::http::extract::cursor;
 use crate::http::released_clients::shows_delivery;
 use crate::http::response::listing;
 use crate::http::routes::delivery;
+use crate::http::routes::page_history::PageHistory;
 use crate::http::routes::text_query::fold;
 use crate::time::now;
 
@@ -194,14 +195,17 @@ impl RequestListQuery {
             bytes: MAX_READ_BYTES,
         };
         let cluster = view.cluster()?;
+        let mut history = PageHistory::new(view);
         let page = view.list_requests_in_subtree(range, limit, &mut budget, |request| {
             let is_listed = self.matches(&request, cluster.as_ref())
                 && may_read_request(view, &self.actor, &request)
                 && self.has_words(&request);
             match (is_listed, self.is_for_reviewer()) {
                 (false, _) => None,
-                (true, false) => Some(self.build_item(view, &request)),
-                (true, true) => self.build_inbox_item(view, &request, cluster.as_ref()?).transpose(),
+                (true, false) => Some(self.build_item(&mut history, &request)),
+                (true, true) => self
+                    .build_inbox_item(&mut history, &request, cluster.as_ref()?)
+                    .transpose(),
             }
         })?;
         Ok(confman_store::Page {
@@ -213,10 +217,11 @@ impl RequestListQuery {
     /// Returns `None` unless `request` awaits the caller.
     fn build_inbox_item(
         &self,
-        view: &SnapshotView<'_>,
+        history: &mut PageHistory<'_, '_>,
         request: &PublishRequest,
         cluster: &ClusterRecord,
     ) -> Result<Option<PublishRequestItem>, ReadError> {
+        let view = history.view;
         let lineage = lineage(view.namespaces(), &request.namespace);
         let current = if request.requirements.rules.is_empty() {
             with_rules_naming(view, &self.actor, request)
@@ -234,13 +239,13 @@ impl RequestListQuery {
             let effect = request.compute_effect(view, &lineage)?;
             let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), cluster, now());
             if !freezes.is_empty() && assess_approval(&current, &lineage, identity, login, &freezes).would_count {
-                return self.build_item(view, request).map(Some);
+                return self.build_item(history, request).map(Some);
             }
         }
         if !is_waiting_for(&current, &lineage, identity, login) {
             return Ok(None);
         }
-        let item = self.build_item(view, request)?;
+        let item = self.build_item(history, request)?;
         // Nobody can publish an approved request before its schedule or freeze ends.
         let is_held = item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery();
         Ok((!is_held).then_some(item))
@@ -258,6 +263,7 @@ impl RequestListQuery {
             OwnRequests::find(view, &roots, &self.actor.person.principal)?,
             view.cluster()?,
         );
+        let mut history = PageHistory::new(view);
         let mut found = BTreeMap::new();
         for request in own.requests.values() {
             let position = (
@@ -270,7 +276,7 @@ impl RequestListQuery {
                 && may_read_request(view, &self.actor, request)
                 && self.has_words(request)
             {
-                let mut item = self.build_item(view, request)?;
+                let mut item = self.build_item(&mut history, request)?;
                 item.attention = own.attention(view, request, item.outdated)?;
                 found.extend((!item.attention.is_empty()).then_some((position, item)));
             }
@@ -290,17 +296,23 @@ impl RequestListQuery {
                 && may_read_request(view, &self.actor, request)
                 && self.has_words(request)
         };
+        let mut history = PageHistory::new(view);
         let mut found = BTreeMap::new();
-        for (index, request) in activation::find_active(view, is_listed)? {
+        for (index, request) in activation::find_active(&mut history, is_listed)?.into_iter().rev() {
             let position = (index, request.id.clone());
-            if self.before.as_ref().is_none_or(|before| position < *before) {
-                found.insert(position, self.build_item(view, &request)?);
+            if found.len() <= limit && self.before.as_ref().is_none_or(|before| position < *before) {
+                found.insert(position, self.build_item(&mut history, &request)?);
             }
         }
         Ok(newest_page(found, limit))
     }
 
-    fn build_item(&self, view: &SnapshotView<'_>, request: &PublishRequest) -> Result<PublishRequestItem, ReadError> {
+    fn build_item(
+        &self,
+        history: &mut PageHistory<'_, '_>,
+        request: &PublishRequest,
+    ) -> Result<PublishRequestItem, ReadError> {
+        let view = history.view;
         let namespaces = view.namespaces();
         let counted = view
             .cluster()?
@@ -317,11 +329,11 @@ impl RequestListQuery {
             approvals: counted.as_ref().map(ApprovalCountView::from_approvals),
             outdated: outdated_reason(view, request, effect.as_ref())?.is_some(),
             waiting: waiting_view(view, request, effect.as_ref(), &|path| self.may_read(namespaces, path))?,
-            undo_until: undoable_until(view, request, now())?,
+            undo_until: history.undoable_until(request)?,
             changed_keys: listed_changes.map(|change| change.key.clone()).collect(),
-            temporary: activation::temporary_view(view, request)?,
+            temporary: activation::temporary_view(history, request)?,
             delivery: if self.with_delivery {
-                delivery::of_request(view, &self.actor, request)?
+                delivery::of_request(history, &self.actor, request)?
             } else {
                 None
             },

@@ -1,0 +1,104 @@
+//! Shares the layers of keys among the rows of one page, so that many requests for one key read its history once.
+
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use confman_core::apply::undoable_until;
+use confman_core::cluster_version::Feature;
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId, Timestamp};
+use confman_core::publish_request::PublishRequest;
+use confman_core::state::StateView as _;
+use confman_core::unsettled::{History, Layer};
+use confman_store::{ReadError, SnapshotView};
+
+use crate::time::now;
+
+/// Bounds the memory of a page whose requests have thousands of keys each.
+const MAX_KEPT_KEYS: usize = 5_000;
+
+/// The namespace and the name of a standby change.
+type Switch = (NamespacePath, Option<String>);
+
+pub(super) struct PageHistory<'a, 'v> {
+    pub(super) view: &'a SnapshotView<'v>,
+    pub(super) history: History<'a, SnapshotView<'v>>,
+    layers: BTreeMap<(NamespacePath, ConfigKey), Rc<[Layer]>>,
+    activations: Option<BTreeMap<Switch, Vec<RequestId>>>,
+}
+
+impl<'a, 'v> PageHistory<'a, 'v> {
+    pub(super) fn new(view: &'a SnapshotView<'v>) -> Self {
+        Self {
+            view,
+            history: History::new(view),
+            layers: BTreeMap::new(),
+            activations: None,
+        }
+    }
+
+    /// Lists the layers that a reader can get for a key, newest first.
+    pub(super) fn layers(&mut self, namespace: &NamespacePath, key: &ConfigKey) -> Result<Rc<[Layer]>, ReadError> {
+        let id = (namespace.clone(), key.clone());
+        if let Some(known) = self.layers.get(&id) {
+            return Ok(Rc::clone(known));
+        }
+        if self.layers.len() == MAX_KEPT_KEYS {
+            self.layers.clear();
+            self.history = History::new(self.view);
+        }
+        let withheld = self.history.withheld_around(namespace)?;
+        let layers: Rc<[Layer]> = self.history.layers(namespace, key, &withheld)?.into();
+        self.layers.insert(id, Rc::clone(&layers));
+        Ok(layers)
+    }
+
+    /// Like [`PublishRequest::can_be_served`].
+    pub(super) fn can_be_served(&mut self, request: &PublishRequest) -> Result<bool, ReadError> {
+        for change in request.effective_changes() {
+            let layers = self.layers(&request.namespace, change.key)?;
+            if layers
+                .iter()
+                .any(|layer| Some(layer.original) == change.published_version)
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Like [`undoable_until`], which would read the history again for each temporary change that another one covers.
+    pub(super) fn undoable_until(&mut self, request: &PublishRequest) -> Result<Option<Timestamp>, ReadError> {
+        let view = self.view;
+        if request.awaits_expiry()
+            && view.has(Feature::UnsettledChanges)?
+            && let Some(namespace) = view.namespaces().get(&request.namespace)
+            && !request.predates_namespace(namespace)
+            && self.can_be_served(request)?
+        {
+            return Ok(request.expires_at());
+        }
+        undoable_until(view, request, now())
+    }
+
+    /// Lists the activations that have the name of `standby`, and have not ended.
+    pub(super) fn activations_of(&mut self, standby: &PublishRequest) -> Result<Vec<RequestId>, ReadError> {
+        if self.activations.is_none() {
+            let mut found = BTreeMap::<Switch, Vec<RequestId>>::new();
+            for id in self.view.list_expiring_request_ids()? {
+                if let Some(request) = self.view.request(&id)?.filter(|request| request.activates().is_some()) {
+                    found.entry(switch_of(&request)).or_default().push(id);
+                }
+            }
+            self.activations = Some(found);
+        }
+        let ids = self.activations.as_ref().and_then(|all| all.get(&switch_of(standby)));
+        Ok(ids.cloned().unwrap_or_default())
+    }
+}
+
+fn switch_of(request: &PublishRequest) -> Switch {
+    (
+        request.namespace.clone(),
+        request.terms.standby.map(|name| name.to_string()),
+    )
+}
