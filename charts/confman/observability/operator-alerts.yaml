@@ -81,3 +81,11 @@ groups:
         annotations:
           summary: Admission's last stamp signing key expires within 14 days and has not been rotated. Submitting and reviewing through Kubernetes will fail.
           description: See docs/operations/monitoring.md#confmanstampkeyends for the runbook.
+      # After an outage, admission can have a new key that no cluster trusts.
+      - alert: ConfmanClusterStampKeyEnds
+        expr: confman_operator_expiring_stamp_keys > 0 and confman_operator_leads == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: The last stamp key of {{ $value }} ConfmanCluster(s) has expired, or expires within 14 days. Without one, logins, requests and reviews through Kubernetes fail. See their StampKeyExpires condition.
+          description: See docs/operations/monitoring.md#confmanclusterstampkeyends for the runbook.

@@ -11,6 +11,8 @@ use serde::{Deserialize, Deserializer};
 
 /// Condition of a `ConfigNamespace`: whether its effective view matches its schemas. Absent without a schema.
 pub(crate) const SCHEMA_VALID: &str = "SchemaValid";
+/// Condition type: the cluster's newest stamp key expires soon, or has expired.
+pub(crate) const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
 
 /// Messages are truncated to this length; Kubernetes allows 32 KiB.
 const MAX_MESSAGE_BYTES: usize = 4096;

@@ -49,8 +49,8 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     }
 }
 
-/// Updates the gauges for the request queue, object health and rollouts. Object health leaves out publish requests,
-/// whose state is a matter for their requesters.
+/// Updates the gauges for the request queue, object health, stamp keys and rollouts. Object health leaves out publish
+/// requests, whose state is a matter for their requesters.
 fn update_metrics(context: &Context) {
     let (stores, metrics) = (context.stores(), &context.metrics);
     metrics.set_queued_requests(context.request_queue().queued_count());
@@ -58,6 +58,7 @@ fn update_metrics(context: &Context) {
         Some(&cluster.status.as_ref()?.conditions)
     });
     metrics.set_object_health(ControllerKind::ConfmanCluster, &clusters);
+    metrics.set_expiring_stamp_keys(count_expiring_stamp_keys(&stores.clusters));
     let namespaces = health_of_objects(context, &stores.namespaces, |namespace| {
         Some(&namespace.status.as_ref()?.conditions)
     });
@@ -69,6 +70,13 @@ fn update_metrics(context: &Context) {
     let ledgers = statuses.clone().filter_map(ledger_progress);
     metrics.set_disconnected_workloads(ledgers.map(|ledger| ledger.disconnected.len()).sum());
     metrics.set_missing_workloads(statuses.flat_map(missing_workloads).count());
+}
+
+fn count_expiring_stamp_keys(store: &Store<ConfmanCluster>) -> usize {
+    let clusters = store.state();
+    let statuses = clusters.iter().filter_map(|cluster| cluster.status.as_ref());
+    let expiring = statuses.filter(|status| conditions::is_true(&status.conditions, conditions::STAMP_KEY_EXPIRES));
+    expiring.count()
 }
 
 fn health_of_objects<K>(

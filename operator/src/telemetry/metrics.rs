@@ -108,6 +108,7 @@ pub struct Metrics {
     rollouts: Family<PhaseLabel, Gauge>,
     missing_workloads: Gauge,
     disconnected_workloads: Gauge,
+    expiring_stamp_keys: Gauge,
     admission_intact: Gauge,
 }
 
@@ -158,7 +159,14 @@ impl Default for Metrics {
             "Workloads that a rollout or watch lists, and that do not exist",
             missing_workloads.clone(),
         );
+        let expiring_stamp_keys = Gauge::default();
+        registry.register(
+            "expiring_stamp_keys",
+            "Clusters whose last stamp key has expired, or expires within 14 days",
+            expiring_stamp_keys.clone(),
+        );
         Self {
+            expiring_stamp_keys,
             rollouts,
             missing_workloads,
             disconnected_workloads,
@@ -220,6 +228,10 @@ impl Metrics {
     pub(crate) fn set_disconnected_workloads(&self, count: usize) {
         self.disconnected_workloads
             .set(i64::try_from(count).unwrap_or(i64::MAX));
+    }
+
+    pub(crate) fn set_expiring_stamp_keys(&self, count: usize) {
+        self.expiring_stamp_keys.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
     pub fn set_leader(&self, is_leader: bool) {

@@ -18,12 +18,10 @@ use super::{backup, client_tls, image};
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
-use crate::runtime::conditions::{self, ConditionSpec};
+use crate::runtime::conditions::{self, ConditionSpec, STAMP_KEY_EXPIRES};
 use crate::runtime::context::Context;
 use crate::runtime::patch;
 
-/// Condition type: the cluster's newest stamp key expires soon, or has expired.
-const STAMP_KEY_EXPIRES: &str = "StampKeyExpires";
 /// How long before the newest stamp key expires the `StampKeyExpires` condition appears, in milliseconds.
 const STAMP_KEY_WARNING_MS: i64 = 14 * 24 * 3_600_000;
 /// The conditions that summarise a reconcile. Only these are replaced when a reconcile fails; all others are preserved.
@@ -204,9 +202,10 @@ fn stamp_key_condition(expiry: Option<Timestamp>, old: &ConfmanClusterStatus, no
     let advice = "See why admission makes no new one, in the log of deployment confman-admission";
     let cause = if remaining_ms <= 0 {
         Reason::Expired.with(format!(
-                "the last stamp key expired at {expiry}: {consequence}. Published values can still be read. Two admins of / can add a new \
-                 key: POST /api/v1/admin/stamp-keys"
-            ))
+            "the last stamp key expired at {expiry}: {consequence}, and Kubernetes logins fail. Applications can still read. \
+             Two root admins with OIDC logins or client certificates can register admission's new key; otherwise back up \
+             and restore the cluster: docs/operations/failover.md#expired-stamp-keys"
+        ))
     } else if remaining_ms <= STAMP_KEY_WARNING_MS {
         Reason::ExpiresSoon.with(format!(
             "the last stamp key expires at {expiry}; from then on {consequence}. {advice}"
