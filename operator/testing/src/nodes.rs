@@ -11,7 +11,7 @@ use confman_launcher::node::{Addresses, LoopbackNetwork, NodeConfig};
 use confman_launcher::processes::{Process, print_log_if_panicking, workspace_binary};
 use confman_operator::node_client::clients::{AddressOverride, NodeAddress};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{Container, Secret};
 use kube::{Api, Client};
 
 use crate::wait::eventually;
@@ -131,13 +131,23 @@ impl LocalNodes {
     }
 
     pub fn start(&self, ordinal: u8, cluster_id: &str) {
-        let node = self.spawn(ordinal, cluster_id, &["run".to_owned()]);
+        self.start_container(ordinal, cluster_id, &Container::default());
+    }
+
+    /// Like `start`, with the backup settings of `container`.
+    pub fn start_container(&self, ordinal: u8, cluster_id: &str, container: &Container) {
+        let node = self.spawn(ordinal, cluster_id, &["run".to_owned()], container);
         self.running().insert(ordinal, node);
     }
 
     /// Runs an init container command of node `ordinal` to completion, and returns whether it succeeded.
-    pub fn run_init_container(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> bool {
-        let status = self.spawn(ordinal, cluster_id, arguments).wait();
+    pub fn run_init_container(&self, ordinal: u8, cluster_id: &str, container: &Container) -> bool {
+        let mut arguments = container.args.clone().unwrap_or_default();
+        // A restore names the first node by its pod's DNS name.
+        for address in arguments.iter_mut().filter(|it| it.starts_with("demo-0.")) {
+            *address = self.addresses(0).peer;
+        }
+        let status = self.spawn(ordinal, cluster_id, &arguments, container).wait();
         status.expect("the program can be run").success()
     }
 
@@ -185,7 +195,19 @@ impl LocalNodes {
         }
     }
 
-    fn spawn(&self, ordinal: u8, cluster_id: &str, arguments: &[String]) -> Process {
+    /// Passes on the variables with which `container` backs up to a local directory, or restores from one.
+    fn set_backup_env(&self, command: &mut Command, container: &Container) {
+        for variable in container.env.iter().flatten() {
+            let (name, value) = (variable.name.as_str(), variable.value.as_deref().unwrap_or_default());
+            if name == "CONFMAN_STAMP_KEYS" {
+                command.env(name, self.path(value.trim_start_matches("/etc/confman/")));
+            } else if name == "CONFMAN_BACKUP_URL" && value.starts_with("file:") {
+                command.env(name, value);
+            }
+        }
+    }
+
+    fn spawn(&self, ordinal: u8, cluster_id: &str, arguments: &[String], container: &Container) -> Process {
         let config = NodeConfig {
             cluster_id,
             addresses: &self.addresses(ordinal),
@@ -201,6 +223,7 @@ impl LocalNodes {
             .map_or_else(|| workspace_binary("confman-node"), Ok);
         let mut command = Command::new(binary.expect("the node is built"));
         command.args(arguments).envs(config.into_env());
+        self.set_backup_env(&mut command, container);
         command.env("CONFMAN_TLS_NAME", format!("demo-{ordinal}"));
         command.env("CONFMAN_HTTPS_ADDRESS", self.https_address(ordinal).to_string());
         for (directory, variable, value_path) in [

@@ -144,8 +144,7 @@ impl Worker {
         self.nodes.mount_secrets(&self.client, &self.namespace, CLUSTER).await;
         let cluster_id = cluster_id_of(&spec);
         for init_container in spec.init_containers.iter().flatten() {
-            let arguments = init_container.args.as_deref().unwrap_or_default();
-            if !self.nodes.run_init_container(ordinal, &cluster_id, arguments) {
+            if !self.nodes.run_init_container(ordinal, &cluster_id, init_container) {
                 return Ok(());
             }
         }
@@ -156,7 +155,7 @@ impl Worker {
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
             .push(ordinal);
-        self.nodes.start(ordinal, &cluster_id);
+        self.nodes.start_container(ordinal, &cluster_id, &spec.containers[0]);
         Ok(())
     }
 

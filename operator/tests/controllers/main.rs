@@ -13,6 +13,7 @@ mod identity;
 mod kubelet;
 mod load;
 mod operations;
+mod outage;
 mod process;
 mod projections;
 mod proxy;

@@ -5,7 +5,7 @@ use base64::engine::general_purpose::STANDARD;
 use confman_api::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
 use confman_api::internal::{Decision, ReviewRequest, ReviewSource, StampKey};
 use confman_api::publish_request::spec_digest;
-use confman_api::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampedUser};
+use confman_api::stamp::{GovernanceStatement, RequesterStatement, ReviewStatement, Signed, StampedUser, Statement};
 use confman_crds::{
     ConfigNamespaceSpec, ConfmanCluster, PendingGovernance, PublishRequest, PublishRequestSpec, RequestedBy,
     ReviewStamp,
@@ -20,6 +20,7 @@ const MONTH_MS: i64 = 30 * 24 * 3_600_000;
 /// Signs stamps with a test key, in place of admission.
 #[derive(Clone)]
 pub(crate) struct Stamper {
+    key_id: String,
     key: SigningKey,
 }
 
@@ -28,13 +29,28 @@ impl Stamper {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).expect("a random seed");
         Self {
+            key_id: "test".to_owned(),
             key: SigningKey::from_bytes(&seed),
         }
     }
 
+    /// Signs with a key pair in the form that admission stores.
+    pub(crate) fn from_key_pair_json(pair: &Value) -> Self {
+        let seed = STANDARD.decode(pair["seed"].as_str().expect("a seed")).expect("base64");
+        let seed: [u8; 32] = seed.try_into().expect("32 bytes");
+        Self {
+            key_id: pair["public"]["keyId"].as_str().expect("an id").to_owned(),
+            key: SigningKey::from_bytes(&seed),
+        }
+    }
+
+    pub(crate) fn sign<S: Statement>(&self, statement: S) -> Signed<S> {
+        Signed::sign(statement, &self.key_id, &self.key)
+    }
+
     pub(crate) fn public_key(&self) -> StampKey {
         StampKey {
-            key_id: "test".to_owned(),
+            key_id: self.key_id.clone(),
             public_key: self.key.verifying_key().to_bytes().to_vec(),
             not_after: Timestamp::from_millis(now().as_millis() + MONTH_MS),
         }
@@ -65,7 +81,7 @@ impl Stamper {
             user: stamped_user(username),
             time: now(),
         };
-        serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
+        serde_json::to_string(&self.sign(statement)).expect("a stamp is JSON")
     }
 
     /// Returns `requestedBy` for a request submitted by `username`.
@@ -86,7 +102,7 @@ impl Stamper {
             nonce: uuid::Uuid::new_v4().simple().to_string(),
             time: now(),
         };
-        translate::to_requested_by(&Signed::sign(statement, "test", &self.key))
+        translate::to_requested_by(&self.sign(statement))
     }
 
     /// Returns the governance stamp annotation for a cluster changed by `username`, chained to the applied stamp.
@@ -104,7 +120,7 @@ impl Stamper {
             user: stamped_user(username),
             time: now(),
         };
-        serde_json::to_string(&Signed::sign(statement, "test", &self.key)).expect("a stamp is JSON")
+        serde_json::to_string(&self.sign(statement)).expect("a stamp is JSON")
     }
 
     /// Returns a stamped review of the loosening that is pending on the object `uid`.
@@ -127,7 +143,7 @@ impl Stamper {
             comment: None,
             time: now(),
         };
-        let stamp = translate::to_review_stamp(&Signed::sign(statement, "test", &self.key));
+        let stamp = translate::to_review_stamp(&self.sign(statement));
         json!({"reviewer": username, "decision": decision.to_string(), "reviewedDigest": digest, "stamp": stamp})
     }
 
@@ -159,7 +175,7 @@ impl Stamper {
             comment: None,
             time: now(),
         };
-        translate::to_review_stamp(&Signed::sign(statement, "test", &self.key))
+        translate::to_review_stamp(&self.sign(statement))
     }
 
     /// Returns the command that relays an approval of `object` by `username` to the nodes.

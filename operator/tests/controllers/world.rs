@@ -48,9 +48,25 @@ pub(crate) struct RunningOperator {
 }
 
 impl RunningOperator {
-    pub(crate) async fn debug_page(&self) -> Value {
+    fn client(&self) -> Client {
         let url = format!("http://{}", self.observe).parse().expect("a URL");
-        let client = Client::try_from(Config::new(url)).expect("a client can be built");
+        Client::try_from(Config::new(url)).expect("a client can be built")
+    }
+
+    /// Waits until the metrics have the line `sample`.
+    pub(crate) async fn wait_metric(&self, sample: &str) {
+        let client = self.client();
+        eventually(sample, async || {
+            let request = http::Request::get("/metrics").body(Vec::new()).expect("a request");
+            let page = client.request_text(request).await.unwrap_or_default();
+            let is_found = page.lines().any(|line| line == sample);
+            is_found.then_some(()).ok_or(page)
+        })
+        .await;
+    }
+
+    pub(crate) async fn debug_page(&self) -> Value {
+        let client = self.client();
         eventually("the debug page is served", async || {
             let request = http::Request::get("/debug").body(Vec::new()).expect("a request");
             client.request(request).await
