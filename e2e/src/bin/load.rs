@@ -60,7 +60,7 @@ enum Command {
     Rollouts(RolloutOptions),
     /// etcd alone.
     Etcd(LoadOptions),
-    /// Scaling with the number of nodes, value size and number of keys.
+    /// Scaling with the number of nodes, value size, number of keys, history and unsettled changes.
     Growth(GrowthOptions),
     /// Growth with retention on: a node with a history of publish requests, compared with one that has a tenth of them.
     Retention {

@@ -1,13 +1,22 @@
 //! Scaling benchmarks: how node count, value size, key count and history length affect throughput, memory and restart
-//! time.
+//! time, and what a backlog of unsettled changes costs.
 
-use std::path::Path;
+mod backlog;
+mod bystander;
+mod cpu_clock;
+mod session;
+mod unsettled;
+
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use clap::Args;
+use clap::builder::PossibleValuesParser;
+use confman_api::internal::Identity;
 use serde_json::json;
 
+use self::unsettled::{Comparison, SCENARIOS};
 use super::clients::fill;
 use super::compare::{Findings, LoadOptions, Target, Task, max_memory_kib};
 use super::etcd;
@@ -15,8 +24,10 @@ use super::http::Operation;
 use super::{plot, report};
 pub use crate::compat::load_growth::*;
 use crate::harness::nodes::{self, LocalNodes};
-use crate::harness::processes::Process;
+use crate::harness::processes::{Process, workspace_binary};
 
+/// The name that selects all of `SCENARIOS`.
+const UNSETTLED: &str = "unsettled";
 /// Client count of each measurement. Fewer clients would wait for the disk, more for each other.
 const CLIENTS: u16 = 64;
 /// The size from which each series varies one dimension.
@@ -40,9 +51,14 @@ const TASKS: [Task; 2] = [
     Task::Each(Operation::GetStale, "get", &[CLIENTS]),
 ];
 
-/// The sizes to measure.
+/// The scenarios and sizes to measure.
 #[derive(Clone, Debug, Args)]
 pub struct GrowthOptions {
+    /// The `confman-node` binary. Default: the one next to this program.
+    binary: Option<PathBuf>,
+    /// Runs only these scenarios; `unsettled` stands for all that are listed after it.
+    #[arg(long, value_delimiter = ',', value_parser = scenario_names())]
+    only: Vec<String>,
     /// Numbers of nodes.
     #[arg(long, value_delimiter = ',', default_value = "1,3,5", value_parser = clap::value_parser!(u8).range(1..=7))]
     nodes: Vec<u8>,
@@ -56,9 +72,21 @@ pub struct GrowthOptions {
     /// spread over at most 100,000 keys, with ten or more each.
     #[arg(long, value_delimiter = ',', default_value = "10000,1000000,10000000", value_parser = clap::value_parser!(u64).range(10_000..=10_000_000))]
     versions: Vec<u64>,
-    /// Duration of each measurement, in seconds.
+    /// Duration of each measurement of throughput, in seconds.
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u64).range(1..=120))]
     seconds: u64,
+}
+
+impl GrowthOptions {
+    fn selects(&self, name: &str) -> bool {
+        self.only.is_empty() || self.only.iter().any(|selected| selected == name)
+    }
+}
+
+fn scenario_names() -> PossibleValuesParser {
+    let mut names = vec!["nodes", "values", "keys", "versions", UNSETTLED];
+    names.extend(SCENARIOS.map(|scenario| scenario.name));
+    PossibleValuesParser::new(names)
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -115,11 +143,17 @@ type SeriesSpec = (&'static str, &'static str, fn(&Size) -> String, Vec<Size>);
 #[derive(Clone, Debug)]
 pub struct GrowthReport {
     series: Vec<Series>,
+    comparisons: Vec<Comparison>,
     seconds: u64,
 }
 
 /// Each size runs on a new cluster.
 pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> anyhow::Result<GrowthReport> {
+    let binary = growth
+        .binary
+        .clone()
+        .map_or_else(|| workspace_binary("confman-node"), Ok)?;
+    let comparisons = measure_unsettled(growth, &binary, dir, progress).await?;
     let nodes = growth.nodes.iter().map(|&nodes| Size { nodes, ..BASELINE });
     let values = growth.value_bytes.iter().map(|&value_bytes| Size {
         value_bytes,
@@ -150,10 +184,13 @@ pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> 
     ];
     let mut series = Vec::new();
     for (name, title, label, sizes) in all {
+        if !growth.selects(name) {
+            continue;
+        }
         let mut points = Vec::new();
         for size in sizes {
             progress(&format!("{title}: {}\n", label(&size)));
-            points.push(measure_one(size, growth.seconds, dir, progress).await?);
+            points.push(measure_one(size, growth.seconds, &binary, dir, progress).await?);
         }
         series.push(Series {
             name,
@@ -164,14 +201,44 @@ pub async fn measure(growth: &GrowthOptions, dir: &Path, progress: fn(&str)) -> 
     }
     Ok(GrowthReport {
         series,
+        comparisons,
         seconds: growth.seconds,
     })
 }
 
-async fn measure_one(size: Size, seconds: u64, dir: &Path, progress: fn(&str)) -> anyhow::Result<Point> {
+/// A slow node may time out in one scenario, so the others are still measured and shown before this fails.
+async fn measure_unsettled(
+    growth: &GrowthOptions,
+    binary: &Path,
+    dir: &Path,
+    progress: fn(&str),
+) -> anyhow::Result<Vec<Comparison>> {
+    let (mut comparisons, mut failures) = (Vec::new(), Vec::new());
+    for scenario in &SCENARIOS {
+        if growth.selects(UNSETTLED) || growth.selects(scenario.name) {
+            progress(&format!("{}\n", scenario.name));
+            match Box::pin(scenario.measure(binary, dir)).await {
+                Ok(comparison) => comparisons.push(comparison),
+                Err(error) => failures.push(format!("{}: {error:#}", scenario.name)),
+            }
+        }
+    }
+    if !failures.is_empty() {
+        progress(&unsettled::to_markdown(&comparisons));
+        anyhow::bail!("{}", failures.join("\n"));
+    }
+    Ok(comparisons)
+}
+
+async fn measure_one(size: Size, seconds: u64, binary: &Path, dir: &Path, progress: fn(&str)) -> anyhow::Result<Point> {
     let dir = tempfile::tempdir_in(dir).context("create a folder for the nodes")?;
-    let options = |name| nodes::Options::new(&dir.path().join(name), usize::from(size.nodes));
-    let mut cluster = LocalNodes::start(&options("measured")?).await?;
+    let options = |name: &str| nodes::Options {
+        program: binary.to_owned(),
+        folder: dir.path().join(name),
+        nodes: usize::from(size.nodes),
+        identity: Identity::default(),
+    };
+    let mut cluster = LocalNodes::start(&options("measured")).await?;
     let load = LoadOptions {
         clients: Vec::new(),
         seconds,
@@ -192,7 +259,7 @@ async fn measure_one(size: Size, seconds: u64, dir: &Path, progress: fn(&str)) -
             ..load.clone()
         };
         fill(&history_load, size.versions, &target(&cluster)).await?;
-        let (new, mut control_findings) = (LocalNodes::start(&options("control")?).await?, Findings::new(progress));
+        let (new, mut control_findings) = (LocalNodes::start(&options("control")).await?, Findings::new(progress));
         for _ in 0..CONTROLLED_ROUNDS {
             wait_until_idle(cluster.processes()).await;
             control_findings.measure_confman(&load, &TASKS, &target(&new)).await?;
@@ -237,6 +304,10 @@ pub(super) async fn wait_until_idle(processes: &[Process]) {
 
 impl GrowthReport {
     pub fn to_markdown(&self) -> String {
+        let comparisons = unsettled::to_markdown(&self.comparisons);
+        if self.series.is_empty() {
+            return comparisons;
+        }
         let about = format!(
             "{CLIENTS} clients, {} s for each figure; where nothing else is said {} nodes, values of {} bytes, {} keys.\n\
              Cost is relative to a new node, over {CONTROLLED_ROUNDS} alternating rounds.\n",
@@ -264,7 +335,7 @@ impl GrowthReport {
             let rows: Vec<_> = series.points.iter().map(cells).collect();
             format!("\n{}", report::table(&head, &rows))
         });
-        about + &tables.collect::<String>()
+        about + &tables.collect::<String>() + &comparisons
     }
 
     /// Writes the tables, the figures as JSON, and one chart per series.
@@ -285,7 +356,8 @@ impl GrowthReport {
         };
         let points = self.series.iter().flat_map(|series| &series.points);
         let points: Vec<_> = points.map(point).collect();
-        report::write(dir, "growth", &self.to_markdown(), &json!({ "points": points }))?;
+        let figures = json!({ "points": points, "unsettled": self.comparisons });
+        report::write(dir, "growth", &self.to_markdown(), &figures)?;
         for series in &self.series {
             let axis: Vec<_> = series.points.iter().map(|point| (series.label)(&point.size)).collect();
             let writes = series.points.iter().map(|point| point.rates.writes).collect();

@@ -108,7 +108,7 @@ async fn measure_round(options: &RolloutOptions, binary: &Path, dir: &Path) -> a
     Ok(([plain_rate, plain_ms, plain_mib], [staged_rate, staged_ms, staged_mib]))
 }
 
-fn rollout_labels() -> Value {
+pub(super) fn rollout_labels() -> Value {
     let stage = json!({"name": "canary", "readers": ["key:canary"], "soak": "1h"});
     let safeguards = json!({"rollout": {"stages": [stage], "bake": "1h"}});
     json!({"confman.io/safeguards": safeguards.to_string()})
