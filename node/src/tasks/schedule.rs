@@ -5,6 +5,8 @@
 //! All inputs are replicated, so a new leader resumes immediately. The state machine rechecks the time and publishes a
 //! request only once, so an early or duplicate proposal is harmless.
 
+mod expiries;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -13,7 +15,7 @@ use confman_core::causes::with_causes;
 use confman_core::cluster_version::CURRENT_RULES_VERSION;
 use confman_core::digest::Digest;
 use confman_core::hold::Hold;
-use confman_core::ids::{NamespacePath, Period, RequestId, Timestamp};
+use confman_core::ids::{LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::proposal::{Command, PublishHeld};
@@ -25,6 +27,7 @@ use futures::StreamExt as _;
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
+use self::expiries::Expiries;
 use crate::auth::access::lineage;
 use crate::raft::propose::{ProposeError, Proposer};
 use crate::time::now;
@@ -38,12 +41,25 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const RECOUNT_INTERVAL: Duration = Duration::from_secs(30);
 /// How often a standby change is checked against the current values, schemas and rollouts.
 const STANDBY_INTERVAL: Duration = Duration::from_secs(3);
-/// Delay before retrying an expiry that has failed.
-const FAILED_EXPIRY_DELAY: Duration = Duration::from_secs(10);
+/// Replaces both intervals while nothing is written, since only the time can then change a result.
+const IDLE_INTERVAL: Duration = Duration::from_mins(5);
+/// How long one check goes on counting approvals, and how long it goes on rehearsing failed expiries.
+const REHEARSAL_BUDGET: Duration = Duration::from_millis(100);
+/// Limits what one check publishes or takes back in a namespace, so that the others do not wait for its whole backlog.
+const MAX_STEPS_IN_A_ROW: usize = 32;
 /// Limits the requests that one check counts again, so that those that are due do not wait.
 const MAX_RECOUNTS: usize = 32;
 /// Number of namespaces published concurrently. Requests within a namespace are published in order.
 const MAX_CONCURRENT_NAMESPACES: usize = 64;
+
+/// When a request was counted, and against which state.
+#[derive(Clone, Copy)]
+struct Recount {
+    at: Instant,
+    time: Timestamp,
+    position: LogPosition,
+    rules_revision: Digest,
+}
 
 /// The immutable fields of an approved request, cached so that it is not reread on every check, and its retry time.
 struct WaitingRequest {
@@ -56,8 +72,8 @@ struct WaitingRequest {
     /// False for governance requests, which are exempt from their own namespace's freeze, and for urgent ones.
     waits_for_freeze: bool,
     retry_at: Option<Instant>,
-    /// When its approvals were last counted, and the `rules_revision` at that time.
-    counted: Option<(Instant, Digest)>,
+    available_until: Option<Timestamp>,
+    counted: Option<Recount>,
     /// When it was last chosen for counting, even if the resulting proposal failed.
     last_turn: Option<Instant>,
 }
@@ -70,47 +86,38 @@ impl WaitingRequest {
             is_manual: request.waits_for_publisher || request.is_standby(),
             is_standby: request.is_standby(),
             waits_for_freeze: request.spec().is_some() && !request.terms.urgent,
+            available_until: request.available_until(),
             namespace: request.namespace,
             retry_at: None,
             counted: None,
             last_turn: None,
         }
     }
+
+    fn needs_recount(&self, current: &Recount) -> bool {
+        let Some(last) = &self.counted else { return true };
+        let has_lapsed = self.available_until.is_some_and(|end| end <= current.time);
+        let interval = if last.position == current.position && !has_lapsed {
+            IDLE_INTERVAL
+        } else if self.is_standby {
+            STANDBY_INTERVAL
+        } else {
+            RECOUNT_INTERVAL
+        };
+        last.rules_revision != current.rules_revision || (self.is_manual && current.at > last.at + interval)
+    }
 }
 
 #[derive(Default)]
 struct Schedule {
     waiting: BTreeMap<RequestId, WaitingRequest>,
-    /// The published requests that have yet to expire, each with the time of the next attempt.
-    expiring: BTreeMap<RequestId, Timestamp>,
+    expiries: Expiries,
+    /// The log position at which both were last read.
+    refreshed_at: Option<LogPosition>,
 }
 
 impl Schedule {
-    /// Refreshes the cache and returns the requests to take back now, in the order of their ends: an expiry may be valid
-    /// only after an earlier one.
-    fn expired_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<RequestId>, ReadError> {
-        let (mut cached, time, mut due) = (std::mem::take(&mut self.expiring), now(), Vec::new());
-        for id in view.list_expiring_request_ids()? {
-            let mut next = cached.remove(&id).unwrap_or(time);
-            if next <= time
-                && let Some(request) = view.request(&id)?
-            {
-                next = request.expires_at().unwrap_or(time);
-                if next <= time {
-                    let delay = request.failure().map_or(RETRY_DELAY, |_| FAILED_EXPIRY_DELAY);
-                    next = Period::from_secs(u32::try_from(delay.as_secs()).unwrap_or(1)).end_from(time);
-                    let published = request.steps.last().map(|step| step.position.index);
-                    due.push((request.expires_at(), published, id.clone()));
-                }
-            }
-            self.expiring.insert(id, next);
-        }
-        due.sort();
-        Ok(due.into_iter().map(|(_, _, id)| id).collect())
-    }
-
-    /// Refreshes the cache and returns the requests to publish now, grouped by namespace, earliest first.
-    fn due_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
+    fn refresh(&mut self, view: &SnapshotView<'_>) -> Result<(), ReadError> {
         let mut cached = std::mem::take(&mut self.waiting);
         for id in view.list_request_ids(RequestState::Approved)? {
             let waiting = match cached.remove(&id) {
@@ -119,13 +126,18 @@ impl Schedule {
             };
             self.waiting.extend(waiting.map(|waiting| (id, waiting)));
         }
+        self.expiries.refresh(view)
+    }
+
+    /// Returns the requests to publish now, grouped by namespace, earliest first.
+    fn due_requests(&mut self, view: &SnapshotView<'_>) -> Result<Vec<Vec<RequestId>>, ReadError> {
         let (time, instant) = (now(), Instant::now());
         let mut due = BTreeMap::<_, Vec<_>>::new();
-        for (id, waiting) in &mut self.waiting {
+        for (id, waiting) in self.waiting.iter_mut().filter(|(_, waiting)| !waiting.is_manual) {
             let lineage = lineage(view.namespaces(), &waiting.namespace);
             let freezing = if waiting.waits_for_freeze { &*lineage } else { &[] };
             let is_held = Hold::find(waiting.publish_at, freezing, time).is_some();
-            if waiting.is_manual || waiting.retry_at > Some(instant) || is_held {
+            if waiting.retry_at > Some(instant) || is_held {
                 continue;
             }
             if let Some(request) = view.request(id)?
@@ -150,25 +162,27 @@ impl Schedule {
         Ok(in_order.collect())
     }
 
-    /// Chooses the requests that have waited longest for a recount, so that each gets its turn.
-    fn next_to_count(&mut self, revision: Digest) -> Vec<(&RequestId, &mut WaitingRequest)> {
-        let unchecked = self.waiting.iter_mut().filter(|(_, waiting)| {
-            waiting.counted.is_none_or(|(at, counted)| {
-                let interval = if waiting.is_standby {
-                    STANDBY_INTERVAL
-                } else {
-                    RECOUNT_INTERVAL
-                };
-                counted != revision || (waiting.is_manual && at.elapsed() > interval)
-            })
-        });
-        let mut chosen: Vec<_> = unchecked.collect();
-        chosen.sort_by_key(|(_, waiting)| waiting.last_turn);
-        chosen.truncate(MAX_RECOUNTS);
-        for (_, waiting) in &mut chosen {
-            waiting.last_turn = Some(Instant::now());
+    /// Chooses the requests to count again. Namespaces take turns, each with the request that has waited longest.
+    fn next_to_count(&mut self, current: &Recount) -> Vec<(&RequestId, &mut WaitingRequest)> {
+        let mut due: Vec<_> = self
+            .waiting
+            .iter_mut()
+            .filter(|(_, waiting)| waiting.needs_recount(current))
+            .collect();
+        due.sort_by_key(|(_, waiting)| waiting.last_turn);
+        let mut turns = BTreeMap::<NamespacePath, usize>::new();
+        let mut by_turn = Vec::new();
+        for (id, waiting) in due {
+            let turn = turns.entry(waiting.namespace.clone()).or_default();
+            *turn += 1;
+            by_turn.push((*turn, (id, waiting)));
         }
-        chosen
+        by_turn.sort_by_key(|(turn, _)| *turn);
+        by_turn
+            .into_iter()
+            .take(MAX_RECOUNTS)
+            .map(|(_, request)| request)
+            .collect()
     }
 
     /// Returns the cached requests that no longer have enough approvals, and the standby changes whose state has changed,
@@ -177,31 +191,39 @@ impl Schedule {
         if self.waiting.is_empty() || validator.state.cluster_version() < CURRENT_RULES_VERSION {
             return Ok(Vec::new());
         }
-        let revision = rules_revision(&validator.state);
+        let current = Recount {
+            at: Instant::now(),
+            time: now(),
+            position: validator.applied_position(),
+            rules_revision: rules_revision(&validator.state),
+        };
         let mut unapproved = Vec::new();
-        for (id, waiting) in self.next_to_count(revision) {
-            waiting.counted = Some((Instant::now(), revision));
-            let mut command = publish_command(id);
-            if validator.prepare(&mut command).is_ok()
-                && let Ok(Outcome::Request(request)) = validator.state.read(|view| validator.dry_run(view, command))?
+        for (id, waiting) in self.next_to_count(&current) {
+            (waiting.counted, waiting.last_turn) = (Some(current), Some(Instant::now()));
+            if let Some(request) = rehearse(validator, id)?
                 && (request.state == RequestState::PendingReview
-                    || (waiting.is_standby && validator.state.get_request(id)?.as_ref() != Some(&*request)))
+                    || (waiting.is_standby && validator.state.get_request(id)?.as_ref() != Some(&request)))
             {
                 // Count it again if the proposal fails.
                 waiting.counted = None;
                 unapproved.push(id.clone());
+            }
+            if current.at.elapsed() > REHEARSAL_BUDGET {
+                break;
             }
         }
         Ok(unapproved)
     }
 
     fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
-        let mut requests = validator.state.read(|view| self.due_requests(view))?;
-        let expired = validator.state.read(|view| self.expired_requests(view))?;
-        requests.extend((!expired.is_empty()).then_some(expired));
-        if requests.is_empty() {
-            requests.push(self.unapproved_requests(validator)?);
+        let position = Some(validator.applied_position());
+        if self.refreshed_at != position {
+            validator.state.read(|view| self.refresh(view))?;
+            self.refreshed_at = position;
         }
+        let mut requests = self.expiries.due(validator, now())?;
+        requests.extend(validator.state.read(|view| self.due_requests(view))?);
+        requests.push(self.unapproved_requests(validator)?);
         Ok(requests)
     }
 
@@ -218,6 +240,7 @@ impl Schedule {
         });
         let publishing = futures::stream::iter(due).map(|requests| publish_in_order(proposer, requests));
         for id in publishing.buffer_unordered(MAX_CONCURRENT_NAMESPACES).concat().await {
+            schedule.expiries.postpone(&id, RETRY_DELAY);
             if let Some(waiting) = schedule.waiting.get_mut(&id) {
                 waiting.retry_at = Some(Instant::now() + RETRY_DELAY);
             }
@@ -241,6 +264,17 @@ fn publish_command(id: &RequestId) -> Command {
     })
 }
 
+/// Returns request `id` as its next timed step would leave it, or `None` if that step would be rejected.
+fn rehearse(validator: &Validator, id: &RequestId) -> Result<Option<PublishRequest>, ReadError> {
+    let mut command = publish_command(id);
+    if validator.prepare(&mut command).is_ok()
+        && let Ok(Outcome::Request(request)) = validator.state.read(|view| validator.dry_run(view, command))?
+    {
+        return Ok(Some(*request));
+    }
+    Ok(None)
+}
+
 fn changes_frozen_values(
     view: &SnapshotView<'_>,
     request: &PublishRequest,
@@ -255,11 +289,14 @@ fn changes_frozen_values(
         || effect.is_some_and(|effect| request.freeze_below(&effect, &cluster, time).is_some()))
 }
 
-/// Publishes `requests` in order, and returns those to retry after `RETRY_DELAY`. Stops early on a transient error,
-/// leaving the rest for the next check.
+/// Publishes `requests` in order, and returns those to retry after `RETRY_DELAY`. Stops early on a transient error
+/// or after `MAX_STEPS_IN_A_ROW` successes, leaving the rest for the next check.
 async fn publish_in_order(proposer: &Proposer, requests: Vec<RequestId>) -> Vec<RequestId> {
     let mut failed = Vec::new();
-    for id in requests {
+    for (tried, id) in requests.into_iter().enumerate() {
+        if tried - failed.len() == MAX_STEPS_IN_A_ROW {
+            break;
+        }
         let command = publish_command(&id);
         let reason = match proposer.propose_as_leader(command).await.map(|result| result.verdict) {
             // Still held by a freeze that only the leader's validation detects.
@@ -299,32 +336,60 @@ pub(crate) async fn run(
 mod tests {
     use std::collections::BTreeSet;
 
+    use confman_testing::builders::{path, request_id, seconds};
+
     use super::*;
+
+    fn standby(namespace: &str) -> WaitingRequest {
+        WaitingRequest {
+            namespace: path(namespace),
+            publish_at: None,
+            submitted_at: None,
+            is_manual: true,
+            is_standby: true,
+            waits_for_freeze: true,
+            retry_at: None,
+            available_until: Some(seconds(60)),
+            counted: None,
+            last_turn: None,
+        }
+    }
+
+    fn recount(second: u32, index: u64) -> Recount {
+        Recount {
+            at: Instant::now() + Duration::from_secs(second.into()),
+            time: seconds(second.into()),
+            position: LogPosition { term: 1, index },
+            rules_revision: Digest::ZERO,
+        }
+    }
 
     #[test]
     fn every_standby_change_gets_its_turn_although_all_stay_due() {
         let mut schedule = Schedule::default();
         for number in 1..=3 * MAX_RECOUNTS {
-            let waiting = WaitingRequest {
-                namespace: NamespacePath::root(),
-                publish_at: None,
-                submitted_at: None,
-                is_manual: true,
-                is_standby: true,
-                waits_for_freeze: true,
-                retry_at: None,
-                counted: None,
-                last_turn: None,
-            };
-            let id = RequestId::parse(&format!("pr-{number}")).expect("an ID");
-            schedule.waiting.insert(id, waiting);
+            schedule
+                .waiting
+                .insert(request_id(&format!("pr-{number}")), standby("/busy"));
         }
+        schedule.waiting.insert(request_id("quiet"), standby("/quiet"));
         let mut reached = BTreeSet::new();
-        for revision in 0..3_u8 {
-            for (id, _) in schedule.next_to_count(Digest::of_canonical(&revision)) {
+        for _ in 0..4 {
+            for (id, waiting) in schedule.next_to_count(&recount(0, 1)) {
+                waiting.last_turn = Some(Instant::now());
                 reached.insert(id.clone());
             }
+            assert!(reached.remove(&request_id("quiet")), "it does not wait for /busy");
         }
-        assert_eq!(reached.len(), schedule.waiting.len());
+        assert_eq!(reached.len(), 3 * MAX_RECOUNTS);
+    }
+
+    #[test]
+    fn standby_change_rests_until_something_is_written_or_it_lapses() {
+        let mut waiting = standby("/shop");
+        waiting.counted = Some(recount(0, 1));
+        assert!(!waiting.needs_recount(&recount(10, 1)));
+        assert!(waiting.needs_recount(&recount(10, 2)));
+        assert!(waiting.needs_recount(&recount(60, 1)));
     }
 }

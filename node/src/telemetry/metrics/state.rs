@@ -11,7 +11,6 @@ use super::register::{IntGauge, RegistryBuilder, set};
 
 /// Maximum number of open requests counted, to keep scrapes cheap.
 const MAX_COUNTED_REQUESTS: usize = 10_000;
-const MAX_LOADED_REQUESTS: usize = 1_000;
 
 pub(super) struct StateMetrics {
     namespaces: IntGauge,
@@ -77,7 +76,7 @@ impl StateMetrics {
 fn count_stuck_requests(view: &SnapshotView<'_>) -> Result<[u64; 3], ReadError> {
     let now = crate::time::now();
     let [mut overdue, mut invalid, mut lapsing] = [0_u64; 3];
-    for id in view.list_expiring_request_ids()?.iter().take(MAX_LOADED_REQUESTS) {
+    for id in &view.list_expiring_request_ids()? {
         let is_stuck = |it: PublishRequest| it.failure().is_some() || it.expires_at().is_some_and(|end| end < now);
         overdue += u64::from(view.request(id)?.is_some_and(is_stuck));
     }
@@ -85,7 +84,7 @@ fn count_stuck_requests(view: &SnapshotView<'_>) -> Result<[u64; 3], ReadError> 
     for path in view.namespaces().keys() {
         ids.append(&mut view.standby_ids(path)?);
     }
-    for id in ids.iter().take(MAX_COUNTED_REQUESTS) {
+    for id in &ids {
         match view
             .request(id)?
             .as_ref()
