@@ -10,6 +10,8 @@ use std::borrow::Cow;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use confman_core::backlog;
+use confman_core::idempotency::Idempotency;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
 use confman_core::namespace::SchemaBinding;
 use confman_core::outcome::Rejection;
@@ -117,8 +119,21 @@ impl Validator {
 
     /// Validates `command` against this node's applied state, attaches the verdict, and encrypts its secret values.
     pub fn prepare(&self, command: &mut Command) -> Result<(), ValidationError> {
+        self.prepare_idempotent(command, None)
+    }
+
+    /// Like [`Self::prepare`], for a command that may be the retry of an accepted one.
+    pub(crate) fn prepare_idempotent(
+        &self,
+        command: &mut Command,
+        idempotency: Option<&Idempotency>,
+    ) -> Result<(), ValidationError> {
         self.check_cluster_version(command)?;
-        self.state.read(|view| self.shared.prepare_in(view, command))?;
+        self.state
+            .read(|view| match backlog::find_refusal(view, command, idempotency)? {
+                Some(rejection) => Err(ValidationError::Refused(rejection)),
+                None => self.shared.prepare_in(view, command),
+            })?;
         #[cfg(feature = "next-version")]
         if let Command::PutEntry(put) = command
             && self.state.cluster_version() >= Command::NextPutEntry(put.clone()).min_cluster_version()

@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
+use confman_core::backlog;
 use confman_core::comment::Comment;
 use confman_core::effect::MAX_DESCENDANTS;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -58,6 +59,10 @@ limits! {
     AUTHOR_COMMENTS = "author-comments", Comment::MAX_PER_AUTHOR, "comments", "Most comments by one author on a publish request.";
     REQUEST_KEYS = "request-keys", RequestSpec::MAX_KEYS, "keys", "Most keys of a publish request.";
     REQUEST_BYTES = "request-bytes", RequestSpec::MAX_CHANGE_SET_BYTES, "bytes", "Most bytes of all values of a publish request, drafts included.";
+    QUEUED_CHANGES = "queued-changes", backlog::MAX_QUEUED_CHANGES, "changes", "Permanent changes of one namespace in its rollout at which new ones are refused. Merged changes count as one.";
+    QUEUED_VALUES = "queued-values", backlog::MAX_QUEUED_VALUES, "values", "Values in a namespace's queued changes at which new changes are refused.";
+    TEMPORARY_VALUES = "temporary-values", backlog::MAX_TEMPORARY_VALUES, "values", "Temporary values of one namespace at which new ones are refused. Open requests count; activations do not.";
+    STANDBY_CHANGES = "standby-changes", backlog::MAX_STANDBY_CHANGES, "changes", "Most standby changes of one namespace, including those in review.";
     DESCENDANTS = "descendants", MAX_DESCENDANTS, "namespaces", "Most namespaces that may inherit from a namespace whose values are changed.";
     VALIDATION_TIMEOUT = "validation-time", 5_000, "ms", "How long validating a change against its descendants' schemas may take.";
     RESTORE_EVENTS_SCANNED = "restore-walk", 100_000, "events", "Most audit events that a namespace and its descendants may have after the time of a restore point.";

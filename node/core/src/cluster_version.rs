@@ -70,6 +70,8 @@ pub enum Feature {
     LastingFailures,
     /// A change that a temporary one hides does not finish its bake, and can be aborted or undone.
     HiddenChanges,
+    /// The leader limits the queued changes, temporary values and standby changes of a namespace.
+    BacklogLimits,
     /// Activating a standby change again extends its activation, which no direct write or `final` key can end.
     OneActivation,
     /// A folder's handover changes nothing that a rollout or a temporary change serves.
@@ -109,6 +111,7 @@ impl Feature {
             Self::AdoptedConfigMaps
             | Self::LastingFailures
             | Self::HiddenChanges
+            | Self::BacklogLimits
             | Self::OneActivation
             | Self::SettledHandover
             | Self::ErasedDescriptions => 6,

@@ -12,6 +12,7 @@ pub mod access;
 pub mod api_key;
 pub mod apply;
 pub mod audit;
+pub mod backlog;
 pub mod base64_bytes;
 pub mod canonical_json;
 pub mod causes;

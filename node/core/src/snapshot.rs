@@ -60,6 +60,14 @@ pub trait Snapshot: StateView<Error: ReadFailure> {
             .map(|standby| standby.id)
             .collect())
     }
+    /// The sum of [`PublishRequest::temporary_value_count`] in `namespace`. A store should answer from memory.
+    fn temporary_value_count(&self, namespace: &NamespacePath) -> Result<usize, Self::Error> {
+        let mut requests = self.list_open_requests(namespace, usize::MAX)?;
+        for id in self.list_expiring_request_ids()? {
+            requests.extend(self.request(&id)?.filter(|request| request.namespace == *namespace));
+        }
+        Ok(requests.iter().map(PublishRequest::temporary_value_count).sum())
+    }
 }
 
 /// A snapshot that can also show what a rollout serves.

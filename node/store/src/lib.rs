@@ -13,6 +13,7 @@
 //! `generation`, `codec`, `model`.
 
 mod apply_observer;
+mod backlog_index;
 pub mod backup;
 pub mod codec;
 #[doc(hidden)]
@@ -36,7 +37,6 @@ mod replica_hash;
 mod rewrite;
 pub mod snapshot;
 mod snapshot_dir;
-mod standby_index;
 mod state;
 mod state_machine;
 mod stats;

@@ -18,6 +18,7 @@ use rocksdb::Cache;
 use tokio::sync::watch;
 
 use crate::apply_observer::ObserverSlot;
+use crate::backlog_index::BacklogIndex;
 use crate::codec::AppliedRow;
 use crate::counters::Counters;
 use crate::fault::FaultHandle;
@@ -27,7 +28,6 @@ use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::options::Options;
 use crate::snapshot_dir::{PartialSnapshot, SnapshotDir};
-use crate::standby_index::StandbyIndex;
 
 /// All config namespaces by path. Kept in memory, because every request needs some of them.
 pub type NamespaceMap = BTreeMap<NamespacePath, Arc<ConfigNamespace>>;
@@ -41,14 +41,14 @@ pub(crate) struct VisibleState {
     pub(crate) api_keys: Arc<RwLock<BTreeMap<Digest, Arc<ApiKeyRecord>>>>,
     /// No request was opened or closed after this position. Not stored, so it starts as the applied position.
     pub(crate) open_requests_changed_at: Option<LogPosition>,
-    pub(crate) standby: Arc<StandbyIndex>,
+    pub(crate) backlog: Arc<BacklogIndex>,
     pub(crate) applied: AppliedRow,
 }
 
 impl VisibleState {
     pub(crate) fn load(generation: Arc<Generation>) -> Result<Self, ReadError> {
         let applied = generation.read_applied_row()?;
-        let standby = Arc::new(StandbyIndex::load(&generation)?);
+        let backlog = Arc::new(BacklogIndex::load(&generation)?);
         let mut namespaces = NamespaceMap::new();
         let mut rows = generation
             .database()
@@ -72,7 +72,7 @@ impl VisibleState {
             namespaces: Arc::new(namespaces),
             cluster,
             api_keys: Arc::default(),
-            standby,
+            backlog,
             open_requests_changed_at: applied.last_applied.as_ref().map(to_log_position),
             applied,
         })

@@ -9,6 +9,7 @@ mod attention;
 mod audit;
 mod audit_values;
 mod azure;
+mod backlog;
 mod bad_input;
 mod bodies;
 mod bootstrap;

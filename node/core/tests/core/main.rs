@@ -3,6 +3,7 @@
 
 mod audit_detail;
 mod audit_trail;
+mod backlog;
 mod comments;
 mod declarations;
 mod descendants;

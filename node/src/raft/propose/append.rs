@@ -105,7 +105,7 @@ impl Proposer {
         if is_disk_behind(&checks.stats) {
             return fail(WriteAttempt::Overloaded);
         }
-        let validated = validator.prepare(&mut proposal.command);
+        let validated = validator.prepare_idempotent(&mut proposal.command, proposal.idempotency.as_ref());
         // Only the leader's clock counts, even for forwarded writes. If it is not trusted, another node must take over.
         let Some(now) = checks.clock.trusted_now() else {
             return fail(WriteAttempt::NotLeader);

@@ -17,12 +17,12 @@ use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::{Change, StateView as _};
 
 use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InheritedChanges, LiveRow, NonceUse, Record, Revision};
+use crate::backlog_index::BacklogIndex;
 use crate::crash_point;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateRecord, read_row};
 use crate::keys::{self, Family};
 use crate::model::to_log_position;
 use crate::replica_hash::RowHash;
-use crate::standby_index::StandbyIndex;
 use crate::state::VisibleState;
 use crate::view::rows::{RowSource, View};
 
@@ -37,7 +37,7 @@ pub(crate) struct Overlay {
     namespaces: BTreeMap<NamespacePath, Option<Arc<ConfigNamespace>>>,
     inherited_changes: InheritedChanges,
     cluster: Option<Arc<ClusterRecord>>,
-    standby: Arc<StandbyIndex>,
+    backlog: Arc<BacklogIndex>,
     changes_api_keys: bool,
     changes_open_requests: bool,
     /// The new head of the audit chain, if an event was appended. Its row is written once, at commit.
@@ -118,7 +118,7 @@ impl View<Overlay> {
     pub(crate) fn with_overlay(base: Arc<VisibleState>) -> Self {
         Self(Overlay {
             cluster: base.cluster.clone(),
-            standby: Arc::clone(&base.standby),
+            backlog: Arc::clone(&base.backlog),
             base,
             rows: RowChanges::new(),
             staged_bytes: 0,
@@ -276,8 +276,8 @@ impl View<Overlay> {
         } else if before.is_some_and(|before| before.awaits_expiry()) {
             self.delete_row(keys::expiring_request_index_key(&request.id));
         }
-        if request.is_standby() && previous_state != Some(request.state) {
-            Arc::make_mut(&mut self.0.standby).update(&request);
+        if request.is_standby() || request.terms.expires_after.is_some() {
+            Arc::make_mut(&mut self.0.backlog).update(&request);
         }
         let open = keys::open_request_index_key(&request.namespace, &request.id);
         if request.state.is_final() {
@@ -361,7 +361,7 @@ impl View<Overlay> {
             namespaces,
             cluster,
             rows,
-            standby,
+            backlog,
             changes_api_keys,
             changes_open_requests,
             ..
@@ -385,7 +385,7 @@ impl View<Overlay> {
             generation: Arc::clone(&base.generation),
             namespaces,
             cluster,
-            standby,
+            backlog,
             api_keys: if changes_api_keys {
                 Arc::default()
             } else {

@@ -72,7 +72,11 @@ impl Snapshot for SnapshotView<'_> {
     }
 
     fn standby_ids(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
-        Ok(self.0.state.standby.ids_in(namespace))
+        Ok(self.0.state.backlog.standby_ids(namespace))
+    }
+
+    fn temporary_value_count(&self, namespace: &NamespacePath) -> Result<usize, ReadError> {
+        Ok(self.0.state.backlog.temporary_value_count(namespace))
     }
 }
 
