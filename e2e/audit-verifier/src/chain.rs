@@ -1,6 +1,7 @@
-//! Checks the hash chain: each event names the hash of its predecessor, and log positions and times never decrease.
+//! Checks the hash chain: each event names the hash of its predecessor, and log positions and times never decrease,
+//! unless two people reset the time.
 
-use super::event::Position;
+use super::event::{Event, Position};
 
 /// The `previousHash` of the first event.
 const GENESIS_HASH: &str = "sha256:0000000000000000000000000000000000000000000000000000000000000000";
@@ -11,11 +12,29 @@ pub(super) struct Chain {
     last: Option<Position>,
     /// The latest time seen; hidden events have none.
     latest_time: String,
+    /// Who last asked for a reset of the time.
+    reset_asked_by: Option<String>,
 }
 
 impl Chain {
     pub(super) fn hash(&self) -> &str {
         self.last.as_ref().map_or(GENESIS_HASH, |last| &last.hash)
+    }
+
+    /// Lets the time go back if `event` confirms a reset that someone else asked for, and returns whether it does.
+    pub(super) fn follow_time_reset(&mut self, event: &Event) -> bool {
+        if !event.is_time_reset() {
+            return false;
+        }
+        if event.position.time.as_ref() >= Some(&self.latest_time) {
+            self.reset_asked_by = Some(event.principal.clone());
+            return false;
+        }
+        let is_confirmed = self.reset_asked_by.take().is_some_and(|first| first != event.principal);
+        if is_confirmed {
+            self.latest_time.clear();
+        }
+        is_confirmed
     }
 
     /// Returns the ways in which `next` breaks the chain.

@@ -140,6 +140,11 @@ impl Event {
         self.closes_expired_request() || self.is_remark("ended early by ")
     }
 
+    /// Whether a root admin asks for a reset of the time, or completes one.
+    pub(super) fn is_time_reset(&self) -> bool {
+        self.action == "cluster.governed" && self.change.new_digest.is_none()
+    }
+
     /// Whether this is a comment by the nodes with these first words.
     pub(super) fn is_remark(&self, start: &str) -> bool {
         let comment = self.comment.as_deref().unwrap_or_default();

@@ -160,6 +160,9 @@ impl Verifier {
             }
             Ok(Line::Event(event)) => {
                 self.check_hash(event);
+                if self.chain.follow_time_reset(event) {
+                    self.rules.on_time_reset(event);
+                }
                 self.check_link(&event.position, anchor);
                 self.check_rules(event);
             }

@@ -122,6 +122,10 @@ impl Rules {
         self.on_skipped_event();
     }
 
+    pub(super) fn on_time_reset(&mut self, event: &Event) {
+        self.undos.on_time_reset(event);
+    }
+
     /// Forgets the change set or undo in progress, because it may continue in events that the rules skip.
     fn on_skipped_event(&mut self) {
         self.undos.on_hidden_event();

@@ -131,6 +131,13 @@ impl UndoTracker {
         published.keys.clear();
     }
 
+    /// What was published at a later time counts as published at the reset.
+    pub(super) fn on_time_reset(&mut self, event: &Event) {
+        for request in self.published.values_mut() {
+            request.published_at = request.published_at.min(event.time());
+        }
+    }
+
     /// Forgets the undo in progress, because it may continue in hidden events.
     pub(super) fn on_hidden_event(&mut self) {
         self.in_progress = None;

@@ -74,7 +74,7 @@ pub enum AuditAction {
     SchemaStored,
     #[serde(rename = "identity.updated")]
     IdentityUpdated,
-    /// The `ConfmanCluster` object changed the cluster-wide governance.
+    /// The `ConfmanCluster` object changed the cluster-wide governance. Without `change`, a reset of the time.
     #[serde(rename = "cluster.governed")]
     ClusterGoverned,
     #[serde(rename = "api-key.issued")]
@@ -218,7 +218,7 @@ pub struct AuditEvent {
     pub position: LogPosition,
     /// Zero-based position among the events of one log entry.
     pub seq: u32,
-    /// Proposal time, never before the previous event's.
+    /// Proposal time, never before the previous event's except at a reset of the time.
     pub time: Timestamp,
     pub action: AuditAction,
     pub actor: AuditActor,
@@ -332,6 +332,11 @@ impl AuditEvent {
             trace_id,
             workflow,
         })
+    }
+
+    /// Whether a root admin asks for a reset of the log's time, or completes one.
+    fn is_time_reset(&self) -> bool {
+        self.action == AuditAction::ClusterGoverned && self.change.is_none()
     }
 
     pub fn to_stub(&self) -> AuditStub {

@@ -11,6 +11,7 @@ use crate::delegation::Delegations;
 use crate::digest::Digest;
 use crate::identity::Identity;
 use crate::ids::{ClusterId, NamespacePath, RequestId, Timestamp};
+use crate::log_time::TimeResets;
 use crate::namespace::{ConfigNamespace, Workflow};
 use crate::principal::Principal;
 use crate::sweep_record::Sweeps;
@@ -59,6 +60,8 @@ pub struct ClusterRecord {
     /// Log index at which an upgraded cluster got [`Feature::UnsettledChanges`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub layers_since: Option<u64>,
+    #[serde(default, skip_serializing_if = "TimeResets::is_unused")]
+    pub time_resets: TimeResets,
 }
 
 /// The cluster-wide governance that a `ConfmanCluster` declares: root admins, identity settings and delegations.

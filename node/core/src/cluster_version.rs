@@ -78,6 +78,8 @@ pub enum Feature {
     SettledHandover,
     /// An erasure reaches the descriptions in the history of settings.
     ErasedDescriptions,
+    /// While the log's time is ahead, freezes also follow the leader's clock, and two root admins can reset the time.
+    TimeResets,
 }
 
 impl Feature {
@@ -114,6 +116,7 @@ impl Feature {
             | Self::BacklogLimits
             | Self::OneActivation
             | Self::SettledHandover
+            | Self::TimeResets
             | Self::ErasedDescriptions => 6,
         }
     }

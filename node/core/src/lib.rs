@@ -35,6 +35,7 @@ pub mod idempotency;
 pub mod identity;
 pub mod ids;
 pub mod json;
+pub mod log_time;
 pub mod login;
 pub mod loosening;
 pub mod memory;

@@ -264,6 +264,7 @@ pub const fn allows_command(command: &Command) -> bool {
             | Command::DeleteSchema(_)
             | Command::SetIdentity(_)
             | Command::AddStampKey(_)
+            | Command::ResetTime(_)
             | Command::IssueApiKey(_)
             | Command::RevokeApiKey(_)
             // An administrative command can open a governance request, so its author must be able to withdraw it.

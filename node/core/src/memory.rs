@@ -320,6 +320,10 @@ impl StateView for MemoryState {
         Ok(open.map(|request| request.id.clone()).collect())
     }
 
+    fn expiring_requests(&self) -> Result<Vec<RequestId>, Infallible> {
+        Ok(self.expiring_requests.iter().cloned().collect())
+    }
+
     fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Infallible> {
         Ok(self
             .iter_open_requests(namespace)

@@ -95,6 +95,10 @@ pub enum Outcome {
     ClusterVersionRaised {
         version: u16,
     },
+    /// The log's time was reset, or that waits for a second root admin.
+    TimeReset {
+        is_done: bool,
+    },
     CommentAdded(Box<Comment>),
     /// The rollout is at this revision after the command.
     RolloutMoved {

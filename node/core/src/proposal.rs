@@ -24,7 +24,9 @@ mod rollout;
 mod sweep;
 
 pub use crate::compat::proposal::*;
-pub use cluster::{AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, RetireStampKey, SetIdentity};
+pub use cluster::{
+    AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, ResetTime, RetireStampKey, SetIdentity,
+};
 pub use entry::{
     DeleteDraft, DeleteEntry, MarkRotationDue, Precondition, PutDraft, PutEntry, RollBackEntry, UpdateEntryMetadata,
 };
@@ -41,7 +43,7 @@ pub use sweep::{DecideErasure, FinishSweep, RequestErasure, StartReencryption, S
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Proposal {
-    /// The leader's wall clock. Apply uses the last audit event's time if that is later, so time never goes backwards.
+    /// The leader's wall clock. Apply uses the last audit event's time if that is later.
     pub proposed_at: Timestamp,
     /// W3C trace ID (32 hex digits) of the HTTP request, copied into the audit event.
     pub trace_id: Option<String>,
@@ -124,6 +126,7 @@ pub enum Command {
     StartReencryption(StartReencryption),
     SweepRows(SweepRows),
     FinishSweep(FinishSweep),
+    ResetTime(ResetTime),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -206,6 +209,7 @@ impl Command {
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
+            Self::ResetTime(_) => Feature::TimeResets.version(),
             Self::DeleteSchema(_) => Feature::TeamSchemas.version(),
             Self::AddComment(_) => Feature::Collaboration.version(),
             Self::ActivateStandby(_) => Feature::TemporaryChanges.version(),
@@ -267,6 +271,7 @@ impl Command {
             | Self::RequestErasure(_)
             | Self::DecideErasure(_)
             | Self::StartReencryption(_)
+            | Self::ResetTime(_)
             | Self::RecoverCluster(_) => true,
             Self::FinishSweep(command) => !matches!(command.sweep, Sweep::Retention),
             Self::MoveRollout(command) => !matches!(
@@ -306,6 +311,7 @@ impl Command {
             Self::PutSchema(command) => Some(&mut command.actor),
             Self::DeleteSchema(command) => Some(&mut command.actor),
             Self::SetIdentity(command) => Some(&mut command.actor),
+            Self::ResetTime(command) => Some(&mut command.actor),
             Self::AddStampKey(command) => Some(&mut command.actor),
             Self::IssueApiKey(command) => Some(&mut command.actor),
             Self::RevokeApiKey(command) => Some(&mut command.actor),

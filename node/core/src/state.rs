@@ -28,6 +28,12 @@ pub trait StateView {
     fn has(&self, feature: Feature) -> Result<bool, Self::Error> {
         Ok(self.cluster()?.is_some_and(|cluster| cluster.has(feature)))
     }
+    /// See [`crate::log_time::TimeResets::corrected`].
+    fn corrected_time(&self, index: u64, time: Timestamp) -> Result<Timestamp, Self::Error> {
+        Ok(self
+            .cluster()?
+            .map_or(time, |cluster| cluster.time_resets.corrected(index, time)))
+    }
     fn stamp_key(&self, key_id: &str) -> Result<Option<StampKey>, Self::Error>;
     /// The ID of the request that used this stamp nonce, if any.
     fn nonce(&self, nonce: &str) -> Result<Option<RequestId>, Self::Error>;
@@ -100,7 +106,8 @@ pub trait StateView {
     fn returns_to(&self, version: &Version) -> Result<Option<u64>, Self::Error> {
         let Some(expiry) = version.expiry else { return Ok(None) };
         let namespace = self.namespace(&version.namespace)?;
-        let is_current = namespace.is_some_and(|it| it.created_at <= version.published_at);
+        let published_at = self.corrected_time(version.position.index, version.published_at)?;
+        let is_current = namespace.is_some_and(|it| it.created_at <= published_at);
         Ok(is_current.then_some(expiry.returns_to))
     }
     fn request(&self, id: &RequestId) -> Result<Option<PublishRequest>, Self::Error>;
@@ -110,6 +117,10 @@ pub trait StateView {
     }
     /// The IDs of the requests that await review or publication.
     fn open_requests(&self) -> Result<Vec<RequestId>, Self::Error>;
+    /// The IDs of the published requests that have yet to expire. Defaulted for the same reason as [`Self::list_keys`].
+    fn expiring_requests(&self) -> Result<Vec<RequestId>, Self::Error> {
+        Ok(Vec::new())
+    }
     /// The IDs of the open requests in `namespace` itself, in the order of [`Self::open_requests`]. The default
     /// implementation loads every open request, so a store with an index should override it.
     fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, Self::Error> {

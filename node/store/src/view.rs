@@ -24,6 +24,7 @@ use confman_core::cluster::{ClusterRecord, FIRST_VERSION};
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId};
+use confman_core::log_time::TimeResets;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::{HeldValues, Rollout};
@@ -159,6 +160,11 @@ impl<'r> SnapshotRows<'r> {
 impl SnapshotView<'_> {
     pub fn namespaces(&self) -> &Arc<NamespaceMap> {
         &self.0.state.namespaces
+    }
+
+    pub fn time_resets(&self) -> TimeResets {
+        let cluster = self.0.cluster();
+        cluster.map(|it| it.time_resets.clone()).unwrap_or_default()
     }
 
     /// Runs `read` with the keys in `held` shown in their earlier state: in entries, live versions, lists of keys and

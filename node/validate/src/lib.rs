@@ -292,6 +292,7 @@ impl Validator {
             | Command::AddComment(_)
             | Command::DismissApproval(_)
             | Command::RecoverAdmins(_)
+            | Command::ResetTime(_)
             | Command::RequestErasure(_)
             | Command::DecideErasure(_)
             | Command::StartReencryption(_)

@@ -2,6 +2,7 @@
 //! if the chain was rebuilt.
 
 mod layers;
+mod time_reset;
 
 use confman_core::ids::{Period, StandbyName};
 use confman_core::proposal::{ActivateStandby, Command, PublishHeld, RaiseClusterVersion};

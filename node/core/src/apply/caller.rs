@@ -77,7 +77,8 @@ impl<V: StateView> Context<'_, V> {
             principal: principal.clone(),
             detail,
         };
-        key.check_active(self.time).map_err(|error| reject(error.to_string()))?;
+        let time = self.cluster()?.time_resets.latest_time_for(&key, self.time);
+        key.check_active(time).map_err(|error| reject(error.to_string()))?;
         if key.scope.read_only {
             Err(reject("it is for reading only".to_owned()))?;
         }

@@ -39,6 +39,7 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::VerifyPullRequests(command) => request::verify_pull_requests::apply(context, command),
         Command::ActivateStandby(command) => request::activate_standby::apply(context, command),
         Command::DismissApproval(command) => request::dismiss_approval::apply(context, command),
+        Command::ResetTime(command) => cluster::reset_time::apply(context, command),
         Command::RecoverAdmins(command) => cluster::recover_admins::apply(context, command),
         Command::MoveRollout(command) => rollout::move_rollout::apply(context, command),
         Command::DecideRollout(command) => rollout::decide_rollout::apply(context, command),

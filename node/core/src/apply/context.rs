@@ -11,6 +11,7 @@ use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::entry::{ConfigEntry, Draft, Version, VersionHead};
 use crate::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
+use crate::log_time::seconds_ahead;
 use crate::namespace::{ConfigNamespace, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
@@ -43,6 +44,8 @@ pub(crate) struct Context<'a, V: StateView> {
     pub(crate) position: LogPosition,
     /// The proposal's time, or the last audit event's if that is later, so that time never goes backwards.
     pub(crate) time: Timestamp,
+    /// The proposal's time if the log's is far ahead of it, and otherwise `time`.
+    pub(crate) clock: Timestamp,
     pub(crate) trace_id: Option<String>,
     /// The end of the audit chain before this entry.
     pub(crate) audit_head: AuditHead,
@@ -69,16 +72,30 @@ impl<'a, V: StateView> Context<'a, V> {
     /// A context for checks outside a log entry.
     pub(crate) fn for_reading(view: &'a V, now: Timestamp) -> Result<Self, V::Error> {
         let audit_head = view.audit_head()?;
+        let cluster = view.cluster()?;
+        let time = now.max(audit_head.time);
+        let is_ahead =
+            seconds_ahead(time, now).is_some() && cluster.as_ref().is_some_and(|it| it.has(Feature::TimeResets));
         Ok(Self {
             view,
             position: LogPosition { term: 0, index: 0 },
-            time: now.max(audit_head.time),
+            time,
+            clock: if is_ahead { now } else { time },
             trace_id: None,
             audit_head,
             is_dry_run: false,
-            cluster: view.cluster()?,
             history: Cell::new(None),
+            cluster,
         })
+    }
+
+    /// Looks for a hold at the log's time and by the leader's clock. If they differ, either may be the wrong one.
+    pub(crate) fn find_hold<T>(&self, find_at: impl Fn(Timestamp) -> Option<T>) -> Option<T> {
+        let found = find_at(self.time);
+        if found.is_some() || self.clock == self.time {
+            return found;
+        }
+        find_at(self.clock)
     }
 
     pub(crate) fn cluster_if_initialised(&self) -> Option<&ClusterRecord> {

@@ -189,7 +189,11 @@ pub(crate) fn is_frozen<V: StateView>(
     effect: Option<&Effect>,
 ) -> Result<bool, Rejection> {
     let cluster = context.cluster()?;
-    Ok(effect.is_some_and(|effect| request.freeze_below(effect, cluster, context.time).is_some()))
+    Ok(effect.is_some_and(|effect| {
+        context
+            .find_hold(|now| request.freeze_below(effect, cluster, now))
+            .is_some()
+    }))
 }
 
 /// Rejects an `effect` that changes the values of a protected namespace that is frozen now, unless `request` passes
@@ -202,8 +206,8 @@ pub(crate) fn check_not_frozen<V: StateView>(
 ) -> Result<(), Rejection> {
     let cluster = context.cluster()?;
     let frozen = effect.and_then(|effect| match request {
-        Some(request) => request.freeze_below(effect, cluster, context.time),
-        None => effect.longest_freeze(cluster, context.time),
+        Some(request) => context.find_hold(|now| request.freeze_below(effect, cluster, now)),
+        None => context.find_hold(|now| effect.longest_freeze(cluster, now)),
     });
     let Some((view, hold)) = frozen else {
         return Ok(());

@@ -172,6 +172,11 @@ impl Journal {
         }
     }
 
+    /// Gives the events this `time`, which becomes the log's.
+    pub(crate) fn dated(self, time: Timestamp) -> Self {
+        Self { time, ..self }
+    }
+
     pub(crate) fn put(&mut self, change: Change) {
         self.changes.push(change);
     }

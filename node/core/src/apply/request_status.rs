@@ -18,7 +18,7 @@ pub fn outdated_reason<V: StateView>(
     if request.state.is_final() {
         return Ok(None);
     }
-    let context = Context::for_reading(view, Timestamp::default())?;
+    let context = Context::for_reading(view, view.audit_head()?.time)?;
     Ok(unless_rejected::<_, V>(stale_reason(&context, request, effect))?.flatten())
 }
 

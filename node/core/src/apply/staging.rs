@@ -29,8 +29,8 @@ pub(super) fn stage_changes<V: StateView>(
     command: &Command,
     rows: &mut Vec<Change>,
 ) -> ApplyResult<(), V> {
-    // A sweep writes entries, but changes no value that is served.
-    if !context.has(Feature::StagedReads) || matches!(command, Command::SweepRows(_)) {
+    // These commands write entries, but change no value that is served.
+    if !context.has(Feature::StagedReads) || matches!(command, Command::SweepRows(_) | Command::ResetTime(_)) {
         return Ok(());
     }
     if !context.has(Feature::UnsettledChanges) {

@@ -96,6 +96,9 @@ impl VerifiedChain {
             self.await_attestation(event.erased_in(), (event.id.clone(), event.hash, computed))?;
         }
         self.attest(event)?;
+        if let Some(last) = self.last.as_mut().filter(|_| event.is_time_reset()) {
+            last.time = event.time;
+        }
         self.append_link(&event.id, event.previous_hash, ChainLink::from_event(event))
     }
 

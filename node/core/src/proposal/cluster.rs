@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::cluster::{ClusterGovernance, StampKey};
 use crate::delegation::Delegations;
 use crate::identity::Identity;
-use crate::ids::ClusterId;
+use crate::ids::{ClusterId, Timestamp};
 use crate::namespace::{HistoryRetention, Workflow};
 use crate::principal::{Actor, Principal};
 use crate::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement};
@@ -94,4 +94,13 @@ pub struct AddStampKey {
     /// The caller, who must be a root admin logged in to a node directly.
     pub actor: Actor,
     pub key: StampKey,
+}
+
+/// Sets the log's time back to the leader's clock, once two root admins have sent it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ResetTime {
+    pub actor: Actor,
+    /// The caller's own clock, which must confirm the leader's.
+    pub time: Timestamp,
 }

@@ -72,7 +72,9 @@ fn prune_up_to<V: StateView>(
     while entry.oldest_version <= end {
         let number = entry.oldest_version;
         let found = view.version(&entry.namespace, &entry.key, number)?;
-        if found.is_some_and(|version| version.published_at > cutoff) {
+        if let Some(version) = found
+            && view.corrected_time(version.position.index, version.published_at)? > cutoff
+        {
             break;
         }
         if !entry.meta.pins.contains(&number) {
@@ -138,10 +140,10 @@ fn expire_versions<V: StateView>(
         return Ok(Vec::new());
     };
     let previous = entry.last_version.saturating_sub(1);
-    let is_old = |it: Version| it.published_at <= cutoff;
-    let is_abandoned =
-        view.namespace(namespace)?.is_none() && view.version(namespace, key, entry.last_version)?.is_some_and(is_old);
-    let mut changes = if is_abandoned {
+    let mut changes = if view.namespace(namespace)?.is_none()
+        && let Some(last) = view.version(namespace, key, entry.last_version)?
+        && view.corrected_time(last.position.index, last.published_at)? <= cutoff
+    {
         // The last version is a deletion, and keeps the numbers from being used again.
         prune_up_to(view, &mut entry, previous, cutoff)?
     } else {
@@ -164,7 +166,10 @@ fn expire_request<V: StateView>(
     request: Box<PublishRequest>,
     cutoff: Timestamp,
 ) -> Result<Vec<Change>, V::Error> {
-    if !request.state.is_final() || request.steps.last().is_none_or(|step| step.at > cutoff) {
+    let Some(last) = request.steps.last().filter(|_| request.state.is_final()) else {
+        return Ok(Vec::new());
+    };
+    if view.corrected_time(last.position.index, last.at)? > cutoff {
         return Ok(Vec::new());
     }
     let mut expired = BTreeSet::new();

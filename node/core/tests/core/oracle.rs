@@ -129,6 +129,7 @@ impl Oracle {
             | Command::AddComment(_)
             | Command::DismissApproval(_)
             | Command::RecoverAdmins(_)
+            | Command::ResetTime(_)
             | Command::ReportPullRequestCheck(_)
             | Command::RecoverCluster(_)
             | Command::CompareReplicas(_)

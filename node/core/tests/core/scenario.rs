@@ -400,6 +400,7 @@ fn format_result(applied: &Transition, events: &[audit::AuditAction]) -> String 
         Ok(Outcome::ClusterRecovered { cluster_id }) => format!("recovered {cluster_id}"),
         Ok(Outcome::RolloutMoved { .. }) => "moved".to_owned(),
         Ok(Outcome::Swept { .. } | Outcome::ErasurePlanned(_)) => "swept".to_owned(),
+        Ok(Outcome::TimeReset { is_done }) => format!("time reset {is_done}"),
         Ok(Outcome::ReplicasCompared) => "compared".to_owned(),
         Ok(Outcome::ClusterVersionRaised { version }) => format!("cluster version {version}"),
         Ok(Outcome::EntryWritten { version, .. }) => format!("written {version}"),

@@ -10,8 +10,9 @@ use confman_core::proposal::{
     DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DismissApproval, FailedRollout,
     GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishHeld, PutDraft,
     PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster, RegisterStampKey,
-    ReleaseNamespace, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision, RolloutStep,
-    SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause, WithdrawRequest,
+    ReleaseNamespace, ResetTime, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision,
+    RolloutStep, SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause,
+    WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -100,6 +101,10 @@ fn version_4_commands() -> Vec<(&'static str, Command)> {
         approver: Principal::user("bob"),
         comment: Some("left the team".to_owned()),
     };
+    let reset = ResetTime {
+        actor: actor(),
+        time: time(7),
+    };
     let recover = RecoverAdmins {
         admins: [Principal::user("ada")].into(),
         reason: "both admins left".to_owned(),
@@ -111,6 +116,7 @@ fn version_4_commands() -> Vec<(&'static str, Command)> {
     vec![
         ("dismiss-approval", Command::DismissApproval(dismiss)),
         ("recover-admins", Command::RecoverAdmins(recover)),
+        ("reset-time", Command::ResetTime(reset)),
         ("declare-inheriting-approvals", Command::DeclareNamespace(inheriting)),
     ]
 }

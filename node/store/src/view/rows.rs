@@ -203,6 +203,15 @@ impl<R: RowSource> StateView for View<R> {
         self.open_request_ids(&[keys::OPEN_REQUESTS_PREFIX])
     }
 
+    fn expiring_requests(&self) -> Result<Vec<RequestId>, ReadError> {
+        let prefix = keys::expiring_request_index_prefix();
+        let rows = self.0.list_row_keys(Family::State, &prefix, usize::MAX)?;
+        let ids = rows
+            .iter()
+            .map(|row| RequestId::parse(std::str::from_utf8(row.get(prefix.len()..)?).ok()?).ok());
+        self.require_row(ids.collect::<Option<Vec<_>>>(), keys::REQUESTS_PREFIX)
+    }
+
     fn open_requests_in(&self, namespace: &NamespacePath) -> Result<Vec<RequestId>, ReadError> {
         self.open_request_ids(&keys::open_request_index_prefix(namespace))
     }

@@ -6,3 +6,5 @@ pub(super) mod initialise_cluster;
 pub(super) mod raise_cluster_version;
 pub(super) mod recover_admins;
 pub(super) mod recover_cluster;
+mod redate;
+pub(super) mod reset_time;

@@ -209,8 +209,11 @@ pub(crate) fn pending_outcome<V: StateView>(
         return Ok(None);
     };
     if change.governance_stamp() != Some(stamp_digest(stamp)) {
-        let submitted_at = request.steps.first().map(|step| step.at);
-        if change.stamped_at().or(submitted_at) > Some(stamp.statement.time) {
+        let resets = &context.cluster()?.time_resets;
+        let submission = request.steps.first();
+        let asked_at =
+            submission.map(|step| resets.corrected(step.position.index, change.stamped_at().unwrap_or(step.at)));
+        if asked_at > Some(stamp.statement.time) {
             Err(Rejection::StaleGovernanceStamp)?;
         }
         return Ok(None);

@@ -438,7 +438,7 @@ pub(crate) fn find_loosenings<V: StateView>(
         .chain(freeze_loosening(
             before.freeze.as_ref(),
             new.freeze.as_ref(),
-            context.time,
+            context.clock,
         ))
         .chain(weakened)
         .chain(before.review_rules.find_loosenings(&new.review_rules))

@@ -54,7 +54,8 @@ pub(crate) fn advance_request<V: StateView>(
         effect,
     } = approved;
     let is_ready = tally.approvals.are_enough() && !tally.waits_for_publisher && !request.is_standby();
-    let hold = request.current_hold(lineage, &context.cluster()?.identity, context.time);
+    let identity = &context.cluster()?.identity;
+    let hold = context.find_hold(|now| request.current_hold(lineage, identity, now));
     let awaits_teams = age_of_reading(context, &request, lineage)?.is_some_and(|age| age > 0);
     request.is_held = is_ready && (hold.is_some() || awaits_teams || is_frozen(context, &request, effect)?);
     if request.state == RequestState::Approved && request.is_standby() {

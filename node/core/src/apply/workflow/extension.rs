@@ -7,7 +7,7 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage};
 use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::audit::AuditAction;
 use crate::cluster_version::Feature;
-use crate::ids::{ConfigKey, Timestamp};
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
 use crate::outcome::Outcome;
 use crate::principal::Principal;
 use crate::publish_request::PublishRequest;
@@ -73,24 +73,7 @@ impl Extension {
 
         let mut journal = Journal::new(context);
         let namespace = &activation.namespace;
-        for (key, number) in self.versions {
-            let stored = context.view.version(namespace, &key, number);
-            let Some(mut version) = stored.map_err(ApplyError::Storage)? else {
-                continue;
-            };
-            if let Some(expiry) = &mut version.expiry {
-                expiry.at = end;
-            }
-            journal.put(Change::PutVersion(Box::new(version)));
-            // The store keeps a second copy of the live version, which it writes with the entry.
-            let entry = context.entry(namespace, &key)?;
-            journal.put_all(entry.filter(|entry| entry.live == Some(number)).map(Change::PutEntry));
-        }
-        // Rendered views show the end, and are cached by this revision.
-        journal.put(Change::PutContentRevision {
-            path: namespace.clone(),
-            revision: context.position.index,
-        });
+        write_end(context, &mut journal, namespace, self.versions, end)?;
         // Released clients and verifiers accept a comment in any state.
         let event = AuditEventBuilder::new(AuditAction::RequestCommented, &Principal::nodes(), namespace);
         journal.record_event(event.for_request(&activation).comment(Some(note)));
@@ -98,6 +81,35 @@ impl Extension {
         journal.put(Change::PutRequest(activation.clone()));
         Ok(journal.finish(Outcome::Request(activation)))
     }
+}
+
+/// Writes a new `end` into these temporary `versions`.
+pub(crate) fn write_end<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    namespace: &NamespacePath,
+    versions: BTreeSet<(ConfigKey, u64)>,
+    end: Timestamp,
+) -> ApplyResult<(), V> {
+    for (key, number) in versions {
+        let stored = context.view.version(namespace, &key, number);
+        let Some(mut version) = stored.map_err(ApplyError::Storage)? else {
+            continue;
+        };
+        if let Some(expiry) = &mut version.expiry {
+            expiry.at = end;
+        }
+        journal.put(Change::PutVersion(Box::new(version)));
+        // The store keeps a second copy of the live version, which it writes with the entry.
+        let entry = context.entry(namespace, &key)?;
+        journal.put_all(entry.filter(|entry| entry.live == Some(number)).map(Change::PutEntry));
+    }
+    // Rendered views show the end, and are cached by this revision.
+    journal.put(Change::PutContentRevision {
+        path: namespace.clone(),
+        revision: context.position.index,
+    });
+    Ok(())
 }
 
 /// Skips the failed changes. An activation keeps its readers even if it has failed.

@@ -15,7 +15,6 @@ use crate::apply::steps::new_step;
 use crate::cluster_version::Feature;
 use crate::digest::Digest;
 use crate::identity::Identity;
-use crate::ids::Timestamp;
 use crate::namespace::{Channel, ConfigNamespace, is_authorized, iter_lineage};
 use crate::outcome::Rejection;
 use crate::principal::{Actor, Principal};
@@ -170,13 +169,15 @@ impl<'a> Review<'a> {
     }
 
     /// Rejects publishing values during a freeze or before `publishAt`.
-    pub(crate) fn check_not_held(&self, now: Timestamp) -> Result<(), Rejection> {
+    pub(crate) fn check_not_held<V: StateView>(&self, context: &Context<'_, V>) -> Result<(), Rejection> {
         match self.request.subject {
             Subject::Key(_) if self.request.is_standby() => Err(invalid_field(
                 "standby",
                 "a standby change is not published, but activated: kubectl confman activate NAME",
             )),
-            Subject::Key(_) => reject_hold(self.request.current_hold(&self.lineage, self.identity, now)),
+            Subject::Key(_) => {
+                reject_hold(context.find_hold(|now| self.request.current_hold(&self.lineage, self.identity, now)))
+            }
             Subject::Governance(_) if self.request.is_admin_recovery() => Err(Rejection::Frozen {
                 detail: "only the nodes publish a recovery of root admins, once its delay has passed".to_owned(),
             }),

@@ -88,7 +88,8 @@ pub(crate) fn check_undo_available<V: StateView>(
         };
     }
     // Cap the window by the current workflow: as for approvals, the stricter of the old and the current policy applies.
-    let end = request.undo_deadline(effective_workflow(iter_lineage(lineage)).effective_max_undo_window());
+    let longest = effective_workflow(iter_lineage(lineage)).effective_max_undo_window();
+    let end = context.cluster()?.time_resets.undo_deadline(request, longest);
     let end = end.ok_or_else(|| undo_unavailable(format!("it was approved without an undoWindow; {REVERT_HINT}")))?;
     if context.time >= end {
         Err(undo_unavailable(format!(

@@ -5,6 +5,7 @@ use crate::apply::context::{ApplyError, ApplyResult, Context, invalid_field};
 use crate::apply::governance::stamp_key::write_stamp_key;
 use crate::apply::journal::Journal;
 use crate::cluster::StampKey;
+use crate::cluster_version::Feature;
 use crate::ids::Timestamp;
 use crate::outcome::{Outcome, Rejection};
 use crate::proposal::RetireStampKey;
@@ -24,11 +25,16 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &RetireStam
         return Err(Rejection::UnknownStampKey { key_id })?;
     };
     let outcome = Outcome::StampKeyRetired { key_id };
-    if key.not_after < context.time {
+    if key.not_after < context.clock {
         return Ok(StateUpdate::unchanged(outcome));
     }
-    // Expire the key one millisecond in the past, because later log entries can have the same time as this one.
-    let not_after = Timestamp::from_millis(context.time.as_millis() - 1);
+    let not_after = if context.has(Feature::TimeResets) {
+        // No reset of the time goes back this far.
+        Timestamp::default()
+    } else {
+        // Expire the key one millisecond in the past, because later log entries can have the same time as this one.
+        Timestamp::from_millis(context.time.as_millis() - 1)
+    };
     let mut journal = Journal::new(context);
     // Audited as a registration: release 0.1 clients cannot read an audit log that has an unknown action.
     let reason = format!("retired by {}", retirement.key_id);

@@ -13,6 +13,7 @@ use crate::audit::AuditAction;
 use crate::cluster::ClusterRecord;
 use crate::cluster_version::BindingVersion;
 use crate::ids::NamespacePath;
+use crate::log_time::TimeResets;
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
@@ -67,6 +68,7 @@ pub(crate) fn apply<V: StateView>(
         identity_set_at: None,
         initial_version: command.initial_version,
         layers_since: None,
+        time_resets: TimeResets::default(),
         sweeps: Sweeps::default(),
     }));
     let root = root_namespace(context, command);

@@ -143,7 +143,7 @@ pub(crate) fn publish_unreviewed<V: StateView>(
     kind: &UnreviewedWriteKind,
 ) -> ApplyResult<StateUpdate, V> {
     let ValidationTarget { lineage, effect, .. } = *target;
-    reject_hold(Hold::find(None, lineage, context.time))?;
+    reject_hold(context.find_hold(|now| Hold::find(None, lineage, now)))?;
     check_not_frozen(context, None, effect, caller)?;
     let mut journal = Journal::new(context);
     let (namespace, key) = (new.namespace, new.key);

@@ -76,7 +76,7 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &ActivateSt
         );
         return extension.apply(context, &lineage, end, &note);
     }
-    reject_hold(standby.current_hold(&lineage, identity, context.time))?;
+    reject_hold(context.find_hold(|now| standby.current_hold(&lineage, identity, now)))?;
     check_not_frozen(context, Some(&standby), effect.as_ref(), &caller)?;
     let note = format!(
         "activates {name} for {period}, approved by {}{reason}",

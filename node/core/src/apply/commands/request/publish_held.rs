@@ -55,9 +55,10 @@ pub(super) fn end_hold<V: StateView>(
     command: &PublishHeld,
 ) -> ApplyResult<StateUpdate, V> {
     let is_held = request.state == RequestState::Approved && request.is_held;
+    let identity = &context.cluster()?.identity;
     if !is_held
-        || request
-            .current_hold(lineage, &context.cluster()?.identity, context.time)
+        || context
+            .find_hold(|now| request.current_hold(lineage, identity, now))
             .is_some()
     {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(request))));

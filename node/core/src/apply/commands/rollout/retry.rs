@@ -32,8 +32,8 @@ pub(super) fn check_not_frozen<V: StateView>(
             .transpose()?;
         let freeze_of = |lineage: &Lineage| {
             let hold = match &request {
-                Some(request) => request.freeze(lineage, &cluster.identity, context.time),
-                None => Hold::find(None, lineage, context.time),
+                Some(request) => context.find_hold(|now| request.freeze(lineage, &cluster.identity, now)),
+                None => context.find_hold(|now| Hold::find(None, lineage, now)),
             };
             hold.map(|hold| Rejection::Frozen {
                 detail: format!(

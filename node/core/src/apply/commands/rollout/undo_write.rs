@@ -52,7 +52,8 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
             written.number
         )))?;
     }
-    let end = window.end_from(written.published_at);
+    let resets = &context.cluster()?.time_resets;
+    let end = resets.corrected(written.position.index, window.end_from(written.published_at));
     if context.time >= end {
         Err(undo_unavailable(format!("its undo window ended at {end}")))?;
     }
