@@ -7,6 +7,7 @@
 pub mod bootstrap;
 pub mod call_error;
 pub mod channel;
+mod clock_jump;
 pub mod clock_skew;
 pub mod comparison;
 pub mod disk_space;

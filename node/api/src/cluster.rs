@@ -37,6 +37,26 @@ pub struct ClusterStatusView {
     /// `audit`, `idempotency` and `other`. Excludes unflushed writes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub table_bytes: BTreeMap<String, u64>,
+    /// How far the log's time is ahead of the responding node's clock; absent up to a minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub log_time_ahead_seconds: Option<u64>,
+}
+
+/// A root admin's request to set the log's time back to the leader's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct TimeResetBody {
+    /// The caller's current time. It must be within a minute of the leader's.
+    #[schema(value_type = String, format = DateTime)]
+    pub time: Timestamp,
+}
+
+/// The result of asking for a reset of the log's time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct TimeResetView {
+    /// False if another root admin has yet to ask, within an hour.
+    pub done: bool,
 }
 
 /// One member of the cluster.

@@ -291,6 +291,10 @@ routes! {
     Reencrypt: Public Post "/api/v1/admin/encryption-keys:reencrypt", Known,
         "Starts encrypting the secrets of a subtree with the current key", NONE, headers: IDEMPOTENCY_HEADERS,
         body: BodyKind::Json(&["ReencryptionBody"]), success: Success::Json("it has started", &["ReencryptionBody"]);
+    ResetTime: Public Post "/api/v1/admin/reset-time", Known,
+        "Sets the log's time back to the leader's clock once two root admins have asked", NONE,
+        headers: IDEMPOTENCY_HEADERS, body: BodyKind::Json(&["TimeResetBody"]),
+        success: Success::Json("whether it is done", &["TimeResetView"]);
     ChangeMembership: Public Post "/api/v1/admin/membership", Known, "Adds or removes a member of the cluster", NONE,
         body: BodyKind::Json(&["MembershipBody"]),
         success: Success::Json("the node's membership", &["MembershipView"]);

@@ -38,8 +38,8 @@ use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
     encryption_keys, erasures, health, history, identity, internal, keys, merge, namespaces, now, parse, poll,
-    projection, publications, publish_requests, readers, rollback, rollouts, schemas, search, spring, stamp_keys,
-    unversioned, watch, whoami,
+    projection, publications, publish_requests, readers, reset_time, rollback, rollouts, schemas, search, spring,
+    stamp_keys, unversioned, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::auth::notes;
@@ -325,6 +325,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::SearchErasable => erasures::search(app, ctx, body).boxed(),
         RouteId::Erase => erasures::erase(app, ctx, body).boxed(),
         RouteId::EncryptionKeys => encryption_keys::list(app, ctx).boxed(),
+        RouteId::ResetTime => reset_time::reset(app, ctx, body).boxed(),
         RouteId::Reencrypt => encryption_keys::reencrypt(app, ctx, body).boxed(),
         RouteId::ChangeMembership => admin::change_membership(app, ctx, body).boxed(),
         RouteId::TransferLeader => admin::transfer_leader(app, ctx, body).boxed(),

@@ -34,6 +34,7 @@ pub mod projection;
 pub(super) mod publications;
 pub mod publish_requests;
 pub(super) mod readers;
+pub(crate) mod reset_time;
 pub mod rollback;
 pub(super) mod rollouts;
 mod scan;

@@ -3,6 +3,7 @@
 //! The leader's clock timestamps every change, and the state's time never goes back: one write from a clock that is a
 //! year ahead would expire every stamp key. A leader whose clock has just jumped therefore accepts no writes until the
 //! clock has been compared with those of the other voters. If the clock is ahead, the leader transfers leadership.
+//! If most clocks have jumped, or the only one, changes are timestamped as if they had not, until the jump has lasted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 pub use crate::compat::raft_clock_skew::*;
+use crate::raft::clock_jump::{JumpDetector, MAX_JUMP, uptime_ms};
 use crate::raft::report::Reporter;
 use crate::raft::wire::MemberReport;
 use crate::raft::{Raft, leader_transfer, leadership};
@@ -22,8 +24,6 @@ use crate::time;
 
 /// How far a clock may be ahead of the median. Synchronised clocks differ by milliseconds.
 const MAX_SKEW: Duration = Duration::from_mins(1);
-/// If the wall clock advances by this much more than the monotonic clock, it is assumed to have jumped.
-const MAX_JUMP: Duration = Duration::from_secs(10);
 /// Interval between comparisons while the clock is trusted.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Minimum delay between comparisons.
@@ -37,21 +37,44 @@ pub struct CheckedClock {
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Wall and monotonic time of the last successful comparison; `None` if the clock is wrong or was never compared.
-    verified_at: Mutex<Option<(Timestamp, Instant)>>,
+    /// The last successful comparison; `None` if the clock is wrong or was never compared.
+    verified_at: Mutex<Option<Comparison>>,
+    own_jumps: Mutex<JumpDetector>,
+    median_jumps: Mutex<JumpDetector>,
     recheck: Notify,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Comparison {
+    wall_time: Timestamp,
+    at: Instant,
+    /// How much of `wall_time` comes from a jump that is not believed yet.
+    doubted_ms: i64,
+}
+
+impl Comparison {
+    /// Returns the time for a change when the wall clock shows `now`, or `None` if that needs a new comparison.
+    fn time_at(self, now: Timestamp) -> Option<Timestamp> {
+        let elapsed = self.at.elapsed();
+        if self.doubted_ms == 0 {
+            return (time_ahead(now, self.wall_time) <= elapsed + MAX_JUMP).then_some(now);
+        }
+        let elapsed_ms = i64::try_from(elapsed.as_millis()).ok()?;
+        Some(Timestamp::from_millis(
+            self.wall_time.as_millis() - self.doubted_ms + elapsed_ms,
+        ))
+    }
 }
 
 impl CheckedClock {
     /// Returns the current time. If the clock cannot be trusted, requests a new comparison and returns `None`.
     pub fn trusted_now(&self) -> Option<Timestamp> {
         let (now, verified_at) = (time::now(), *self.inner.verified_at.lock());
-        let is_trusted =
-            verified_at.is_some_and(|(wall_time, at)| time_ahead(now, wall_time) <= at.elapsed() + MAX_JUMP);
-        if !is_trusted {
+        let trusted = verified_at.and_then(|comparison| comparison.time_at(now));
+        if trusted.is_none() {
             self.inner.recheck.notify_one();
         }
-        is_trusted.then_some(now)
+        trusted
     }
 
     /// Periodically compares the clock with the other voters' clocks, until `stop` is cancelled.
@@ -92,12 +115,26 @@ impl CheckedClock {
         let reference = median(now, others.values());
         let skew = time_ahead(now, reference);
         let is_in_sync = |time| time_ahead(time, reference) <= MAX_SKEW;
-        let verified_at = is_in_sync(now).then(|| (now, Instant::now()));
-        let was_trusted = std::mem::replace(&mut *self.inner.verified_at.lock(), verified_at).is_some();
+        // A clock that jumps to the time that the others have had all along was corrected.
+        let uptime = uptime_ms();
+        let own_jump = self.inner.own_jumps.lock().doubted_ms(now, uptime);
+        let doubted_ms = own_jump.min(self.inner.median_jumps.lock().doubted_ms(reference, uptime));
+        let verified_at = is_in_sync(now).then(|| Comparison {
+            wall_time: now,
+            at: Instant::now(),
+            doubted_ms,
+        });
+        let previous = std::mem::replace(&mut *self.inner.verified_at.lock(), verified_at);
         if verified_at.is_some() {
+            if doubted_ms > 0 && previous.is_none_or(|it| it.doubted_ms == 0) {
+                tracing::warn!(
+                    seconds = doubted_ms / 1000,
+                    "the clock jumped ahead; timestamps of changes ignore that unless it lasts for five minutes"
+                );
+            }
             return Ok(());
         }
-        if was_trusted {
+        if previous.is_some() {
             tracing::error!(
                 seconds = skew.as_secs(),
                 "clock skew: this node's clock is ahead of the others; it does not lead until the clock is corrected"
@@ -128,6 +165,14 @@ mod tests {
 
     fn offset_now(seconds: i64) -> Timestamp {
         Timestamp::from_millis(time::now().as_millis() + seconds * 1000)
+    }
+
+    fn compared_at(seconds: i64) -> Comparison {
+        Comparison {
+            wall_time: offset_now(seconds),
+            at: Instant::now(),
+            doubted_ms: 0,
+        }
     }
 
     /// Compares `clock` with peers offset by these seconds. If it is wrong, returns the correct peers, numbered from 1.
@@ -163,11 +208,11 @@ mod tests {
     fn forward_jump_is_untrusted_until_next_comparison() {
         let clock = CheckedClock::default();
         // Simulate a clock that showed an hour less a moment ago.
-        *clock.inner.verified_at.lock() = Some((offset_now(-3600), Instant::now()));
+        *clock.inner.verified_at.lock() = Some(compared_at(-3600));
         assert_eq!(clock.trusted_now(), None);
         assert_eq!(check_against(&clock, &[0]), None);
         assert!(clock.trusted_now().is_some());
-        *clock.inner.verified_at.lock() = Some((offset_now(3600), Instant::now()));
+        *clock.inner.verified_at.lock() = Some(compared_at(3600));
         assert!(clock.trusted_now().is_some(), "a backward jump expires nothing");
     }
 }

@@ -137,6 +137,7 @@ impl Reporter {
             leader: metrics.current_leader.map(|id| id.to_string()),
             committed_index,
             members: membership.nodes().zip(reports).map(member).collect(),
+            log_time_ahead_seconds: None,
             table_bytes: tables.map(|(table, bytes)| (table.to_owned(), bytes)).into(),
         }
     }

@@ -114,9 +114,24 @@ struct Schedule {
     expiries: Expiries,
     /// The log position at which both were last read.
     refreshed_at: Option<LogPosition>,
+    /// The clock's and the log's time at the last check.
+    clock_time: Timestamp,
+    log_time: Timestamp,
 }
 
 impl Schedule {
+    /// Drops the cached times, which may be far in the future, if the clock or the log's time has gone back.
+    fn follow_time(&mut self, view: &SnapshotView<'_>) -> Result<(), ReadError> {
+        let clock_time = now();
+        let log_time = view.audit_head()?.time;
+        if clock_time < self.clock_time || log_time < self.log_time {
+            *self = Self::default();
+        }
+        self.clock_time = clock_time;
+        self.log_time = log_time;
+        Ok(())
+    }
+
     fn refresh(&mut self, view: &SnapshotView<'_>) -> Result<(), ReadError> {
         let mut cached = std::mem::take(&mut self.waiting);
         for id in view.list_request_ids(RequestState::Approved)? {
@@ -216,6 +231,7 @@ impl Schedule {
     }
 
     fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
+        validator.state.read(|view| self.follow_time(view))?;
         let position = Some(validator.applied_position());
         if self.refreshed_at != position {
             validator.state.read(|view| self.refresh(view))?;

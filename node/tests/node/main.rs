@@ -93,3 +93,5 @@ mod watching;
 mod webhooks;
 mod workflow;
 mod writing;
+#[cfg(target_os = "linux")]
+mod wrong_clocks;

@@ -187,6 +187,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::ReadStampKeys
         | RouteId::EncryptionKeys
         | RouteId::AddStampKey
+        | RouteId::ResetTime
         | RouteId::ChangeMembership
         | RouteId::TransferLeader
         | RouteId::TakeSnapshot

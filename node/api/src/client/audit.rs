@@ -230,10 +230,14 @@ impl Client {
         namespace: &NamespacePath,
         query: &AuditQuery,
     ) -> Result<AuditExport, ClientError> {
-        let mut is_full = true;
+        let (mut is_full, mut has_all_times) = (true, true);
         loop {
             let parameters = query.add_to_query(self.read_query()).with_flag("full", is_full);
-            match self.start_export(namespace, parameters).await {
+            match self
+                .start_export(namespace, parameters.with_flag("allTimes", has_all_times))
+                .await
+            {
+                Err(error) if has_all_times && refused_parameter(&error) == Some("allTimes") => has_all_times = false,
                 Err(error) if is_full && refused_parameter(&error) == Some("full") => is_full = false,
                 answer => return answer,
             }

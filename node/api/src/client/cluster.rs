@@ -1,12 +1,13 @@
 //! Client methods for cluster administration: status, membership, leadership, snapshots, backups and stamp keys.
 
 use confman_core::cluster::StampKey;
+use confman_core::ids::Timestamp;
 use reqwest::Method;
 
 use super::{Client, ClientError, GovernedResult};
 use crate::cluster::{
     BackupView, BackupsView, ClusterStatusView, LeaderView, MembershipBody, MembershipView, SnapshotView,
-    StampKeysView, TransferBody,
+    StampKeysView, TimeResetBody, TimeResetView, TransferBody,
 };
 
 impl Client {
@@ -45,6 +46,16 @@ impl Client {
             to: to.map(str::to_owned),
         };
         let request = self.json_request(Method::POST, "/api/v1/admin/transfer-leader".to_owned(), &body)?;
+        self.send_write(&request).await
+    }
+
+    /// Asks to set the log's time back to the leader's clock, which the caller's current `time` must confirm.
+    pub async fn reset_time(&self, time: Timestamp) -> Result<TimeResetView, ClientError> {
+        let request = self.json_request(
+            Method::POST,
+            "/api/v1/admin/reset-time".to_owned(),
+            &TimeResetBody { time },
+        )?;
         self.send_write(&request).await
     }
 

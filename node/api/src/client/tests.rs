@@ -197,6 +197,7 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::SearchErasable => drop(client.search_erasable(&erasure_search()).await),
         RouteId::Erase => drop(client.request_erasure(&erasure_body()).await),
         RouteId::EncryptionKeys => drop(client.list_encryption_keys(&NamespacePath::root()).await),
+        RouteId::ResetTime => drop(client.reset_time(stamp_key().not_after).await),
         RouteId::Reencrypt => drop(client.reencrypt(&NamespacePath::root()).await),
         RouteId::ChangeMembership => drop(client.add_member("127.0.0.1:1").await),
         RouteId::TransferLeader => drop(client.transfer_leader(None).await),

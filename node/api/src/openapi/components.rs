@@ -19,7 +19,8 @@ use crate::audit::{
 use crate::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use crate::cluster::{
     BackupView, BackupsView, ClusterMemberView, ClusterStatusView, DiskView, LeaderView, MemberReportView,
-    MembershipBody, MembershipState, MembershipView, SnapshotView, StampKeySchema, StampKeysView, TransferBody,
+    MembershipBody, MembershipState, MembershipView, SnapshotView, StampKeySchema, StampKeysView, TimeResetBody,
+    TimeResetView, TransferBody,
 };
 use crate::comment::{CommentBody, CommentView};
 use crate::config::{ConfigValueView, KeyView, MetaPatch, PositionView, WrittenView};
@@ -178,6 +179,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<MembershipView>()
         .schema_from::<MembershipState>()
         .schema_from::<TransferBody>()
+        .schema_from::<TimeResetBody>()
+        .schema_from::<TimeResetView>()
         .schema_from::<LeaderView>()
         .schema_from::<SnapshotView>()
         .schema_from::<BackupView>()

@@ -85,6 +85,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "full",
         "for an export: true to include the events that verifiers before 0.5.0 cannot check; implies erased",
     ),
+    parameter(
+        "allTimes",
+        "for a full, unfiltered export of /: true to include the events whose time was later reset",
+    ),
     LIMIT,
     CURSOR,
 ];

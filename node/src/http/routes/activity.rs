@@ -67,8 +67,9 @@ fn read_page(scan: &Scan<'_, '_>, filter: &Filter, before: Option<AuditPosition>
     let (mut request, mut keys, mut last, mut next) = (None, 0, None, None);
     // The log index of the last change that another author made.
     let mut skipped = None;
+    let resets = scan.view.time_resets();
     while let Some((event, is_visible)) = events.pop_newest()? {
-        if Some(event.time) < filter.from {
+        if Some(resets.corrected(event.position.index, event.time)) < filter.from {
             break;
         }
         let is_listed = is_visible

@@ -19,10 +19,11 @@ use super::write::IncomingWrite;
 pub use crate::compat::http_routes_admin::*;
 use crate::http::App;
 use crate::http::extract::body;
-use crate::http::extract::context::{RequestContext, not_found};
+use crate::http::extract::context::{RequestContext, not_found, storage_problem};
 use crate::http::response::reply;
 use crate::raft::membership::{MembershipError, MembershipOutcome};
 use crate::raft::wire::MembershipAsk;
+use crate::time::log_seconds_ahead;
 
 /// How long the request waits for a snapshot. A slower one continues in the background, and the response is 202.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -33,7 +34,9 @@ pub async fn read_status(app: &App, ctx: &RequestContext) -> Result<Response<Bod
     let caller = ctx.authenticated()?;
     write::authorize(&state.namespaces(), caller, Action::Govern, &NamespacePath::root())?;
     let cluster = state.cluster().ok_or_else(not_found)?;
-    reply::json(&app.reporter.cluster_status(&cluster).await)
+    let mut status = app.reporter.cluster_status(&cluster).await;
+    status.log_time_ahead_seconds = state.read(log_seconds_ahead).map_err(|error| storage_problem(&error))?;
+    reply::json(&status)
 }
 
 /// Adds or removes one member. Returns 202 while a new member catches up; repeat the request to see its progress.

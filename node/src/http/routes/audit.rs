@@ -17,6 +17,7 @@ use confman_api::target;
 use confman_core::access::Action;
 use confman_core::audit::{AuditDetail, AuditEvent};
 use confman_core::ids::NamespacePath;
+use confman_core::log_time::TimeResets;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ScanOrder};
 use http::{HeaderName, HeaderValue, Response};
 use serde::Serialize;
@@ -72,18 +73,21 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
             namespace,
             shows_erased: ctx.bool_parameter("erased")?,
             is_full: ctx.bool_parameter("full")?,
+            has_all_times: ctx.bool_parameter("allTimes")?,
             is_readable: Box::new(is_readable),
             filter,
         };
         export::export(app, scope).await?
     } else {
         let page = app.read_blocking(move |view| {
-            let is_inherited = inherited_by(view.namespaces(), &namespace);
+            let resets = view.time_resets();
+            let is_inherited = inherited_by(view.namespaces(), &namespace, &resets);
             let mut failed = None;
             let page = view.audit_events_with_inherited(&namespace, range, |event| {
                 // A newer event may be in a namespace that `namespaces` lacks. Whoever resumes after it would miss it.
                 let is_too_new = after.is_some() && event.position.index > read_point.index;
-                if is_too_new || filter.is_past_time_range(event, order) {
+                let time = resets.corrected(event.position.index, event.time);
+                if is_too_new || filter.is_past_time_range(time, order) {
                     return FilterAction::End;
                 }
                 let is_visible = is_inherited(event) || is_readable(event);
@@ -140,10 +144,17 @@ fn parse_after(ctx: &RequestContext, order: ScanOrder, is_export: bool) -> Resul
 
 /// Returns a test for the ancestors' events in the audit index of `namespace`, which changed its effective view. Its
 /// readers see them without a role in the ancestor, unless it has since been recreated or has stopped inheriting.
-pub(super) fn inherited_by(namespaces: &Namespaces, namespace: &NamespacePath) -> impl Fn(&AuditEvent) -> bool {
+pub(super) fn inherited_by(
+    namespaces: &Namespaces,
+    namespace: &NamespacePath,
+    resets: &TimeResets,
+) -> impl Fn(&AuditEvent) -> bool {
     let created_at = namespaces.get(namespace).map(|it| it.created_at);
     let ancestors = inheritance_layers(namespaces, namespace);
-    move |event| Some(event.time) >= created_at && ancestors.contains(&event.resource.namespace)
+    move |event| {
+        Some(resets.corrected(event.position.index, event.time)) >= created_at
+            && ancestors.contains(&event.resource.namespace)
+    }
 }
 
 fn build_page<T>(ctx: &RequestContext, limit: usize, items: Vec<T>, next: Option<AuditPosition>) -> Page<T> {

@@ -223,8 +223,11 @@ pub(super) async fn view_with_review(
     let is_recreated = lineage
         .first()
         .is_some_and(|namespace| request.predates_namespace(namespace));
-    let undo_until = request.undo_deadline(effective_workflow(iter_lineage(&lineage)).effective_max_undo_window());
+    let longest = effective_workflow(iter_lineage(&lineage)).effective_max_undo_window();
     let cluster = app.reader.state().cluster();
+    let undo_until = cluster
+        .as_ref()
+        .and_then(|it| it.time_resets.undo_deadline(&request, longest));
     let uses_pull_requests = uses_pull_requests(app, &request.namespace);
     // A pending request shows only a result that is still valid under the current settings.
     let is_outdated = |cluster: &ClusterRecord| {

@@ -6,7 +6,7 @@ use std::ops::Bound;
 
 use confman_api::reading::Consistency;
 use confman_core::audit::AuditEvent;
-use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Timestamp};
+use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, Period, Timestamp};
 use confman_core::proposal::{Command, RecordDelivery};
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
@@ -25,6 +25,8 @@ use crate::validate::baseline::Baseline;
 
 /// Maximum number of a request's changed keys shown in a message.
 const MAX_CHANGE_LINES: usize = 10;
+/// An upper bound that includes jitter.
+const LONGEST_RETRY_DELAY: Period = Period::from_secs(2 * Delivery::MAX_RETRY_AFTER_S);
 
 #[derive(Debug, thiserror::Error)]
 pub enum OutboxError {
@@ -118,7 +120,14 @@ impl Outbox {
             let mut pending = PendingDeliveries::default();
             state.read(|view| {
                 pending.latest = view.audit_head()?.time;
-                view.visit_deliveries(|delivery| pending.add(delivery))
+                let horizon = LONGEST_RETRY_DELAY.end_from(pending.latest.max(crate::time::now()));
+                view.visit_deliveries(|mut delivery| {
+                    // Only a reset of the log's time leaves these in the future.
+                    if delivery.attempts == 0 || delivery.next_attempt_at > horizon {
+                        delivery.next_attempt_at = delivery.next_attempt_at.min(pending.latest);
+                    }
+                    pending.add(delivery);
+                })
             })?;
             Ok(pending)
         });

@@ -20,6 +20,7 @@ pub(super) struct StateMetrics {
     invalid_standby_changes: IntGauge,
     lapsing_standby_changes: IntGauge,
     pending_sweeps: IntGauge,
+    log_time_ahead: IntGauge,
     purge_missing_bytes: IntGauge,
 }
 
@@ -38,6 +39,10 @@ impl StateMetrics {
                 "Standby changes that were approved, and cannot be activated.",
             ),
             lapsing_standby_changes: builder.gauge("standby_changes_expiring", "Standby changes whose availability ends within 14 days."),
+            log_time_ahead: builder.gauge(
+                "log_time_ahead_seconds",
+                "How far the log's time is ahead of this node's clock; 0 up to a minute.",
+            ),
             pending_sweeps: builder.gauge(
                 "sweeps_pending",
                 "Unfinished erasures and re-encryptions, plus 1 while this node's files have what the last one replaced.",
@@ -60,6 +65,10 @@ impl StateMetrics {
         match state.read(|view| view.count_requests(RequestState::PendingReview, MAX_COUNTED_REQUESTS)) {
             Ok(open) => set(&self.open_requests, open as u64),
             Err(error) => tracing::warn!(error = with_causes(&error), "open requests cannot be counted"),
+        }
+        match state.read(crate::time::log_seconds_ahead) {
+            Ok(seconds) => set(&self.log_time_ahead, seconds.unwrap_or(0)),
+            Err(error) => tracing::warn!(error = with_causes(&error), "the log's time cannot be read"),
         }
         match state.read(count_stuck_requests) {
             Ok([overdue, invalid, lapsing]) => {

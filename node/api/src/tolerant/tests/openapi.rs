@@ -135,6 +135,7 @@ fn read_as(schema: &str, json: &Value) -> Result<Value, String> {
         "PublishRequestView" => read::<crate::publish_request::PublishRequestView>(json),
         "ReadersView" => read::<crate::readers::ReadersView>(json),
         "ReadyView" => read::<crate::watch::ReadyView>(json),
+        "TimeResetView" => read::<crate::cluster::TimeResetView>(json),
         "ReencryptionBody" => read::<crate::encryption::ReencryptionBody>(json),
         "ResetView" => read::<crate::watch::ResetView>(json),
         "RevisionsView" => read::<crate::revision::RevisionsView>(json),

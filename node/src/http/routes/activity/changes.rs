@@ -167,7 +167,10 @@ fn approvers(
 
 fn describe_request(view: &SnapshotView<'_>, request: &PublishRequest) -> ActivityRequest {
     let lineage = lineage(view.namespaces(), &request.namespace);
-    let deadline = request.undo_deadline(effective_workflow(iter_lineage(&lineage)).effective_max_undo_window());
+    let deadline = view.time_resets().undo_deadline(
+        request,
+        effective_workflow(iter_lineage(&lineage)).effective_max_undo_window(),
+    );
     let namespace = view.namespaces().get(&request.namespace);
     let can_undo = request.undone.is_none() && namespace.is_some_and(|it| !request.predates_namespace(it));
     ActivityRequest {

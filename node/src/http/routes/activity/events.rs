@@ -51,7 +51,8 @@ impl<'a, 'r> MergedEvents<'a, 'r> {
         let page = scan
             .view
             .audit_events_with_inherited(root, range, |_| FilterAction::Keep)?;
-        let is_inherited = inherited_by(scan.view.namespaces(), root);
+        let resets = scan.view.time_resets();
+        let is_inherited = inherited_by(scan.view.namespaces(), root, &resets);
         for event in page.items {
             let is_visible = scan.may_read(&event.resource.namespace) || is_inherited(&event);
             let position = AuditPosition {
@@ -77,15 +78,20 @@ fn newest_before(before: Option<AuditPosition>, count: usize) -> AuditRange {
     }
 }
 
-/// Returns the position that separates the events before `time` from the rest. Event times never decrease, so this is a
-/// binary search over log indexes.
+/// Returns the position that separates the events before `time` from the rest. Corrected times never decrease, so this
+/// is a binary search over log indexes.
 pub(super) fn first_position_at(view: &SnapshotView<'_>, time: Timestamp) -> Result<AuditPosition, ReadError> {
     let (mut low, mut high) = (0, view.applied_position().map_or(0, |applied| applied.index + 1));
+    let resets = view.time_resets();
     while low < high {
         let index = u64::midpoint(low, high);
         let range = newest_before(Some(AuditPosition { index, seq: u32::MAX }), 1);
         let page = view.audit_in_subtree(&NamespacePath::root(), range, |_| FilterAction::Keep)?;
-        if page.items.first().is_some_and(|event| event.time >= time) {
+        if page
+            .items
+            .first()
+            .is_some_and(|event| resets.corrected(event.position.index, event.time) >= time)
+        {
             high = index;
         } else {
             low = index + 1;

@@ -14,6 +14,7 @@ use confman_core::causes::with_causes;
 use confman_core::cluster::ClusterRecord;
 use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::log_time::TimeResets;
 use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use http::header::{ACCEPT, CONTENT_TYPE};
@@ -40,6 +41,8 @@ pub(super) struct ExportScope {
     pub(super) shows_erased: bool,
     /// Whether events with `change.restsOn` are shown, as well as erased ones. Verifiers before 0.5.0 reject them.
     pub(super) is_full: bool,
+    /// Whether events whose time was later reset are shown. Verifiers before 0.6.0 reject a time that goes back.
+    pub(super) has_all_times: bool,
     /// Returns whether an event inside `namespace` may be read by the caller.
     pub(super) is_readable: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
@@ -49,6 +52,21 @@ impl ExportScope {
     fn covers(&self, event: &AuditEvent) -> bool {
         let namespace = &event.resource.namespace;
         (*namespace == self.namespace || namespace.is_below(&self.namespace)) && (self.is_readable)(event)
+    }
+
+    /// Returns the resets whose wrongly dated events are hidden. Those can be verified only together with their reset.
+    fn hiding_resets(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<TimeResets, ReadError> {
+        let is_whole = self.has_all_times && self.is_full && self.filter.is_empty();
+        for reset in &cluster.time_resets.done {
+            if !is_whole
+                || !view
+                    .audit_event(reset.index, 0)?
+                    .is_some_and(|event| self.covers(&event))
+            {
+                return Ok(cluster.time_resets.clone());
+            }
+        }
+        Ok(TimeResets::default())
     }
 
     /// Whether the first line must say `filtered`, so that released verifiers accept what follows a version that they
@@ -113,7 +131,7 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     if !requested {
         reject_parameters(
             ctx,
-            &["erased", "full"],
+            &["erased", "full", "allTimes"],
             "is for an export; a page always has such events",
         )?;
         return Ok(false);
@@ -148,17 +166,18 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     let permit = Arc::clone(app.audit_permits()).acquire_owned().await;
     // This view is at least as new as the head, so the search misses no event of the export.
     let search = app.read_blocking(move |view| {
-        let filtered = scope.needs_filtered_flag(view, &cluster)?;
+        let hiding_resets = scope.hiding_resets(view, &cluster)?;
+        let filtered = !hiding_resets.is_unused() || scope.needs_filtered_flag(view, &cluster)?;
         drop(permit);
-        Ok((scope, filtered))
+        Ok((scope, filtered, hiding_resets))
     });
-    let (scope, filtered) = search.await?;
+    let (scope, filtered, hiding_resets) = search.await?;
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
         cluster_id,
         namespace: scope.namespace.clone(),
         filtered,
-        all_versions: filtered && scope.is_full && scope.filter.is_empty(),
+        all_versions: filtered && scope.is_full && scope.filter.is_empty() && hiding_resets.is_unused(),
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
@@ -169,6 +188,7 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
         state: app.reader.state().clone(),
         permits: Arc::clone(app.audit_permits()),
         scope,
+        hiding_resets,
         head,
         last_index: applied.map_or(0, |it| it.index),
         last_position: None,
@@ -191,6 +211,7 @@ struct AuditExporter {
     state: StateReader,
     permits: Arc<Semaphore>,
     scope: ExportScope,
+    hiding_resets: TimeResets,
     head: AuditHead,
     /// The export has the events of every log entry up to this one.
     last_index: u64,
@@ -268,6 +289,7 @@ impl AuditExporter {
         // Without this undo, the later expiry would seem to skip a version that still stands.
         let is_needed = is_undo_beneath(event) && written_key(event).is_some_and(|key| self.shown_keys.contains(&key));
         let is_visible = self.scope.covers(event)
+            && self.hiding_resets.corrected(event.position.index, event.time) == event.time
             && (self.scope.is_full || !needs_full_export(event))
             && (is_needed || self.scope.filter.matches(view, event).map_err(io::Error::other)?);
         let Some((index, seq)) = event.erased_in().filter(|_| is_visible) else {

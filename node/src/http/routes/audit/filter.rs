@@ -91,7 +91,9 @@ impl AuditFilter {
     }
 
     pub(super) fn matches(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, ReadError> {
-        Ok(self.matches_fields(event) && self.matches_key(view, event)?)
+        let time = view.corrected_time(event.position.index, event.time)?;
+        let is_in_range = self.from.is_none_or(|from| time >= from) && self.to.is_none_or(|to| time < to);
+        Ok(is_in_range && self.matches_fields(event) && self.matches_key(view, event)?)
     }
 
     /// The events about a whole change set name no key, so its request is asked.
@@ -118,17 +120,14 @@ impl AuditFilter {
             && self.action.is_none_or(|action| event.action == action)
             && self.request.as_ref().is_none_or(|expected| request == Some(expected))
             && !(self.hides_comments && event.action == AuditAction::RequestCommented)
-            && self.from.is_none_or(|from| event.time >= from)
-            && self.to.is_none_or(|to| event.time < to)
             && self.kind.is_none_or(|kind| event.detail().kind == kind)
     }
 
-    /// Returns `true` if `event` and all that follow it in `order` are outside the time range. Event times never
-    /// decrease along the chain.
-    pub(super) fn is_past_time_range(&self, event: &AuditEvent, order: ScanOrder) -> bool {
+    /// Returns `true` if an event with this corrected `time` and all that follow it in `order` are outside the range.
+    pub(super) fn is_past_time_range(&self, time: Timestamp, order: ScanOrder) -> bool {
         match order {
-            ScanOrder::OldestFirst => self.to.is_some_and(|to| event.time >= to),
-            ScanOrder::NewestFirst => self.from.is_some_and(|from| event.time < from),
+            ScanOrder::OldestFirst => self.to.is_some_and(|to| time >= to),
+            ScanOrder::NewestFirst => self.from.is_some_and(|from| time < from),
         }
     }
 }
