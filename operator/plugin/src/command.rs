@@ -26,6 +26,7 @@ mod onboard;
 mod promote;
 mod readers;
 mod render;
+mod reset_time;
 mod restore;
 mod resubmit;
 mod review;
@@ -139,6 +140,8 @@ pub(crate) enum Command {
     Offboard(offboard::Offboard),
     /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
     Doctor(doctor::Doctor),
+    /// Set the log's time back after a wrong clock, once a second admin of / runs this too.
+    ResetTime,
 }
 
 pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failure> {
@@ -187,6 +190,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Comment(args) => Box::pin(comment::run(&options, &args)).await,
         Command::Erase(args) => Box::pin(erase::run(&options, &args)).await,
         Command::EncryptionKeys(args) => Box::pin(encryption_keys::run(&options, &args)).await,
+        Command::ResetTime => Box::pin(reset_time::run(&options)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,
         Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,
         Command::Resubmit(args) => Box::pin(resubmit::run(&options, &args)).await,

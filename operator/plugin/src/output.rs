@@ -2,6 +2,7 @@
 //! The submodules format tables, warnings and suggested commands.
 
 pub(crate) mod actions;
+pub(crate) mod log_time;
 pub(crate) mod suggestion;
 pub(crate) mod table;
 pub(crate) mod warnings;

@@ -81,6 +81,7 @@ const JOBS: [(&str, &[&str]); 7] = [
             "encryption-keys",
             "encryption-keys reencrypt payments",
             "encryption-keys retire old",
+            "reset-time",
         ],
     ),
     (

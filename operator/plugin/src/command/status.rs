@@ -25,6 +25,7 @@ use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions;
+use crate::output::log_time;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::standby::approved_name;
@@ -188,6 +189,7 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
     for cluster in &status.clusters {
         parts.push(cluster_table(&cluster.object));
         parts.push(node_table(cluster));
+        parts.extend(cluster.nodes.as_ref().and_then(time_warning));
     }
     if !status.namespaces.is_empty() {
         parts.push(namespace_table(&status.namespaces));
@@ -275,6 +277,11 @@ fn node_table(cluster: &ClusterReport) -> String {
     }
     let note = cluster.note.as_ref().map(|note| format!("{DIM}{note}{DIM:#}\n"));
     table.to_string() + &note.unwrap_or_default()
+}
+
+fn time_warning(status: &ClusterStatusView) -> Option<String> {
+    let (problem, fix) = log_time::describe_ahead(status)?;
+    Some(format!("{WARNING}warning:{WARNING:#} {problem}; {fix}\n"))
 }
 
 /// Returns the LAG and DISK FREE cells.

@@ -1,4 +1,4 @@
-//! Names the largest tables of the state, and warns about volumes that are filling and purges that have not ended.
+//! Names the largest tables, and warns about filling volumes, unfinished purges and a log whose time is ahead.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -7,6 +7,7 @@ use confman_api::cluster::{ClusterMemberView, ClusterStatusView, DiskView};
 
 use super::finding::Finding;
 use crate::client::nodes::NodeConnection;
+use crate::output::log_time;
 use crate::request::purge;
 use crate::text::format_bytes;
 
@@ -54,7 +55,13 @@ fn check_status(status: &ClusterStatusView) -> Vec<Finding> {
         Some(Finding::warning("volume", message).with_fix(remedy(&tables)))
     });
     let purges = status.members.iter().filter_map(check_purge);
-    std::iter::once(sizes).chain(filling).chain(purges).collect()
+    let time =
+        log_time::describe_ahead(status).map(|(problem, fix)| Finding::warning("log time", problem).with_fix(fix));
+    std::iter::once(sizes)
+        .chain(filling)
+        .chain(purges)
+        .chain(time)
+        .collect()
 }
 
 fn check_purge(member: &ClusterMemberView) -> Option<Finding> {

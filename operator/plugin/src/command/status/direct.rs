@@ -5,7 +5,7 @@ use confman_api::cluster::ClusterStatusView;
 use confman_api::publish_request::PublishRequestItem;
 use serde_json::json;
 
-use super::{NODE_HEADINGS, health_cells, now, query_node_status};
+use super::{NODE_HEADINGS, health_cells, now, query_node_status, time_warning};
 use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::Failure;
@@ -35,6 +35,7 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
         let mut parts = Vec::new();
         parts.extend(now::render(&current, false));
         parts.extend(status.map(node_table));
+        parts.extend(status.and_then(time_warning));
         parts.extend(note.map(|note| format!("{DIM}{note}{DIM:#}\n")));
         parts.push(if requests.is_empty() {
             "No request is open.\n".to_owned()
