@@ -35,6 +35,13 @@ groups:
         annotations:
           summary: Replicas have diverged, and too few respond to tell which is correct. A node may serve wrong values.
           description: See docs/operations/monitoring.md#confmanreplicasdiffer for the runbook.
+      - alert: ConfmanLogTimeAhead
+        expr: confman_log_time_ahead_seconds > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The log's time is ahead of this node's clock. Temporary values expire late, and stamp keys early.
+          description: See docs/operations/monitoring.md#confmanlogtimeahead for the runbook.
       - alert: ConfmanLeaderChangesOften
         expr: increase(confman_raft_leader_changes_total[15m]) > 3
         labels: {severity: warning}
