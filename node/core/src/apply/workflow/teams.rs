@@ -22,9 +22,8 @@ pub(crate) fn age_of_reading<V: StateView>(
     let identity = &context.cluster()?.identity;
     let read_at = request.evidence().and_then(|evidence| evidence.teams_read_at);
     let read_at = read_at.filter(|_| rests_on_teams(request, lineage, identity));
-    let age = read_at.map(|at| context.time.as_millis().saturating_sub(at.as_millis()));
-    // A reading from the future was made before a reset of the time, so its age is unknown.
-    Ok(age.map(|age| if age < 0 { i64::MAX } else { age }))
+    let resets = &context.cluster()?.time_resets;
+    Ok(read_at.map(|at| resets.age_ms(at, context.time)))
 }
 
 pub(crate) fn check_reading_is_recent<V: StateView>(
