@@ -114,25 +114,23 @@ struct Schedule {
     expiries: Expiries,
     /// The log position at which both were last read.
     refreshed_at: Option<LogPosition>,
-    /// The clock's and the log's time at the last check.
-    clock_time: Timestamp,
-    log_time: Timestamp,
+    /// How often the log's time had been reset by then.
+    time_resets: usize,
 }
 
 impl Schedule {
-    /// Drops the cached times, which may be far in the future, if the clock or the log's time has gone back.
-    fn follow_time(&mut self, view: &SnapshotView<'_>) -> Result<(), ReadError> {
-        let clock_time = now();
-        let log_time = view.audit_head()?.time;
-        if clock_time < self.clock_time || log_time < self.log_time {
-            *self = Self::default();
+    /// Drops the cached times if a reset has moved them, perhaps under another leader.
+    fn follow_time_resets(&mut self, time_resets: usize) {
+        if time_resets != self.time_resets {
+            *self = Self {
+                time_resets,
+                ..Self::default()
+            };
         }
-        self.clock_time = clock_time;
-        self.log_time = log_time;
-        Ok(())
     }
 
     fn refresh(&mut self, view: &SnapshotView<'_>) -> Result<(), ReadError> {
+        self.follow_time_resets(view.time_resets().done.len());
         let mut cached = std::mem::take(&mut self.waiting);
         for id in view.list_request_ids(RequestState::Approved)? {
             let waiting = match cached.remove(&id) {
@@ -231,7 +229,6 @@ impl Schedule {
     }
 
     fn requests_to_propose(&mut self, validator: &Validator) -> Result<Vec<Vec<RequestId>>, ReadError> {
-        validator.state.read(|view| self.follow_time(view))?;
         let position = Some(validator.applied_position());
         if self.refreshed_at != position {
             validator.state.read(|view| self.refresh(view))?;
@@ -398,6 +395,16 @@ mod tests {
             assert!(reached.remove(&request_id("quiet")), "it does not wait for /busy");
         }
         assert_eq!(reached.len(), 3 * MAX_RECOUNTS);
+    }
+
+    #[test]
+    fn each_time_reset_drops_the_cached_times_once() {
+        let mut schedule = Schedule::default();
+        for (resets, kept) in [(0, 1), (1, 0), (1, 1), (2, 0)] {
+            schedule.waiting.insert(request_id("off"), standby("/shop"));
+            schedule.follow_time_resets(resets);
+            assert_eq!(schedule.waiting.len(), kept);
+        }
     }
 
     #[test]
