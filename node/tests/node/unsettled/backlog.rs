@@ -1,8 +1,10 @@
-//! Pages that are polled try a fixed number of commands, however long a namespace's backlog is.
+//! However long a namespace's backlog is, polled pages try a fixed number of commands, and offer ones that work.
 
+use confman_core::backlog::MAX_QUEUED_CHANGES;
 use serde_json::{Value, json};
 
 use super::site::{PARENT, PROD, Site, items, temporary, way_back};
+use crate::temporary::with_terms;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn now_rehearses_only_the_newest_of_a_backlog_and_spares_other_namespaces() {
@@ -43,4 +45,25 @@ async fn rollout_rehearses_only_its_first_changes() {
         .filter(|offer| offer["action"] == "abort");
     assert_eq!(aborts.count(), 4);
     site.deliver_all(PARENT).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn full_queue_offers_a_revert_that_is_accepted() {
+    let site = Site::new(json!({}), json!({})).await;
+    let delivered = site
+        .publish_body(PARENT, with_terms(json!({"pool": 1}), json!({})))
+        .await;
+    site.add_rollout(PARENT).await;
+    // Neighbours of different urgency do not merge.
+    for (number, is_urgent) in (0..MAX_QUEUED_CHANGES).zip([false, true].into_iter().cycle()) {
+        let key = format!("k{number}");
+        site.publish_body(PARENT, with_terms(json!({key: 1}), json!({"urgent": is_urgent})))
+            .await;
+    }
+
+    let page = site.on_screen(&delivered).await;
+    let revert = items(&page["actions"]).iter().find(|offer| offer["action"] == "revert");
+    let revert = revert.expect("a revert is offered");
+    assert_eq!(revert["urgent"], true);
+    Box::pin(site.take(revert)).await.expect("the revert is accepted");
 }

@@ -8,6 +8,7 @@ use confman_api::delivery::{ActionKind, ActionNeeds, ActionView};
 use confman_api::problem::Problem;
 use confman_api::publish_request::{ObjectView, RefusalView, ReviewView};
 use confman_core::access::Action;
+use confman_core::backlog;
 use confman_core::cluster_version::Feature;
 use confman_core::hold::freeze_at;
 use confman_core::ids::{NamespacePath, RequestId};
@@ -274,7 +275,8 @@ impl ActionFinder {
         Ok(works.then(|| offer(kind, request)))
     }
 
-    /// Offers a revert in the namespace `path`. It is an urgent one if another would wait, for a freeze or in a rollout.
+    /// Offers a revert in the namespace `path`. It is an urgent one if another would wait, for a freeze or in a rollout,
+    /// or if the queue is full.
     pub(super) fn revert(&self, view: &SnapshotView<'_>, request: &PublishRequest, path: &NamespacePath) -> Offer {
         let id = (request.id.clone(), path.clone());
         if let Some(known) = self.reverts.borrow().get(&id) {
@@ -316,12 +318,15 @@ impl ActionFinder {
             .is_some_and(|effect| revert.freeze_below(effect, &cluster, now()).is_some());
         let is_frozen = is_frozen_below || freeze_at(&lineage, now()).is_some();
         let mut missing = count_approvals(&revert, &lineage, &cluster.identity).missing();
-        if !is_frozen && !may_wait_in_rollout(view, &revert, request)? {
+        // A rehearsal does not check the backlog limits.
+        let is_queue_full = backlog::find_refusal(view, &self.submission(path, spec.clone()), None)?.is_some();
+        let needs_urgency = is_frozen || is_queue_full;
+        if !needs_urgency && !may_wait_in_rollout(view, &revert, request)? {
             return Ok(Some(with_approvals(action, missing)));
         }
         spec.terms.urgent = true;
         let Some(urgent) = self.rehearse_submission(view, path, spec)? else {
-            return Ok((!is_frozen).then(|| with_approvals(action, missing)));
+            return Ok((!needs_urgency).then(|| with_approvals(action, missing)));
         };
         if is_frozen {
             let freezes = urgent.freezes_to_pass(&lineage, effect.as_ref(), &cluster, now());
@@ -332,6 +337,16 @@ impl ActionFinder {
         Ok(Some(with_approvals(action, missing)))
     }
 
+    fn submission(&self, path: &NamespacePath, spec: RequestSpec) -> Command {
+        Command::OpenRequest(OpenRequest {
+            actor: self.caller.login.clone(),
+            namespace: path.clone(),
+            spec,
+            resubmits: None,
+            verdict: None,
+        })
+    }
+
     /// Returns the request that `spec` would open, unless it would be refused or superseded.
     fn rehearse_submission(
         &self,
@@ -339,13 +354,7 @@ impl ActionFinder {
         path: &NamespacePath,
         spec: RequestSpec,
     ) -> Result<Option<Box<PublishRequest>>, ReadError> {
-        let command = Command::OpenRequest(OpenRequest {
-            actor: self.caller.login.clone(),
-            namespace: path.clone(),
-            spec,
-            resubmits: None,
-            verdict: None,
-        });
+        let command = self.submission(path, spec);
         let Some(Ok(Outcome::Request(revert))) = self.rehearse(view, command)? else {
             return Ok(None);
         };
