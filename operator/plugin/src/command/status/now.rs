@@ -48,6 +48,38 @@ fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
     if let Some(action) = &item.action {
         let described = actions::describe(action, has_kubernetes);
         lines.extend(described.lines().map(|line| format!("{:13}{line}", "")));
+    } else if let Some(command) = details_command(item) {
+        lines.push(format!("{:13}For details: {command}", ""));
     }
     lines.join("\n") + "\n"
+}
+
+/// The nodes find actions only for the first items of a long backlog.
+fn details_command(item: &NowItem) -> Option<String> {
+    match &item.request {
+        Some(id) if item.kind != NowKind::Rollout => Some(format!("kubectl confman review {id}")),
+        Some(_) | None => matches!(item.kind, NowKind::Rollout | NowKind::Failure)
+            .then(|| format!("kubectl confman rollout status {}", item.namespace)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn item_without_an_action_leads_to_its_details() {
+        for (kind, request, ending) in [
+            ("rollout", Some("pr-7"), "kubectl confman rollout status /shop\n"),
+            ("failure", None, "kubectl confman rollout status /shop\n"),
+            ("temporary", Some("pr-7"), "kubectl confman review pr-7\n"),
+            ("freeze", None, "sale\n"),
+        ] {
+            let item = json!({"kind": kind, "namespace": "/shop", "request": request, "keys": [], "message": "sale"});
+            let text = render_item(&serde_json::from_value(item).expect("an item"), false);
+            assert!(text.ends_with(ending), "{text}");
+        }
+    }
 }
