@@ -174,10 +174,7 @@ impl NamespacePath {
 /// The name of a value: 1 to 253 bytes of visible characters and inner spaces, without `/`, and neither `.` nor `..`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize)]
 #[serde(try_from = "String")]
-pub struct ConfigKey(
-    // A thin pointer halves the size of a map with one key, which every entry of every ledger has.
-    Arc<String>,
-);
+pub struct ConfigKey(Arc<str>);
 
 impl ConfigKey {
     pub const MAX_BYTES: usize = 253;
@@ -192,7 +189,7 @@ impl ConfigKey {
             });
         }
         match invalid_key_reason(text) {
-            None => Ok(Self(Arc::new(text.to_owned()))),
+            None => Ok(Self(Arc::from(text))),
             Some(reason) => Err(IdError::Key {
                 given: nested::to_shown(text).chars().take(64).collect(),
                 reason,

@@ -1,5 +1,7 @@
 //! Finds what the undo or expiry of a request restores.
 
+use std::ops::Deref;
+
 use super::history::legacy_restored;
 use super::{History, Layer, Withheld};
 use crate::cluster_version::Feature;
@@ -34,8 +36,16 @@ impl PublishRequest {
         history: &mut History<'_, V>,
         withheld: &Withheld,
     ) -> Result<bool, V::Error> {
+        self.can_be_served_from(|key| history.layers(&self.namespace, key, withheld))
+    }
+
+    /// Like [`Self::can_be_served`], for a caller that keeps the [layers](History::layers) of each key.
+    pub fn can_be_served_from<L: Deref<Target = [Layer]>, E>(
+        &self,
+        mut layers_of: impl FnMut(&ConfigKey) -> Result<L, E>,
+    ) -> Result<bool, E> {
         for change in self.effective_changes() {
-            let layers = history.layers(&self.namespace, change.key, withheld)?;
+            let layers = layers_of(change.key)?;
             if layers
                 .iter()
                 .any(|layer| Some(layer.original) == change.published_version)

@@ -54,16 +54,7 @@ impl<'a, 'v> PageHistory<'a, 'v> {
 
     /// Like [`PublishRequest::can_be_served`].
     pub(super) fn can_be_served(&mut self, request: &PublishRequest) -> Result<bool, ReadError> {
-        for change in request.effective_changes() {
-            let layers = self.layers(&request.namespace, change.key)?;
-            if layers
-                .iter()
-                .any(|layer| Some(layer.original) == change.published_version)
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        request.can_be_served_from(|key| self.layers(&request.namespace, key))
     }
 
     /// Like [`undoable_until`], which would read the history again for each temporary change that another one covers.

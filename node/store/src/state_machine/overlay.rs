@@ -16,8 +16,8 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::snapshot::descendant_namespaces;
 use confman_core::state::{Change, StateView as _};
 
-use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InheritedChanges, LiveRow, NonceUse, Record, Revision};
 use crate::backlog_index::BacklogIndex;
+use crate::codec::{self, AppliedRow, AppliedSpec, ClaimedPath, InheritedChanges, LiveRow, NonceUse, Record, Revision};
 use crate::crash_point;
 use crate::generation::{LARGE_VALUE_BYTES, ReadError, Row, RowChanges, StateRecord, read_row};
 use crate::keys::{self, Family};
