@@ -104,7 +104,7 @@ impl<'a> RolloutOwner<'a> {
             }
         }
         if let Some(oldest) = observed.state.view.changes.first()
-            && (observed.plan.watch.is_some() || !observed.projections.is_empty())
+            && observed.needs_publications()
         {
             let after = oldest.first_index.unwrap_or(oldest.index).saturating_sub(1);
             let listed = self

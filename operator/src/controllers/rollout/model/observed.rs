@@ -24,7 +24,7 @@ pub(crate) struct Observed<'a> {
     pub(crate) state: RolloutState,
     pub(crate) stored_progress: WatchProgress,
     pub(crate) canaries: Vec<Canary>,
-    /// More about the ledger's changes, if there are projections or a watch. Those that wait for an ancestor are left out.
+    /// More about the ledger's changes, if [`Self::needs_publications`]. Those that wait for an ancestor are left out.
     pub(crate) publications: Vec<Publication>,
     pub(crate) projections: Vec<StagedProjection>,
     /// Whether admission is set up to see the new pods of this Kubernetes namespace.
@@ -183,7 +183,21 @@ impl Observed<'_> {
         self.attempt().is_some() && self.tested().all(|change| change.is_activation)
     }
 
+    pub(crate) fn needs_publications(&self) -> bool {
+        self.has_watch_or_projections() || self.running().any(|change| self.is_beneath_baking_changes(change))
+    }
+
+    fn has_watch_or_projections(&self) -> bool {
+        self.plan.watch.is_some() || !self.projections.is_empty()
+    }
+
+    /// `None` without a watch or projections. The list then comes and goes, and the status must not change with it.
     pub(crate) fn publication(&self, change: &RolloutChangeView) -> Option<&Publication> {
+        self.listed_publication(change)
+            .filter(|_| self.has_watch_or_projections())
+    }
+
+    fn listed_publication(&self, change: &RolloutChangeView) -> Option<&Publication> {
         self.publications.iter().find(|found| found.index == change.index)
     }
 
@@ -203,14 +217,18 @@ impl Observed<'_> {
 
     /// Whether every reader has temporary values for all keys of `change`.
     pub(crate) fn is_hidden_from_everyone(&self, change: &RolloutChangeView) -> bool {
-        let is_hidden = self.publication(change).is_some_and(|found| {
+        let is_hidden = self.listed_publication(change).is_some_and(|found| {
             found.hidden_keys > 0 && found.hidden_keys >= found.projected_keys + found.withheld_keys
         });
+        is_hidden && self.is_beneath_baking_changes(change)
+    }
+
+    fn is_beneath_baking_changes(&self, change: &RolloutChangeView) -> bool {
         let baking = self
             .running()
             .filter(|later| later.index > change.index && later.state == RolloutChangeState::Baking);
         let keys: BTreeSet<_> = baking.flat_map(|later| &later.keys).collect();
-        is_hidden && change.keys.iter().all(|key| keys.contains(key))
+        change.keys.iter().all(|key| keys.contains(key))
     }
 
     pub(crate) fn published_at(&self, change: &RolloutChangeView) -> Option<Timestamp> {

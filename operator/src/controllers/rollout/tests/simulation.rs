@@ -173,29 +173,28 @@ impl World {
         let plan = self.nodes.plan();
         let state = self.nodes.state(&plan);
         let projections = &self.owner.spec.projections;
-        let listed = self
-            .nodes
-            .ledger
-            .changes
-            .iter()
-            .filter(|_| plan.watch.is_some() || !projections.is_empty());
         let mut copies = self.config_maps.clone();
         copies.retain(|name, _| self.progress().rollout.iter().any(|own| own.copies.contains(name)));
-        Observed {
+        let mut observed = Observed {
             copies,
             has_pod_admission: self.has_pod_admission,
             owner: &self.owner,
             groups: groups::from_plan(&plan, &self.owner.spec),
             stored_progress: self.progress().clone(),
             canaries: Vec::new(),
-            publications: listed.map(|change| self.nodes.publication(change)).collect(),
+            publications: Vec::new(),
             projections: projections
                 .iter()
                 .map(|found| self.observe_projection(found.rollout.is_some(), &state))
                 .collect(),
             plan,
             state,
+        };
+        if observed.needs_publications() {
+            let changes = self.nodes.ledger.changes.iter();
+            observed.publications = changes.map(|change| self.nodes.publication(change)).collect();
         }
+        observed
     }
 
     fn query(&self, query: &Query) -> Result<Vec<f64>, String> {
