@@ -140,6 +140,19 @@ impl Oracle {
         ])
     }
 
+    /// An extension moves the end of the live value, even during a freeze.
+    fn on_extended(&mut self, action: Action, at: usize, version: &Version) -> Result<(), &'static str> {
+        let live = self.layers.last_mut().ok_or("nothing is active")?;
+        live.ends_at = Some(self.now + 1);
+        let is_available = self.now < self.requests[live.request].submitted_at + LAST_SECOND;
+        first_broken(&[
+            (live.at == at, "it is another activation"),
+            (version.value == Some(value_of(live.request)), "the value changed"),
+            (!matches!(action, Action::Activate(_, ROBOT)), "a machine extended it"),
+            (is_available, "it was no longer available"),
+        ])
+    }
+
     fn on_restored(&mut self, action: Action, at: usize, version: &Version) -> Result<(), &'static str> {
         let top = self
             .layers
@@ -261,6 +274,16 @@ impl State {
             .changes
     }
 
+    /// From cluster version 6, activating the standby change whose value is live extends its activation.
+    fn is_extension(&self, action: Action) -> bool {
+        let (Action::Activate(at, _), Some(live)) = (action, self.oracle.layers.last()) else {
+            return false;
+        };
+        self.world.cluster().version >= 6
+            && self.ids[at].1 == Some(live.request)
+            && self.oracle.requests[live.request].kind == Kind::UrgentStandby
+    }
+
     /// Returns `None` if `action` changes nothing.
     fn after(&self, action: Action) -> Option<Self> {
         let changes = self.command(action).map(|it| self.changes(it, self.oracle.now));
@@ -285,8 +308,8 @@ impl State {
                 let n = self.ids[at].1.expect("an activation takes no approval");
                 oracle.requests[n].approvers.insert(who);
             }
-            Action::Activate(..) => next.ids.push((new_id, None)),
-            Action::Review(..) | Action::Trigger(_) | Action::End(_) => {}
+            Action::Activate(..) if !self.is_extension(action) => next.ids.push((new_id, None)),
+            Action::Activate(..) | Action::Review(..) | Action::Trigger(_) | Action::End(_) => {}
         }
         let is_undo =
             |it: &Change| matches!(it, Change::AppendAudit(event) if event.action == AuditAction::ConfigRolledBack);
@@ -299,6 +322,8 @@ impl State {
                 .expect("a known request");
             let judged = if changes.iter().any(is_undo) {
                 oracle.on_restored(action, at, version)
+            } else if self.is_extension(action) {
+                oracle.on_extended(action, at, version)
             } else {
                 oracle.on_published(action, at, version)
             };
@@ -376,8 +401,10 @@ fn explore(version: u16) {
                 if seen.insert(next.fingerprint()) {
                     next.assert_temporary_value_ends();
                     temporary += usize::from(next.oracle.ends_at().is_some() && next.oracle.value_beneath().is_some());
-                    during_freeze +=
-                        usize::from(state.oracle.is_frozen && next.oracle.ends_at() > state.oracle.ends_at());
+                    let is_extension = next.path.last().is_some_and(|action| state.is_extension(*action));
+                    during_freeze += usize::from(
+                        !is_extension && state.oracle.is_frozen && next.oracle.ends_at() > state.oracle.ends_at(),
+                    );
                     frontier.push(next);
                 }
             }

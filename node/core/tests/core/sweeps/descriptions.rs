@@ -66,7 +66,7 @@ fn either_event_erases_a_description_once_it_is_replaced() {
 }
 
 #[test]
-fn governance_request_keeps_a_description_only_while_it_is_open() {
+fn governance_request_keeps_a_description_only_while_it_is_open_or_the_text_is_in_force() {
     let mut world = world_after("operator raises 6; root makes /q");
     // These settings grant more roles, and so need approval.
     let mut settings = world.namespace("/p").expect("a namespace").settings.clone();
@@ -76,6 +76,7 @@ fn governance_request_keeps_a_description_only_while_it_is_open() {
     else {
         unreachable!("it needs a second admin");
     };
+    // The description and the label need no approval, so they are in force until they are replaced.
     let id = request_id.as_str();
     let open = world.request(id);
     erase_text(&mut world, SECRET);
@@ -84,6 +85,14 @@ fn governance_request_keeps_a_description_only_while_it_is_open() {
     world
         .apply(http_review_command(id, caller("ruth"), &statement))
         .expect("a rejection");
+    erase_text(&mut world, SECRET);
+    assert!(format!("{:?}", world.request(id)).contains(SECRET));
+    let mut settings = world.namespace("/q").expect("a namespace").settings.clone();
+    settings.description = None;
+    settings.labels.remove("token");
+    world
+        .apply(put_namespace_command("root", "/q", settings))
+        .expect("new settings");
     erase_text(&mut world, SECRET);
     assert!(!is_stored(&world, SECRET));
 }
