@@ -1,7 +1,5 @@
 //! What an erasure is for. A [sweep](crate::sweep) carries it out.
 
-mod marker;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};

@@ -4,9 +4,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::api_key::ApiKeyRecord;
-use crate::ids::{Period, Timestamp};
+use crate::ids::Timestamp;
 use crate::principal::Actor;
-use crate::publish_request::PublishRequest;
 
 /// Leaders' clocks may differ by this much.
 const TOLERANCE_SECONDS: u64 = 60;
@@ -53,14 +52,6 @@ impl TimeResets {
     pub fn corrected(&self, index: u64, time: Timestamp) -> Timestamp {
         let later = self.done.iter().filter(|reset| reset.index > index);
         later.fold(time, |time, reset| time.min(reset.to))
-    }
-
-    /// Like [`PublishRequest::undo_deadline`], but a reset ends every undo window, so that none opens again.
-    pub fn undo_deadline(&self, request: &PublishRequest, longest: Period) -> Option<Timestamp> {
-        if let Some(end) = request.expires_at() {
-            return Some(end);
-        }
-        Some(self.corrected(request.published_index()?, request.undo_deadline(longest)?))
     }
 
     /// The age of `time`, which is the greatest possible if a reset has left it in the future. Without a reset it can be

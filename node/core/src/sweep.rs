@@ -5,6 +5,7 @@
 
 mod descriptions;
 mod erasure;
+mod marker;
 mod parts;
 mod retention;
 mod row;

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{PublishRequest, RequestState, StepKind};
 use crate::ids::{LogPosition, Period, Timestamp};
+use crate::log_time::TimeResets;
 use crate::namespace::ConfigNamespace;
 use crate::principal::Principal;
 
@@ -46,5 +47,15 @@ impl PublishRequest {
             return self.expires_at();
         }
         Some(self.terms.undo_window?.min(longest).end_from(self.published_at()?))
+    }
+}
+
+impl TimeResets {
+    /// Like [`PublishRequest::undo_deadline`], but a reset ends every undo window, so that none opens again.
+    pub fn undo_deadline(&self, request: &PublishRequest, longest: Period) -> Option<Timestamp> {
+        if let Some(end) = request.expires_at() {
+            return Some(end);
+        }
+        Some(self.corrected(request.published_index()?, request.undo_deadline(longest)?))
     }
 }

@@ -1,3 +1,5 @@
+//! Tests the check that a batch has the changes that its members build on.
+
 use std::collections::BTreeSet;
 
 use proptest::collection::{btree_set, vec};
