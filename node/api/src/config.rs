@@ -14,7 +14,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 pub use crate::compat::config::*;
-use crate::history::FailureView;
+use crate::version_failure::FailureView;
 use crate::warning_schema::WarningSchema;
 
 /// One published value with its metadata.

@@ -5,7 +5,7 @@ use confman_core::principal::Principal;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::publish_request::ObjectView;
+use crate::request_object::ObjectView;
 
 /// Where a change is. With several rollouts, a failed one counts first, then one that is in a stage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::history::FailureView;
+use crate::version_failure::FailureView;
 
 /// One effective value of a namespace, with its origin.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]

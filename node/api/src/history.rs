@@ -1,7 +1,7 @@
 //! Response types of the history routes: a key's versions, and the diff between two of them.
 
 use confman_core::digest::Digest;
-use confman_core::entry::{Version, VersionFailure};
+use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::principal::Principal;
 use confman_core::value::{ConfigValue, ValueType};
@@ -12,6 +12,7 @@ use utoipa::ToSchema;
 pub use crate::compat::history::*;
 use crate::config::PositionView;
 use crate::diff::{DiffView, present};
+pub use crate::version_failure::FailureView;
 
 /// One version of a key.
 #[expect(
@@ -76,37 +77,6 @@ pub struct VersionView {
     /// Position of the Raft log entry that wrote the version.
     #[schema(value_type = PositionView)]
     pub position: LogPosition,
-}
-
-/// That a version has failed in a rollout, or was aborted. The timeline of its request has the cause.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct FailureView {
-    /// The version that failed.
-    pub version: u64,
-    /// When it failed.
-    #[schema(value_type = String, format = DateTime)]
-    pub at: Timestamp,
-    /// ID of its request. Absent for a direct write, and if the caller may not read it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub request_id: Option<RequestId>,
-    /// The namespace in whose rollout it failed, if the caller may read it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    pub rollout: Option<NamespacePath>,
-}
-
-impl FailureView {
-    /// Shows the `failure` of a version that `owner` stores.
-    pub fn new(owner: &NamespacePath, failure: &VersionFailure, may_read: impl Fn(&NamespacePath) -> bool) -> Self {
-        Self {
-            version: failure.version,
-            at: failure.at,
-            request_id: failure.request_id.clone().filter(|_| may_read(owner)),
-            rollout: may_read(&failure.rollout).then(|| failure.rollout.clone()),
-        }
-    }
 }
 
 impl VersionView {

@@ -27,6 +27,7 @@ use crate::delivery::{ActionView, DeliveryView, UnreachedView};
 use crate::diff::{DiffView, SettingsDiffView, present};
 use crate::effective_change::{ChangedValueView, EffectiveChangeView};
 use crate::erasure::RequestErasureView;
+pub use crate::request_object::ObjectView;
 use crate::temporary::TemporaryView;
 use crate::terms::with_terms;
 pub use crate::warning_schema::WarningSchema;
@@ -542,16 +543,6 @@ impl PublishRequestItem {
             attention: Vec::new(),
         }
     }
-}
-
-/// A reference to a request's `PublishRequest` object in Kubernetes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct ObjectView {
-    /// Kubernetes namespace of the object.
-    pub kubernetes_namespace: String,
-    /// Name of the object.
-    pub name: String,
 }
 
 with_terms! {

@@ -4,6 +4,7 @@ pub(super) mod actions;
 mod activation;
 mod attention;
 pub(super) mod carriers;
+mod command;
 mod conflicts;
 pub mod decide;
 mod denials;

@@ -23,7 +23,7 @@ use confman_core::rollout::{HeldChange, HeldState};
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
-use super::decide::decision_command;
+use super::command::decision_command;
 use super::revert::plan_revert;
 use crate::auth::access::{is_allowed, lineage};
 use crate::auth::caller::AuthenticatedCaller;

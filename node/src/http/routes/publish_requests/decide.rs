@@ -9,14 +9,12 @@ use confman_api::temporary::ActivationBody;
 use confman_core::digest::Digest;
 use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{
-    ActivateStandby, AuthenticatedReview, Command, DecideErasure, DismissApproval, Review, ReviewRequest,
-    WithdrawCause, WithdrawRequest,
-};
+use confman_core::proposal::{ActivateStandby, AuthenticatedReview, Command, DecideErasure, DismissApproval};
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
 use http::{Response, StatusCode};
 
 use super::super::write;
+use super::command::decision_command;
 use super::{activation, begin_write, carriers, parse_path, view_after_write};
 use crate::http::App;
 use crate::http::extract::body;
@@ -170,25 +168,5 @@ fn reviewed_digest(decision: Decision, given: Option<Digest>, request: &PublishR
             let detail = "digest is missing: set it to the digest of the request that you reviewed";
             Err(Problem::new(ProblemType::InvalidBody, detail).field("digest"))
         }
-    }
-}
-
-pub(super) fn decision_command(decision: Decision, request_id: RequestId, review: AuthenticatedReview) -> Command {
-    if decision == Decision::Withdraw {
-        return Command::WithdrawRequest(WithdrawRequest {
-            request_id,
-            cause: WithdrawCause::ByActor(review),
-        });
-    }
-    let review = ReviewRequest {
-        request_id,
-        review: Review::Authenticated(review),
-        verdict: None,
-    };
-    match decision {
-        Decision::Approve => Command::ApproveRequest(review),
-        Decision::Publish => Command::PublishApproved(review),
-        Decision::Undo => Command::UndoRequest(review),
-        Decision::Reject | Decision::Withdraw => Command::RejectRequest(review),
     }
 }

@@ -7,7 +7,7 @@ use confman_core::proposal::{AuthenticatedReview, Proposal};
 use confman_core::publish_request::{Decision, PublishRequest};
 use confman_store::{ReadError, SnapshotView};
 
-use super::decide::decision_command;
+use super::command::decision_command;
 use crate::auth::caller::AuthenticatedCaller;
 use crate::auth::command::CredentialError;
 use crate::time::now;
