@@ -2,6 +2,7 @@
 //! bound to the digest of exactly what was shown. With Kubernetes the review is written to the object's status, and the
 //! operator relays it to the nodes; in direct mode it is sent straight to the nodes.
 
+mod carriers;
 mod erasure;
 mod governance;
 pub(super) mod undo;

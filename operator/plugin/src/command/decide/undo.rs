@@ -8,7 +8,7 @@ use confman_translate::terms;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::{DecisionArgs, DecisionInput, prompt_yes_no, submit_decision};
+use super::{DecisionArgs, DecisionInput, carriers, prompt_yes_no, submit_decision};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
@@ -17,7 +17,7 @@ use crate::output::write;
 use crate::request::difference::RequestDiff;
 use crate::request::outcome::Decision;
 use crate::request::view::RequestView;
-use crate::request::{carriers, select, status_digest, unknown, verify_digest};
+use crate::request::{select, status_digest, unknown, verify_digest};
 
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
