@@ -69,7 +69,7 @@ impl Backlog {
                 backlog.publish_key().await?;
             }
             Work::ListActivations | Work::NowWithActivations | Work::EndActivations => {
-                backlog.add_activations().await?
+                backlog.add_activations().await?;
             }
             Work::WriteAmongTemporary | Work::NowWithTemporary => backlog.add_temporary_values().await?,
             Work::NowWithRollouts { is_running, .. } => backlog.roll_out_in_children(is_running).await?,

@@ -98,7 +98,8 @@ fn standby_changes_at_their_limit_can_be_amended() {
     }
     let amend = |id| {
         submit(&world, "new", |spec| {
-            (spec.terms.standby, spec.amends) = (name, Some(request_id(id)))
+            spec.terms.standby = name;
+            spec.amends = Some(request_id(id));
         })
     };
     assert!(amend("r1").contains("standby-changes"));
