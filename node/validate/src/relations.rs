@@ -315,29 +315,41 @@ impl<V: Snapshot> Relations<'_, '_, V> {
         let changes = self.beyond_last_good.clone();
         let last_good: Vec<_> = changes.iter().map(|unsettled| &unsettled.change).collect();
         let alone = self.compare(&last_good, &last_good)?;
-        self.keep_new(alone, &[])
+        self.keep_new(alone, &[], &[last_good])
     }
 
     fn violations_without(&mut self, omitted: &[&HeldChange]) -> Result<Vec<Violation>, ValidationError<V::Error>> {
         let added = self.compare(omitted, omitted)?;
-        self.keep_new(added, omitted)
+        if added.is_empty() || self.beyond_last_good.is_empty() {
+            return Ok(added);
+        }
+        let changes = self.beyond_last_good.clone();
+        let last_good: Vec<_> = changes.iter().map(|unsettled| &unsettled.change).collect();
+        // While applications have a temporary value, the violations beneath it excuse nothing.
+        let withheld = Withheld::by(self.effect.lineage().iter().rev());
+        let mut delivered: Vec<_> = withheld.changes().iter().map(|unsettled| &unsettled.change).collect();
+        delivered.extend(omitted.iter().copied());
+        self.keep_new(added, omitted, &[last_good, delivered])
     }
 
-    /// Keeps those of `found` that the edited view without `omitted` has, and the last good view does not.
+    /// Keeps those of `found` that the edited view without `omitted` has, and one of `baselines` does not. Each baseline
+    /// lists the changes that it leaves out.
     fn keep_new(
         &mut self,
         mut found: Vec<Violation>,
         omitted: &[&HeldChange],
+        baselines: &[Vec<&HeldChange>],
     ) -> Result<Vec<Violation>, ValidationError<V::Error>> {
-        if found.is_empty() || self.beyond_last_good.is_empty() {
+        if found.is_empty() {
             return Ok(found);
         }
-        let changes = self.beyond_last_good.clone();
-        let last_good: Vec<_> = changes.iter().map(|unsettled| &unsettled.change).collect();
-        let new = self.compare(&last_good, omitted)?;
+        let mut new = BTreeSet::new();
+        for baseline in baselines {
+            new.extend(self.compare(baseline, omitted)?);
+        }
         // Lists that were cut short cannot be compared.
         if found.len().max(new.len()) > MAX_VIOLATIONS {
-            return Ok(new);
+            return Ok(Vec::from_iter(new));
         }
         found.retain(|violation| new.contains(violation));
         Ok(found)

@@ -198,13 +198,14 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
         self.new_violations(schemas, &comparison)
     }
 
-    /// Returns the last good values of those `keys` that have an unsettled change in `providers`.
+    /// Returns the last good values of those `keys` that have an unsettled change in `providers`: first without
+    /// the temporary values that applications have, then with them. The list is empty if all keys are settled.
     pub(super) fn last_good_values<'k>(
         &mut self,
         providers: Vec<&NamespacePath>,
         keys: impl Iterator<Item = &'k ConfigKey>,
         withheld: &Withheld,
-    ) -> Result<Values<'k>, ValidationError<V::Error>> {
+    ) -> Result<Vec<Values<'k>>, ValidationError<V::Error>> {
         let mut unsettled_keys = BTreeSet::new();
         let mut changes = BTreeMap::new();
         for key in keys {
@@ -219,8 +220,18 @@ impl<'a, V: Snapshot> ServedViews<'a, V> {
                 }
             }
         }
+        if unsettled_keys.is_empty() {
+            return Ok(Vec::new());
+        }
         let omitted = changes.values().map(|unsettled| &unsettled.change).collect();
-        self.resolve(unsettled_keys, &View { providers, omitted }, &Unpublished::default())
+        let mut view = View { providers, omitted };
+        let permanent = self.resolve(unsettled_keys.clone(), &view, &Unpublished::default())?;
+        view.omitted
+            .retain(|change| withheld.changes().iter().any(|held| held.change.index == change.index));
+        let delivered = self.resolve(unsettled_keys, &view, &Unpublished::default())?;
+        let mut baselines = vec![permanent, delivered];
+        baselines.dedup();
+        Ok(baselines)
     }
 
     /// Builds `view` from the published one, by resolving again each key that can differ.

@@ -208,8 +208,11 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         }
         if !last_good.is_empty() {
             self.validator.pin_validators(&mut self.pinned, schema_set)?;
-            let baseline = only_before.with_parsed(last_good);
-            let mut found = self.validator.new_violations(schema_set, &baseline, &only_after, &[])?;
+            let mut found = Vec::new();
+            for values in last_good {
+                let baseline = only_before.with_parsed(values);
+                found.extend(self.validator.new_violations(schema_set, &baseline, &only_after, &[])?);
+            }
             if before != after {
                 found.extend(schema_set.transition_violations(&only_before, &only_after, keys));
             }
@@ -256,7 +259,7 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
         &mut self,
         view: &'a ViewEffect,
         schemas: &SchemaSet,
-    ) -> Result<Values<'a>, ValidationError<V::Error>> {
+    ) -> Result<Vec<Values<'a>>, ValidationError<V::Error>> {
         let Some(publication) = self.publication.as_ref().filter(|_| schemas.is_property_only()) else {
             return Ok(Vec::new());
         };

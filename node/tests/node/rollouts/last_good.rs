@@ -79,11 +79,24 @@ async fn binding_sees_the_value_beneath_a_temporary_one() {
             .await;
         let path = format!("/namespaces{}:schema?dryRun=true", tree.parent);
         tree.user("ada")
-            .put(&path, rules.clone())
+            .put(&path, schema(rules.clone()))
             .await
             .assert_contains("after the end of");
         bind(&tree, rules).await;
         let permanent = json!({"key": "pool", "value": 0});
         assert_violates(&tree.submit(&tree.parent, permanent).await, "minimum");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn write_cannot_bring_back_a_violation_that_a_temporary_value_has_fixed() {
+    for rules in schemas() {
+        let tree = Tree::parent(roles()).await;
+        tree.publish(&tree.parent, json!({"pool": 999})).await;
+        tree.publish_body(&tree.parent, json!({"key": "pool", "value": 5, "expiresAfter": "1h"}))
+            .await;
+        bind(&tree, rules).await;
+        let invalid = json!({"key": "pool", "value": 999});
+        assert_violates(&tree.submit(&tree.parent, invalid).await, "maximum");
     }
 }
