@@ -259,11 +259,13 @@ async fn handover_warns_about_what_readers_would_lose() {
     ] {
         handover.assert_contains(warning);
     }
-    tree.publish_body(child, json!({"key": "b", "value": 1, "expiresAfter": "1h"}))
+    let temporary = tree
+        .publish_body(child, json!({"key": "b", "value": 1, "expiresAfter": "1h"}))
         .await;
-    delete(&["a", "b", "pin"])
-        .await
-        .assert_contains("temporary or withheld change of b");
+    let refused = delete(&["a", "b", "pin"]).await;
+    refused.assert_status(409);
+    let id = temporary["id"].as_str().expect("an ID");
+    refused.assert_contains(&format!("`kubectl confman undo {id}`"));
 }
 
 #[tokio::test(flavor = "multi_thread")]

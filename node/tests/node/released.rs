@@ -115,6 +115,9 @@ impl Recording {
         if self.release.cluster_version == 2 {
             version_two::flag_plain_secret(&mut responses);
         }
+        if self.release.cluster_version == 5 {
+            version_five::correct_replaced(&mut responses);
+        }
         responses
     }
 

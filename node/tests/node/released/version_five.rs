@@ -1,9 +1,11 @@
 //! Additional data recorded for releases at cluster version 5 or later: a request that waits for a machine, and a
 //! schema binding that sees inside text.
 
+use std::collections::BTreeMap;
+
 use confman_node::cli::dev::DevUsers;
 use reqwest::Method;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::post_as;
 use super::record::{create, reviewed, send};
@@ -29,4 +31,27 @@ pub(super) async fn record(cluster: &Cluster, people: &DevUsers) {
 pub(super) async fn assert_content_is_validated(cluster: &Cluster) {
     let rejected = cluster.api(0).put(VALIDATED_KEY, json!("{}")).await;
     rejected.assert_status(422);
+}
+
+/// Release 0.5.0 called a request replaced although applications still have its value, or return to it.
+pub(super) fn correct_replaced(responses: &mut BTreeMap<String, Value>) {
+    let beneath_rollout = ["pr-98", "pr-100", "pr-102", "pr-104", "pr-121"];
+    let beneath_temporary = ["pr-129", "pr-131"];
+    for id in beneath_rollout.into_iter().chain(beneath_temporary) {
+        let alone = responses.get_mut(&format!("/publish-requests/{id}"));
+        mark_delivered(alone.expect("a recorded request"));
+        let page = responses.get_mut("/publish-requests").expect("a recorded page");
+        let items = page["items"].as_array_mut().expect("a list");
+        mark_delivered(
+            items
+                .iter_mut()
+                .find(|item| item["id"] == id)
+                .expect("a listed request"),
+        );
+    }
+}
+
+fn mark_delivered(request: &mut Value) {
+    assert_eq!(request["delivery"]["state"], "Replaced");
+    request["delivery"] = json!({"state": "Delivered", "message": "delivered"});
 }

@@ -1,6 +1,5 @@
 //! The handover of a Consul folder under a rollout.
 
-use confman_api::rollout::RolloutStep;
 use serde_json::{Value, json};
 
 use super::{Staged, canary_stage, fail, roles};
@@ -36,8 +35,6 @@ async fn change_of_the_child_is_not_delivered_after_a_failed_handover() {
     let request = tree.open(&tree.child, json!({"key": "limit", "value": 9})).await;
     assert!(warnings(&request).contains(&"SharedFolder"), "{request}");
     tree.approve_by(&request, &["pat", "pam", "pia"]).await;
-    staged.step(RolloutStep::Start).await;
-    staged.finish().await;
     assert_eq!(read_consul(&staged, "limit").await, ["1", "1"]);
     assert_eq!(tree.read(&request).await["delivery"]["state"], "Skipped");
 }

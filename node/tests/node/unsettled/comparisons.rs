@@ -36,7 +36,9 @@ async fn fix_that_sets_a_removed_setting_to_a_new_value_does_not_wait() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn failed_secret_is_not_compared_after_its_mark_is_gone() {
-    let site = Site::staged(json!({"pin": "good"}), sensitive_pin()).await;
+    let site = Site::new(sensitive_pin(), json!({})).await;
+    site.publish(PARENT, json!({"pin": "good"})).await;
+    site.add_rollout(PARENT).await;
     let bad = site.publish_and_abort(PARENT, json!({"pin": "swordfish"})).await;
     site.undo(&bad).await;
     site.govern(PARENT, schema(json!({"type": "object"})))

@@ -4,7 +4,7 @@ use confman_api::rollout::RolloutStep;
 use confman_core::proposal::FailedRollout;
 use serde_json::json;
 
-use super::site::{PARENT, PROD, Site, auto_undo, refused_for, temporary, with_dba};
+use super::site::{PARENT, PROD, Site, auto_undo, temporary, with_dba};
 use crate::inheritance::tree::{changes, reviewed};
 use crate::rollouts::{fail, parse};
 
@@ -55,13 +55,14 @@ async fn ended_temporary_change_blocks_neither_undo_nor_revert() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn undo_beneath_temporary_change_says_how_to_end_that() {
+async fn undo_beneath_temporary_change_leaves_that_until_it_ends() {
     let site = Site::new(json!({}), json!({})).await;
     site.publish(PARENT, json!({"mode": "good"})).await;
     let bad = site.publish(PARENT, json!({"mode": "bad"})).await;
     let fix = site.publish_body(PARENT, temporary(json!({"mode": "fix"}))).await;
-    site.follow(&refused_for(site.try_undo(&bad).await, &fix)).await;
     site.undo(&bad).await;
+    assert_eq!(site.served("mode").await, ["fix", "fix"]);
+    site.undo(&fix).await;
     assert_eq!(site.served("mode").await, ["good", "good"]);
 }
 
