@@ -1,1 +1,0 @@
-import{An as e,Dn as t,On as n,kn as r,mr as i}from"./index-CV6Gm2XV.js";async function a(e,a){let o={path:{path:i(e)},query:{...r(),...a}};return await n(t.GET(`/api/v1/audit/{path}`,{params:o}))}async function o(t,n){try{return await a(t,{...n,detail:`true`})}catch(r){if(!e(r,400))throw r;return a(t,n)}}export{o as t};
