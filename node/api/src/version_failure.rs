@@ -20,7 +20,7 @@ pub struct FailureView {
     pub request_id: Option<RequestId>,
     /// The namespace in whose rollout it failed, if the caller may read it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
+    #[schema(value_type = Option<String>, example = "/shop")]
     pub rollout: Option<NamespacePath>,
 }
 

@@ -91,6 +91,9 @@ async fn time_from_a_wrong_start_is_reported_keeps_freezes_and_can_be_reset() {
         let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
         ada.get("/admin/status").await.assert_contains("logTimeAheadSeconds");
         ada.put_namespace("/apps/sale", json!({"inherit": true})).await;
+        // With a value of its own, its freeze does not stop the writes to its parent.
+        let own = cluster.api(0).put("/config/apps/sale/rate", 0).await;
+        assert!(own.status < 300, "{}", own.text);
         let freeze = json!({"freeze": {"until": Period::from_secs(3600).end_from(now())}});
         ada.put("/namespaces/apps/sale:freeze", freeze).await.assert_status(200);
         let refused = cluster.api(0).put("/config/apps/sale/rate", 1).await;

@@ -40,11 +40,7 @@ async fn standby_change_is_activated_alone_and_urgent_request_passes_freeze() {
         3,
         &["give 1s to 2h"],
     );
-    assert_shows(
-        &run("withdraw"),
-        2,
-        &["approved standby change payments-off", "give its name"],
-    );
+    assert_shows(&run("withdraw"), 4, &["no request of yours is open"]);
     let active = run("activate payments-off --for 30m -m outage --context cleo");
     assert_shows(
         &active,

@@ -312,3 +312,16 @@ async fn revert_keeps_line_that_failed_only_in_a_child() {
     take_back(&site, &harm, "revert").await;
     assert_eq!(json!(site.views(PARENT).await[1]), file(50, "info"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_of_aborted_line_lets_the_next_edit_soak_as_usual() {
+    let site = Site::staged(file(5, "info"), json!({})).await;
+    let bad = in_canary(&site, changes(file(0, "info"))).await;
+    site.publish(PARENT, file(0, "warn")).await;
+    site.decide(PARENT, "abort", &bad).await;
+
+    take_back(&site, &bad, "revert").await;
+    assert_served(&site, file(5, "info")).await;
+    site.deliver_all(PARENT).await;
+    assert_served(&site, file(5, "warn")).await;
+}

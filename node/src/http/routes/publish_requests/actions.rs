@@ -19,7 +19,8 @@ use confman_core::proposal::{
 };
 use confman_core::publish_request::{Decision, PublishRequest, RequestSpec, RequestState};
 use confman_core::reviewers::{assess_approval, count_approvals};
-use confman_core::rollout::{HeldChange, HeldState};
+use confman_core::rollout::{HeldChange, HeldState, governing_rollout};
+use confman_core::snapshot::iter_ancestry;
 use confman_core::state::StateView as _;
 use confman_store::{ReadError, SnapshotView};
 
@@ -446,6 +447,19 @@ fn may_wait_in_rollout(
         let is_other = change.namespace == *path && change.request_id.as_ref() != Some(&reverted.id);
         is_other && !change.has_failed() && change.bases.keys().any(|key| keys.contains(key))
     };
+    // There is no hurry while a rollout keeps all of a failed change, and all that follows it, from every application.
+    let governing = governing_rollout(iter_ancestry(view.namespaces(), path));
+    if let Some((_, rollout)) = governing
+        && reverted.namespace == *path
+        && let Some(failed) = rollout.find(&reverted.id).filter(|change| change.has_failed())
+        && failed.versions.len() == failed.bases.len()
+        && rollout
+            .unfinished()
+            .filter(|change| is_in_the_way(change))
+            .all(|change| change.state == HeldState::Queued)
+    {
+        return Ok(false);
+    }
     let mut has_rollout_below = false;
     for owner in relatives(view.namespaces(), path) {
         let Some(rollout) = owner.active_rollout() else {

@@ -223,8 +223,12 @@ fn explain_wait(
                 change.id()
             ));
         }
+        let revertible = needed.request_id.as_ref().filter(|_| needed.has_failed());
+        let revert = revertible
+            .map(|id| format!(", which `kubectl confman revert {id}` takes out"))
+            .unwrap_or_default();
         return Some(format!(
-            "it includes values of an earlier change: {}",
+            "it includes values of an earlier change{revert}: {}",
             Unsettled::in_rollout(own, needed)
         ));
     }
