@@ -110,7 +110,7 @@ impl Backlog {
                 self.finish_rollout().await?;
                 self.publish_key().await?;
             }
-            Work::ListActivations => expect_items(answer, self.size)?,
+            Work::ListActivations => self.expect_activations(answer)?,
             // 0.5.0 shows a row for each activation, and later releases one for the switch.
             Work::NowWithActivations => {
                 anyhow::ensure!(answer["items"][0]["kind"] == "switch", "Now shows no switch: {answer}");
@@ -209,7 +209,13 @@ impl Backlog {
         for _ in 0..self.size {
             self.activate(&json!({})).await?;
         }
-        expect_items(&self.session.get(AUTHOR, ACTIVATIONS).await?, self.size)
+        let listed = self.session.get(AUTHOR, ACTIVATIONS).await?;
+        self.expect_activations(&listed)
+    }
+
+    /// Activating again extends the one activation. 0.5.0 adds another.
+    fn expect_activations(&self, page: &Value) -> anyhow::Result<()> {
+        expect_items(page, 1).or_else(|_| expect_items(page, self.size))
     }
 
     async fn add_temporary_values(&mut self) -> anyhow::Result<()> {
