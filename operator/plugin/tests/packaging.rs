@@ -47,7 +47,15 @@ fn kubectl_completes_commands_and_options() {
     assert_eq!(
         names,
         [
-            "readers", "render", "resubmit", "review", "reject", "revert", "restore", ":4"
+            "readers",
+            "render",
+            "resubmit",
+            "review",
+            "reject",
+            "revert",
+            "restore",
+            "reset-time",
+            ":4"
         ],
         "{commands}"
     );
