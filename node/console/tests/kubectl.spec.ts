@@ -1,6 +1,6 @@
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, expectState, test, visit } from "./support/fixtures";
+import { addKey, button, expectState, replaceText, test, visit } from "./support/fixtures";
 import { requiredEnv } from "./support/node";
 import { reviewStory } from "./support/story";
 
@@ -22,7 +22,7 @@ test("two users review through kubectl confman ui", async ({ newPage }) => {
   const value = await addKey(ada, "owned");
   await expect(ada.getByText("owns 1 of these keys")).toBeVisible();
   await expect(ada.getByText("kind: ConfigSet")).toBeVisible();
-  await value.fill(JSON.stringify("large ".repeat(25_000)));
+  await replaceText(value, JSON.stringify("large ".repeat(25_000)));
   await button(ada, "Submit for review").click();
   await expectState(ada, "Pending review");
   await button(ada, "Withdraw").click();
@@ -30,7 +30,7 @@ test("two users review through kubectl confman ui", async ({ newPage }) => {
 
   // That draft is still there, and is submitted again with a new one.
   await visit(ada, `/edit${namespace}`);
-  await (await addKey(ada, "drafted")).fill("small");
+  await replaceText(await addKey(ada, "drafted"), "small");
   await button(ada, "Save draft").click();
   await expect(ada.getByText("All keys saved")).toBeVisible();
   await button(ada, "Submit for review").click();

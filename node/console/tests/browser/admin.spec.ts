@@ -1,7 +1,7 @@
 import { expect, type Page, type Request } from "@playwright/test";
 
 import type { Namespace } from "../../src/api/types";
-import { button, expectState, region, test, visit } from "../support/fixtures";
+import { button, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 import type { DevNode } from "../support/node";
 
@@ -48,9 +48,9 @@ test("a team's admin creates a namespace and sets its schema, workflow, freeze a
   await node.publish("/fleet/prod", { pool: 500 });
   const blocked = await node.submit("/fleet/prod", { retries: "many" });
   await page.getByLabel("Source").selectOption("inline");
-  await page.getByLabel("JSON Schema").fill("{");
+  await replaceText(page.getByLabel("JSON Schema"), "{");
   await expect(region(page, "Dry run")).toContainText("not JSON");
-  await page.getByLabel("JSON Schema").fill('{"type": 5}');
+  await replaceText(page.getByLabel("JSON Schema"), '{"type": 5}');
   await expect(region(page, "Dry run")).toContainText(/This schema is not valid(?!It is not JSON)/);
   await page
     .getByLabel("JSON Schema")

@@ -3,7 +3,7 @@ import { setTimeout } from "node:timers/promises";
 
 import { expect, type Page } from "@playwright/test";
 
-import { button, diffOf, expectState, region, test, visit } from "../support/fixtures";
+import { button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 
 const roles = { editor: ["user:dev/dan"], publisher: ["user:dev/cleo"] };
@@ -33,7 +33,7 @@ test("two people question, amend, merge and approve without losing a comment or 
   await node.createNamespace("/shop", { roles });
   await node.publish("/shop", { "app.yaml": file() });
   const dan = await open("dan", "/edit/shop?key=app.yaml");
-  await dan.getByLabel("Value of app.yaml").fill(file({ 2: 900 }));
+  await replaceText(dan.getByLabel("Value of app.yaml"), file({ 2: 900 }));
   await dan.getByLabel("Reason").fill("Raise the limit");
   await submit(dan);
   await expect(dan.getByRole("main").getByRole("textbox")).toHaveCount(1);
@@ -43,7 +43,7 @@ test("two people question, amend, merge and approve without losing a comment or 
   await comment(cleo, "Why 900?");
   await comment(dan, "A typo, I meant 90.");
   await button(dan, "Amend").click();
-  await dan.getByLabel("Value of app.yaml").fill(file({ 2: 90 }));
+  await replaceText(dan.getByLabel("Value of app.yaml"), file({ 2: 90 }));
   await submit(dan);
   await expectState(cleo, "Withdrawn");
 
@@ -91,7 +91,7 @@ test("conflicts in a resubmitted request are shown, and block it until they are 
   await button(page, "Merge and resolve").click();
   await expect(page.getByLabel("Value of text")).toContainText(/ours.*limit2: 2.*limit2: 3.*theirs.*limit17: 3/);
   await expect(button(page, "Submit for review")).toBeDisabled();
-  await page.getByLabel("Value of text").fill(file({ 2: 4, 17: 3 }));
+  await replaceText(page.getByLabel("Value of text"), file({ 2: 4, 17: 3 }));
   await submit(page);
   await node.decide(page.url().split("/").at(-1) ?? "", "approve");
   expect(await node.values("/shop")).toEqual({ text: file({ 2: 4, 17: 3 }), pool: { min: 3, max: 2, idle: 1 } });
@@ -108,7 +108,7 @@ test("a stale draft is merged, and amending its request keeps its secret", async
   await button(page, "Merge both changes").click();
   await submit(page);
   await button(page, "Amend").click();
-  await page.getByLabel("Value of text").fill(file({ 2: 4, 17: 3 }));
+  await replaceText(page.getByLabel("Value of text"), file({ 2: 4, 17: 3 }));
   await submit(page);
   await node.decide(page.url().split("/").at(-1) ?? "", "approve");
   expect(await node.values("/shop")).toEqual({ text: file({ 2: 4, 17: 3 }), token: "hunter2" });
@@ -120,7 +120,7 @@ test("amending merges with the live value, not with one that was read earlier", 
   await node.createNamespace("/shop", { roles });
   await node.publish("/shop", { text: file() });
   const page = await open("dan", "/edit/shop?key=text");
-  await page.getByLabel("Value of text").fill(file({ 2: 2 }));
+  await replaceText(page.getByLabel("Value of text"), file({ 2: 2 }));
   await submit(page);
   await node.publish("/shop", { text: file({ 17: 3 }) });
   await expectState(page, "Outdated");

@@ -1,7 +1,7 @@
 import { expect } from "@playwright/test";
 
 import type { Schemas } from "../../src/api/types";
-import { addKey, button, diffOf, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 
 const MISSING = "Required approvals are missing";
@@ -20,7 +20,7 @@ test("a request stays pending, and says why, until its approver rules are met", 
     "1 approval from group:dev/dba for db.*, required by /rules",
   ]);
   await visit(page, "/edit/rules/eu");
-  await (await addKey(page, "db.pool")).fill("5");
+  await replaceText(await addKey(page, "db.pool"), "5");
   const rules = page.getByRole("status").filter({ hasText: MISSING }).getByRole("listitem");
   await expect(rules).toHaveText([/group:dev\/dba/]);
 

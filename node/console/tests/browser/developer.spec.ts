@@ -1,6 +1,6 @@
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 
 const roles = { editor: ["user:dev/dan"], publisher: ["user:dev/cleo"] };
@@ -32,8 +32,8 @@ test("a developer saves drafts, submits them from another browser and fixes the 
   const first = await open("dan", "/edit/drafted?key=old");
   await button(first, "Delete key").click();
   await addKey(first, "same");
-  await (await addKey(first, "token")).fill("hunter2");
-  await (await addKey(first, "size")).fill("90");
+  await replaceText(await addKey(first, "token"), "hunter2");
+  await replaceText(await addKey(first, "size"), "90");
   await expect(region(first, "size").getByRole("link", { name: "Grow a little" })).toBeVisible();
   await saveDraft(first);
   await first.close();
@@ -56,7 +56,7 @@ test("a developer saves drafts, submits them from another browser and fixes the 
   await node.decide(id, "reject", "Too large");
   await page.goBack();
   await button(page, "Edit and resubmit").click();
-  await page.getByLabel("Value of size").fill("9");
+  await replaceText(page.getByLabel("Value of size"), "9");
   await node.decide(await submit(page), "approve");
   expect(await node.values("/drafted")).toEqual({ size: 9, same: "as before", token: "hunter2" });
   expect(await node.call("dan", "GET", "/drafts/drafted")).toMatchObject({ items: [] });
@@ -65,7 +65,7 @@ test("a developer saves drafts, submits them from another browser and fixes the 
 test("another editor's draft is neither overwritten nor submitted unasked", async ({ node, open }) => {
   await node.createNamespace("/shared", { roles });
   const page = await open("dan", "/edit/shared");
-  await (await addKey(page, "host")).fill("db-1");
+  await replaceText(await addKey(page, "host"), "db-1");
   for (const key of ["host", "pool", "zone"]) await node.call("cleo", "PUT", `/drafts/shared/${key}`, "cleo's");
   await button(page, "Save draft").click();
   await expect(page.getByRole("alert")).toContainText("The draft of host was changed");
@@ -75,7 +75,7 @@ test("another editor's draft is neither overwritten nor submitted unasked", asyn
   await saveDraft(page);
   await button(page, "Leave out host").click();
   await button(page, "Include pool").click();
-  await page.getByLabel("Value of pool").fill("large");
+  await replaceText(page.getByLabel("Value of pool"), "large");
   const id = await submit(page);
   await expect(page.getByRole("complementary", { name: "Review" })).toContainText(/Co-authors\s*dev\/cleo/);
   await node.decide(id, "approve");

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, expectState, loadAllPages, region, test, visit } from "../support/fixtures";
+import { addKey, button, expectState, loadAllPages, region, replaceText, test, visit } from "../support/fixtures";
 import { type DevNode, nodeBinary } from "../support/node";
 
 async function submitAndApprove(page: Page, node: DevNode): Promise<void> {
@@ -33,12 +33,12 @@ test("the editor validates while typing, offers choices and loses nothing", asyn
   await (await addKey(page, "script")).press("!");
   await addKey(page, "old");
   await button(region(page, "old"), "Delete key").click();
-  await (await addKey(page, "token")).fill("hunter2");
+  await replaceText(await addKey(page, "token"), "hunter2");
   expect(await page.evaluate(() => JSON.stringify([sessionStorage, localStorage]))).not.toContain("hunter2");
 
   await page.reload();
   await expect(region(page, "token")).toContainText("Enter the new secret");
-  await page.getByLabel("Value of token").fill("hunter3");
+  await replaceText(page.getByLabel("Value of token"), "hunter3");
   await node.publish("/form", { limit: 6 });
   await button(page, "Replace it with my edit").click();
   await submitAndApprove(page, node);
@@ -53,7 +53,7 @@ test("typing over highlighted text does not violate the content security policy"
   // As on a busy machine, the input arrives before the editor learns of the new selection.
   await page.evaluate(() => addEventListener("selectionchange", (event) => event.stopImmediatePropagation(), true));
   for (const text of ["{", "{}", '"text"', "12", "true", '{"max": 6}']) {
-    await editor.fill(text);
+    await replaceText(editor, text);
     await expect(editor).toHaveText(text);
     await expect(editor.locator("span").first()).toBeVisible();
   }
@@ -65,14 +65,14 @@ test("an invalid secret is not stored, and edits made during a submission are ke
   const patternProperties = { "^secret": { "x-confman-sensitive": true, minLength: 10 } };
   await node.createNamespace("/slow", { schema: { inline: JSON.stringify({ patternProperties }) } });
   const page = await open("ada", "/edit/slow");
-  await (await addKey(page, "secret-1")).fill("hunter2");
+  await replaceText(await addKey(page, "secret-1"), "hunter2");
   await expect(region(page, "secret-1")).toContainText("A secret is not kept");
   expect(await page.evaluate(() => JSON.stringify(sessionStorage))).not.toContain("hunter2");
   await page.keyboard.type("-more");
   await expect(page.getByLabel("Value of secret-1")).toHaveValue("hunter2-more");
 
   await page.route("**/api/v1/publish-requests", async (route) => {
-    await (await addKey(page, "later")).fill("typed meanwhile");
+    await replaceText(await addKey(page, "later"), "typed meanwhile");
     await route.continue();
   });
   await button(page, "Submit for review").click();

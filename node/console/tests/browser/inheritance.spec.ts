@@ -1,7 +1,7 @@
 import { expect, type Locator, type Page } from "@playwright/test";
 
 import type { PublishRequest } from "../../src/api/types";
-import { addKey, button, diffOf, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import type { DevNode } from "../support/node";
 
 /** A parent with `values`, and its child `prod`. */
@@ -33,7 +33,7 @@ function large(timeout: number): object {
 test("an override and its deletion show the inherited value, in the preview and in review", async ({ node, open }) => {
   const child = await createTree(node, "/environments", { timeout: 30 });
   const page = await open("ada", `/edit${child}?key=timeout`);
-  await page.getByLabel("Value of timeout").fill("3");
+  await replaceText(page.getByLabel("Value of timeout"), "3");
   await page.getByRole("link", { name: "Preview" }).click();
   await expect(sides(page, "timeout")).toHaveText(["30 inherited from /environments", "3"]);
   await button(page, "Submit for review").click();
@@ -140,7 +140,7 @@ test("a value that revives a final key says that it needs an admin", async ({ no
   await node.publish("/dormant", { db: undefined });
   await node.publish(child, { db: "own" });
   const page = await open("ada", "/edit/dormant");
-  await (await addKey(page, "db")).fill("second");
+  await replaceText(await addKey(page, "db"), "second");
   const notice = page.getByText("This needs an admin's approval");
   await expect(notice).toBeVisible();
   await button(page, "Submit for review").click();

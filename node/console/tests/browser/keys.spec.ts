@@ -1,6 +1,6 @@
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, diffOf, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 import type { DevNode } from "../support/node";
 
@@ -28,8 +28,8 @@ test("a key is edited from the list, with its schema beside it up to the review"
   await page.keyboard.press("Escape");
   await page.getByRole("row", { name: "limit" }).getByRole("link", { name: "Edit" }).click();
   await expect(region(page, "limit")).toContainText(about);
-  await page.getByLabel("Value of limit").fill("7");
-  await (await addKey(page, "gateway")).fill('{"timeout": 2}');
+  await replaceText(page.getByLabel("Value of limit"), "7");
+  await replaceText(await addKey(page, "gateway"), '{"timeout": 2}');
   await inspect(page, "keys-editor");
   await button(page, "Submit for review").click();
   await expectState(page, "Pending review");
@@ -117,7 +117,7 @@ test("an empty number field asks for a value", async ({ node, open }) => {
 test("a change with a warning is not called valid", async ({ node, open }) => {
   await addShop(node);
   const page = await open("eddy", "/edit/shop?key=app.yaml");
-  await page.getByLabel("Value of app.yaml").fill("a: [1");
+  await replaceText(page.getByLabel("Value of app.yaml"), "a: [1");
   await expect(page.getByText("not valid YAML")).toBeVisible();
   await expect(page.getByText("It needs 1 approval")).toHaveText(/^You can submit it despite 1 warning\./);
 });

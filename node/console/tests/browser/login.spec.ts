@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 
-import { addKey, button, expectState, test } from "../support/fixtures";
+import { addKey, button, expectState, replaceText, test } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 import { DevNode } from "../support/node";
 import { CLIENT_ID, startProvider } from "../support/provider";
@@ -33,7 +33,7 @@ test("an OIDC login renews itself, names a missing claim, and returns to unsent 
     await expect(button(page, "Account: user:corp/cleo")).toBeVisible();
     const value = await addKey(page, "greeting");
     await page.getByLabel("Reason").fill("Be polite");
-    await value.fill("hello");
+    await replaceText(value, "hello");
     await expect(button(page, "Submit for review")).toBeEnabled();
 
     // The laptop sleeps past the token's expiry. The next request carries a new token, and the focus stays.
@@ -43,7 +43,7 @@ test("an OIDC login renews itself, names a missing claim, and returns to unsent 
       const dryRun = page.waitForResponse(
         (response) => response.request().postData()?.includes(`hour ${hours}`) === true,
       );
-      await value.fill(`hour ${hours}`);
+      await replaceText(value, `hour ${hours}`);
       expect((await dryRun).ok()).toBe(true);
       await expect(value).toBeFocused();
       return (await dryRun).request().headers().authorization;
@@ -58,7 +58,7 @@ test("an OIDC login renews itself, names a missing claim, and returns to unsent 
     await expect(value).toHaveText("hour 2");
     await sleep();
     expect(provider.refreshTokens).toHaveLength(5);
-    await value.fill("hello");
+    await replaceText(value, "hello");
 
     // A new tab gets a refresh token of its own without asking.
     const tab = await page.context().newPage();

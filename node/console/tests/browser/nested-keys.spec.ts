@@ -1,6 +1,16 @@
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, diffOf, expectState, region, test, visit, waitForIdle } from "../support/fixtures";
+import {
+  addKey,
+  button,
+  diffOf,
+  expectState,
+  region,
+  replaceText,
+  test,
+  visit,
+  waitForIdle,
+} from "../support/fixtures";
 
 const KEY = "db/pool/size";
 const STORED = "db¦pool¦size";
@@ -22,7 +32,7 @@ test("a nested key has slashes on every screen, and values stay as they are", as
   await page.getByLabel("Find a key").fill("db/pool");
   await expect(region(page, "Keys to edit").getByRole("listitem")).toHaveText([/size.*5.*Open connections/]);
   await expectSlashes(page);
-  await (await addKey(page, KEY)).fill("7");
+  await replaceText(await addKey(page, KEY), "7");
   await button(page, "Save draft").click();
   await expectSlashes(page, "All keys saved");
   await button(page, "Submit for review").click();
@@ -66,7 +76,7 @@ test("a nested key has slashes on every screen, and values stay as they are", as
   await visit(page, "/edit/shop");
   await page.getByLabel("Key to add or change").fill(`/shop/${KEY}`);
   await expect(button(page, "Add key")).toBeDisabled();
-  await (await addKey(page, "csv/separators")).fill("a¦b/c");
+  await replaceText(await addKey(page, "csv/separators"), "a¦b/c");
   await button(page, "Submit for review").click();
   await expect(diffOf(page, "csv/separators")).toContainText("a¦b/c");
 

@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 
-import { button, expectState, loadAllPages, region, test, visit } from "../support/fixtures";
+import { button, expectState, loadAllPages, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 
 test("an author finds questions, rejections and conflicts in the inbox until they are dealt with", async ({
@@ -76,7 +76,7 @@ test("a change of settings shows what it means, also after it is closed", async 
     roles: { viewer: ["user:dev/victor"] },
   });
   const page = await open("ada", "/settings/shop?tab=schema");
-  await page.getByLabel("JSON Schema").fill(JSON.stringify(schema(200), null, 2));
+  await replaceText(page.getByLabel("JSON Schema"), JSON.stringify(schema(200), null, 2));
   await button(page, "Save").click();
   await expectState(page, "Pending review");
   await expect(page.getByRole("heading", { level: 1 })).toContainText("the schema changes");

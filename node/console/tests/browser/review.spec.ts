@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 
-import { addKey, button, diffOf, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { reviewStory } from "../support/story";
 
 test("two users edit, review, lose a race and roll back", { tag: "@smoke" }, async ({ node, open }) => {
@@ -27,7 +27,7 @@ test("a request is rejected, resubmitted, approved, published and reverted on a 
 
   await switchTo("ada");
   await button(page, "Edit and resubmit").click();
-  await page.getByLabel("Value of size").fill("3");
+  await replaceText(page.getByLabel("Value of size"), "3");
   await button(page, "Submit for review").click();
   await expect(page.getByRole("region", { name: "Timeline" })).toContainText(/rejected revision 1.*Too large/);
 
@@ -154,7 +154,7 @@ test("a closed channel says why, and gives the command", async ({ node, open }) 
   await expect(region(page, "Your review")).toContainText("Kubernetes objects only");
   await expect(button(page, "Approve")).toBeDisabled();
   await visit(page, "/edit/closed");
-  await (await addKey(page, "size")).fill("2");
+  await replaceText(await addKey(page, "size"), "2");
   await expect(page.getByText("kubectl confman ui")).toBeVisible();
   await expect(button(page, "Submit for review")).toHaveCount(0);
 });

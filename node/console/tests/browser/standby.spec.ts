@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 
-import { button, expectState, region, test, visit } from "../support/fixtures";
+import { button, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
 
 test("a standby change is reviewed, activated and ended by one person, and invalidated", async ({ node, open }) => {
@@ -8,7 +8,7 @@ test("a standby change is reviewed, activated and ended by one person, and inval
   await node.publish("/standby", { limit: 5 });
 
   const ada = await open("ada", "/edit/standby?key=limit");
-  await ada.getByLabel("Value of limit").fill("0");
+  await replaceText(ada.getByLabel("Value of limit"), "0");
   await ada.locator("summary", { hasText: "Publishing options" }).click();
   await ada.getByLabel("Urgent").check();
   await ada.getByLabel("Expires after").fill("2h");
@@ -84,7 +84,7 @@ test("an edit starts from the permanent value, and its review names the temporar
 
   const ada = await open("ada", "/edit/beneath?key=level");
   await expect(ada.getByLabel("Value of level")).toHaveText("info");
-  await ada.getByLabel("Value of level").fill("warn");
+  await replaceText(ada.getByLabel("Value of level"), "warn");
   await button(ada, "Submit for review").click();
   await expectState(ada, "Pending review");
   await expect(ada.getByText("Applications have other values")).toBeVisible();

@@ -1,6 +1,6 @@
 import { expect } from "@playwright/test";
 
-import { addKey, button, expectState, region, test, visit } from "../support/fixtures";
+import { addKey, button, expectState, region, replaceText, test, visit } from "../support/fixtures";
 
 test("a scheduled request waits, is undone by its requester alone, and shows its delivery", async ({ node, open }) => {
   await node.createNamespace("/terms", { workflow: { minApprovers: 1, maxUndoWindow: "2h" } });
@@ -14,7 +14,7 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
     return id;
   };
 
-  await page.getByLabel("Value of limit").fill("6");
+  await replaceText(page.getByLabel("Value of limit"), "6");
   await expect(button(page, "Submit for review")).toBeInViewport();
   await page.locator("summary", { hasText: "Publishing options" }).click();
   await page.getByLabel("Undo window").fill("3h");
@@ -34,7 +34,7 @@ test("a scheduled request waits, is undone by its requester alone, and shows its
 
   const withdrawn = new URL(page.url()).pathname.replace("/ui", "");
   await visit(page, "/edit/terms");
-  await (await addKey(page, "limit")).fill("9");
+  await replaceText(await addKey(page, "limit"), "9");
   for (const answer of ["dismiss", "accept"] as const) {
     await visit(page, withdrawn);
     page.once("dialog", (dialog) => void dialog[answer]());

@@ -127,3 +127,9 @@ export async function addKey(page: Page, key: string): Promise<Locator> {
   await button(page, "Add key").click();
   return page.getByLabel(`Value of ${key}`, { exact: true });
 }
+
+/** `fill` alone selects in the DOM, and CodeMirror may restore its own selection before the text arrives. */
+export async function replaceText(editor: Locator, text: string): Promise<void> {
+  await editor.press("ControlOrMeta+a");
+  await editor.fill(text);
+}

@@ -1,7 +1,7 @@
 // Data that fills every screen, and the way to each screen.
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, visit, waitForIdle } from "./fixtures";
+import { addKey, button, replaceText, visit, waitForIdle } from "./fixtures";
 import type { DevNode } from "./node";
 
 const SCHEMA = {
@@ -102,7 +102,7 @@ export async function tour(page: Page, samples: Samples, inspect: (name: string)
   await show("import", undefined, "Line 1");
   await page.keyboard.press("Escape");
   for (const key of ["stripe-key", "gateway", "region"]) await addKey(page, key);
-  await (await addKey(page, "rate-limit")).fill("0");
+  await replaceText(await addKey(page, "rate-limit"), "0");
   await show("edit", undefined, "less than");
   await show("history", "/history/payments?key=rate-limit", "Version 1 → 2");
   await button(page, "Roll back to version 1").click();

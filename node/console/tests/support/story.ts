@@ -1,13 +1,13 @@
 import { expect, type Page } from "@playwright/test";
 
-import { addKey, button, diffOf, expectState, region, visit } from "./fixtures";
+import { addKey, button, diffOf, expectState, region, replaceText, visit } from "./fixtures";
 
 const [HOST, POOL] = ["story-host", "story-pool"];
 
 /** Returns the request's path below /ui. */
 async function submit(page: Page, namespace: string, values: Record<string, string>, reason: string): Promise<string> {
   await visit(page, `/edit${namespace}`);
-  for (const [key, value] of Object.entries(values)) await (await addKey(page, key)).fill(value);
+  for (const [key, value] of Object.entries(values)) await replaceText(await addKey(page, key), value);
   await page.getByLabel("Reason").fill(reason);
   await button(page, "Submit for review").click();
   await expectState(page, "Pending review");
