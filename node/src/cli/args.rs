@@ -463,7 +463,7 @@ pub struct AuditArgs {
 #[derive(Clone, Debug, Subcommand)]
 pub enum AuditCommand {
     /// Verify the hash chain of an export. Exits with 1 and names the line if an event was altered, dropped, inserted
-    /// or moved, or the export is truncated. Exits with 8 if events of a later release could only be hashed.
+    /// or moved. Exits with 8 if the export is empty or truncated, or events of a later release could only be hashed.
     Verify {
         /// The export (JSON lines), or `-` for standard input.
         file: PathBuf,

@@ -1,5 +1,7 @@
 //! `confman-node audit`: verifies the hash chain of an audit log export, holding only one line in memory at a time.
 
+mod line;
+
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read as _, Write as _};
 use std::path::Path;
@@ -11,11 +13,12 @@ use confman_core::audit::{AuditHead, ChainError, VerifiedChain};
 use confman_core::digest::Digest;
 use confman_core::ids::Timestamp;
 
+use self::line::{content, is_truncated};
 pub use super::args::Anchor;
 use super::args::{AuditArgs, AuditCommand};
 pub use crate::compat::cli_audit::*;
 
-/// Summary of an audit log export that passed verification.
+/// Summary of an audit log export in which nothing was found altered. It is verified only if [`Self::is_complete`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerifiedExport {
     /// Number of events, hidden ones included.
@@ -27,8 +30,27 @@ pub struct VerifiedExport {
     /// Number of events that could only be hashed, because they have something that this release does not know.
     pub unknown: u64,
     pub hash: Digest,
-    /// Whether the export has its final line with the event count. Without it, truncation cannot be detected.
+    /// Whether the export has its `begin` line.
+    pub has_begin: bool,
+    /// Whether the export has its final line with the event count. Without it, the export is truncated.
     pub has_end: bool,
+}
+
+impl VerifiedExport {
+    /// Whether the export is whole, and this release knows all of its events.
+    pub fn is_complete(&self) -> bool {
+        self.check_complete().is_ok()
+    }
+
+    fn check_complete(&self) -> Result<(), Incomplete> {
+        match (self.has_begin, self.has_end) {
+            (false, false) if self.events == 0 => Err(Incomplete::Empty),
+            (_, false) => Err(Incomplete::Truncated("end")),
+            (false, true) => Err(Incomplete::Truncated("begin")),
+            (true, true) if self.unknown > 0 => Err(Incomplete::UnknownEvents(self.unknown)),
+            (true, true) => Ok(()),
+        }
+    }
 }
 
 /// Why an export failed verification. Line numbers start at 1.
@@ -38,7 +60,7 @@ pub enum VerifyError {
     Read { line: u64, source: io::Error },
     #[error("line {line} is longer than {}", limits::AUDIT_LINE.format_value())]
     TooLong { line: u64 },
-    /// The line cannot be parsed, or is truncated.
+    /// The line cannot be parsed, or is truncated although more lines follow.
     #[error("line {line} is no line of an export: {detail}")]
     Malformed { line: u64, detail: String },
     /// The export has a begin line that is not first, or a line after its end line.
@@ -57,10 +79,16 @@ pub enum VerifyError {
     BeforeHead { given: u64, expected: u64 },
 }
 
-/// The chain of an export is intact, but this many of its events could only be hashed.
+/// Why an export is not verified, although nothing in it was found altered.
 #[derive(Debug, thiserror::Error)]
-#[error("incomplete: {0} events have something that this release does not know; verify with a later one")]
-pub(super) struct Incomplete(u64);
+pub(super) enum Incomplete {
+    #[error("incomplete: the export is empty; export the audit log again")]
+    Empty,
+    #[error("incomplete: the export is truncated: it has no {0} line; export the audit log again")]
+    Truncated(&'static str),
+    #[error("incomplete: {0} events have something that this release does not know; verify with a later one")]
+    UnknownEvents(u64),
+}
 
 impl Incomplete {
     /// The plugin and the independent verifier use the same code.
@@ -71,9 +99,7 @@ pub fn run(args: &AuditArgs) -> anyhow::Result<()> {
     let AuditCommand::Verify { file, head } = &args.command;
     let verified = verify(open_input(file)?, *head)?;
     print_summary(&verified)?;
-    if verified.unknown > 0 {
-        return Err(Incomplete(verified.unknown).into());
-    }
+    verified.check_complete()?;
     Ok(())
 }
 
@@ -88,7 +114,7 @@ fn open_input(file: &Path) -> anyhow::Result<Box<dyn BufRead>> {
 fn print_summary(verified: &VerifiedExport) -> io::Result<()> {
     let (events, hidden, hash) = (verified.events, verified.hidden, verified.hash);
     let mut out = io::stdout().lock();
-    let verdict = if verified.unknown == 0 { "verified" } else { "hashed" };
+    let verdict = if verified.is_complete() { "verified" } else { "hashed" };
     writeln!(out, "{verdict}: {events} events, {hidden} of them hidden")?;
     writeln!(out, "head: {events}:{hash}")?;
     if hidden > 0 {
@@ -98,9 +124,6 @@ fn print_summary(verified: &VerifiedExport) -> io::Result<()> {
     if verified.erased > 0 {
         let note = "only the later event that records each erasure covers what they say";
         writeln!(out, "note: {} events have an erased comment; {note}", verified.erased)?;
-    }
-    if !verified.has_end {
-        writeln!(out, "note: the export has no last line; truncation cannot be excluded")?;
     }
     Ok(())
 }
@@ -114,6 +137,8 @@ pub fn verify(mut input: impl BufRead, anchor: Option<Anchor>) -> Result<Verifie
         lines: 0,
         chain: VerifiedChain::default(),
         hidden: 0,
+        has_begin: false,
+        truncated_line: None,
         end: None,
         anchor,
     };
@@ -140,10 +165,19 @@ fn read_line(input: &mut impl BufRead, line: &mut Vec<u8>, number: u64) -> Resul
     Ok(!line.is_empty())
 }
 
+fn parse_line(bytes: &[u8]) -> Result<AuditLine, String> {
+    let text =
+        std::str::from_utf8(bytes).map_err(|_| "it is not UTF-8; save the export in that encoding".to_owned())?;
+    AuditLine::parse(text).map_err(|error| error.to_string())
+}
+
 struct ExportVerifier {
     lines: u64,
     chain: VerifiedChain,
     hidden: u64,
+    has_begin: bool,
+    /// The number of a line that stops in the middle, as only the last one may.
+    truncated_line: Option<u64>,
     end: Option<AuditEnd>,
     anchor: Option<Anchor>,
 }
@@ -152,14 +186,31 @@ impl ExportVerifier {
     fn push_line(&mut self, bytes: &[u8]) -> Result<(), VerifyError> {
         self.lines += 1;
         let line = self.lines;
-        let malformed = |detail: String| VerifyError::Malformed { line, detail };
+        let bytes = content(bytes, line);
+        if bytes.is_empty() {
+            return Ok(());
+        }
+        if let Some(earlier) = self.truncated_line {
+            let detail = "it is truncated, but more lines follow".to_owned();
+            return Err(VerifyError::Malformed { line: earlier, detail });
+        }
         let misplaced = |detail| Err(VerifyError::Misplaced { line, detail });
         if self.end.is_some() {
-            return misplaced("the line before is the last of an export");
+            return misplaced("it follows the last line of an export");
         }
-        let text = std::str::from_utf8(bytes).map_err(|error| malformed(error.to_string()))?;
-        let pushed = match AuditLine::parse(text).map_err(|error| malformed(error.to_string()))? {
-            AuditLine::Begin(_) if line == 1 => return Ok(()),
+        let parsed = match parse_line(bytes) {
+            Ok(parsed) => parsed,
+            Err(_) if is_truncated(bytes) => {
+                self.truncated_line = Some(line);
+                return Ok(());
+            }
+            Err(detail) => return Err(VerifyError::Malformed { line, detail }),
+        };
+        let pushed = match parsed {
+            AuditLine::Begin(_) if !self.has_begin && self.chain.count() == 0 => {
+                self.has_begin = true;
+                return Ok(());
+            }
             AuditLine::Begin(_) => return misplaced("it begins an export"),
             AuditLine::End(end) => return self.check_end_line(end),
             AuditLine::Event(event) => self.chain.push(&event),
@@ -207,7 +258,8 @@ impl ExportVerifier {
 
     fn finish(self) -> Result<VerifiedExport, VerifyError> {
         let (events, line) = (self.chain.count(), self.lines);
-        (self.chain.check_attested()).map_err(|error| VerifyError::Chain { line, error })?;
+        // If there is an end line, it has already required every attestation.
+        (self.chain.check_attested_so_far()).map_err(|error| VerifyError::Chain { line, error })?;
         if let Some(anchor) = self.anchor.filter(|anchor| anchor.count > events) {
             return Err(VerifyError::BeforeHead {
                 given: events,
@@ -220,6 +272,7 @@ impl ExportVerifier {
             erased: self.chain.erased(),
             unknown: self.chain.opaque(),
             hash: self.chain.hash(),
+            has_begin: self.has_begin,
             has_end: self.end.is_some(),
         })
     }

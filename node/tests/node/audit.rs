@@ -80,7 +80,7 @@ async fn export_verifies_and_every_alteration_is_detected() {
         verify(text.as_bytes(), Some(anchor))
     };
     assert!(with_anchor(&lines).is_ok());
-    let without_end = verify_lines(&lines[..lines.len() - 2]).expect("a prefix verifies");
+    let without_end = verify_lines(&lines[..lines.len() - 2]).expect("a prefix is unaltered");
     assert!(!without_end.has_end, "truncation is reported");
     let missing = with_anchor(&lines[..lines.len() - 2]);
     assert!(matches!(missing, Err(VerifyError::BeforeHead { .. })), "{missing:?}");
@@ -216,7 +216,7 @@ async fn root_admin_can_verify_chain_on_node() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn verify_command_reports_bad_line_and_possible_truncation() {
+async fn verify_command_reports_bad_line_and_truncation() {
     let cluster = setup().await;
     let lines = export(&cluster, "", &cluster.reader_key).await;
     let (whole, truncated) = (lines.join("\n") + "\n", lines[..4].join("\n") + "\n");
@@ -228,7 +228,9 @@ async fn verify_command_reports_bad_line_and_possible_truncation() {
     let head = output.lines().find_map(|line| line.strip_prefix("head: "));
     let head = head.expect("the head is printed");
     assert_verify(&["-", "--head", head], &truncated, 1, "has 3 events");
-    assert_verify(&["-"], &truncated, 0, "truncation cannot be excluded");
+    assert_verify(&["-"], &truncated, 8, "incomplete: the export is truncated");
+    let output = assert_verify(&["-"], "", 8, "incomplete: the export is empty");
+    assert!(!output.contains("verified"), "{output}");
     let output = assert_verify(&["-"], &edited, 1, "was altered");
     assert!(output.contains(&format!("line {at}: event evt_")), "{output}");
     let mut later = lines.clone();

@@ -165,6 +165,16 @@ impl VerifiedChain {
         self.unattested.values().next().map_or(Ok(()), |it| Err(altered(it)))
     }
 
+    /// Like [`Self::check_attested`], for a truncated chain: an attestation may still follow its last event.
+    ///
+    /// # Errors
+    /// For the first erased event whose attestation should have come by now.
+    pub fn check_attested_so_far(&self) -> Result<(), ChainError> {
+        let reached = self.last.map_or((0, 0), |last| (last.position.index, last.seq));
+        let overdue = self.unattested.range(..=reached).next();
+        overdue.map_or(Ok(()), |(_, mismatch)| Err(altered(mismatch)))
+    }
+
     /// Number of events so far whose comment was erased.
     pub const fn erased(&self) -> u64 {
         self.erased

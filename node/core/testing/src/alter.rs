@@ -138,10 +138,12 @@ pub fn moves(lines: &[String]) -> Vec<TamperedExport> {
         altered(format!("line 1 again before line {number}"), &|lines| {
             lines.insert(at, lines[0].clone());
         });
-        altered(format!("line {number} cut in half and the rest dropped"), &|lines| {
+        altered(format!("line {number} cut in half before the end line"), &|lines| {
+            let end = lines[lines.len() - 1].clone();
             let half = lines[at].len() / 2;
             lines[at].truncate(half);
             lines.truncate(at + 1);
+            lines.push(end);
         });
     }
     // Moving the last event before the end leaves it where it was.
