@@ -21,6 +21,11 @@ impl Chain {
         self.last.as_ref().map_or(GENESIS_HASH, |last| &last.hash)
     }
 
+    /// Whether `id` is that of an event after the last one so far.
+    pub(super) fn may_follow(&self, id: &str) -> bool {
+        parse_id(id) > self.last.as_ref().map(|last| (last.index, last.seq))
+    }
+
     /// Lets the time go back if `event` confirms a reset that someone else asked for, and returns whether it does.
     pub(super) fn follow_time_reset(&mut self, event: &Event) -> bool {
         if !event.is_time_reset() {
@@ -70,4 +75,9 @@ impl Chain {
         self.last = Some(next.clone());
         violations
     }
+}
+
+fn parse_id(id: &str) -> Option<(u64, u64)> {
+    let (index, seq) = id.strip_prefix("evt_")?.split_once('_')?;
+    Some((index.parse().ok()?, seq.parse().ok()?))
 }

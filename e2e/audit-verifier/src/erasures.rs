@@ -65,6 +65,11 @@ impl Erasures {
         fault.map(|fault| format!("{} was altered: {} {fault}", erased.id, event.position.id))
     }
 
+    /// Stops waiting for the attestations with whose ID `is_lost` returns `true`.
+    pub(super) fn forget_attestations(&mut self, is_lost: impl Fn(&str) -> bool) {
+        self.waiting.retain(|id, _| !is_lost(id));
+    }
+
     /// Takes the line and the objection for each erased event that has had no attestation.
     pub(super) fn take_unattested(&mut self) -> Vec<(u64, String)> {
         let describe = |erased: ErasedEvent| {

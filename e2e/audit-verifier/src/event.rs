@@ -78,12 +78,9 @@ pub(super) struct Workflow {
 }
 
 impl Line {
-    /// `bytes` must end with a newline.
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, String> {
-        let text = std::str::from_utf8(bytes).map_err(|_| "is no text".to_owned())?;
-        let text = text
-            .strip_suffix('\n')
-            .ok_or_else(|| "is cut off: it has no newline".to_owned())?;
+        let text =
+            std::str::from_utf8(bytes).map_err(|_| "is not UTF-8; save the export in that encoding".to_owned())?;
         let line = json::parse(text)?;
         if let Some(begin) = line.member("begin") {
             if begin.number("format")? != 1 {

@@ -1,7 +1,7 @@
 //! An independent verifier of audit exports. It is written from `docs/reference/audit-format.md` alone and shares no
 //! code with the product, so that a bug there is not repeated here.
 //!
-//! `verify` parses each line (`event`), checks the hash chain (`chain`, `erasures`), and checks versions and approvals
+//! `verify` parses each line (`reader`, `event`), checks the hash chain (`chain`, `erasures`), versions and approvals
 //! (`rules`, `approvals`, `undo`, `standby`, `versions`). What a later release has added is only hashed (`vocabulary`,
 //! `uncertainty`).
 
@@ -11,6 +11,7 @@ mod erasures;
 mod event;
 mod json;
 mod pull_request;
+mod reader;
 mod rules;
 mod standby;
 mod terms;
@@ -19,7 +20,7 @@ mod undo;
 mod versions;
 mod vocabulary;
 
-use std::io::{self, BufRead, Read as _};
+use std::io::{self, BufRead};
 
 use self::chain::Chain;
 use self::erasures::Erasures;
@@ -27,7 +28,6 @@ use self::event::{Event, Line, Position};
 use self::rules::Rules;
 use self::uncertainty::Uncertainty;
 
-const MAX_LINE_BYTES: usize = 1 << 20;
 /// Further objections are only counted.
 const MAX_OBJECTIONS: usize = 100;
 
@@ -56,7 +56,9 @@ pub struct Report {
     /// Number of events that are shown with an erased comment, and attested.
     pub erased: u64,
     pub hash: String,
-    /// Whether the export has its `end` line; without it, truncation cannot be ruled out.
+    /// Whether the export has its `begin` line; without it, the digests of requests cannot be checked.
+    pub has_begin: bool,
+    /// Whether the export has its `end` line; without it, the export is truncated.
     pub has_end: bool,
     /// Number of changes whose approvals were checked.
     pub judged: u64,
@@ -74,11 +76,26 @@ pub struct Report {
 impl Report {
     /// Returns 1 for a violation, 8 if there is none but the verification is incomplete, and otherwise 0.
     pub fn exit_code(&self) -> u8 {
-        match (self.objections.is_empty(), self.only_hashed) {
+        match (self.objections.is_empty(), self.why_incomplete()) {
             (false, _) => 1,
-            (true, 0) => 0,
-            (true, _) => 8,
+            (true, None) => 0,
+            (true, Some(_)) => 8,
         }
+    }
+
+    /// Returns why the export could not be checked in full, if so.
+    pub fn why_incomplete(&self) -> Option<String> {
+        let fault = match (self.has_begin, self.has_end) {
+            (false, false) if self.events == 0 => "empty",
+            (_, false) => "truncated: it has no end line",
+            (false, true) => "truncated: it has no begin line",
+            (true, true) if self.only_hashed == 0 => return None,
+            (true, true) => {
+                let reason = "they have or depend on something that this release does not know";
+                return Some(format!("{} events were only hashed; {reason}", self.only_hashed));
+            }
+        };
+        Some(format!("the export is {fault}; export the audit log again"))
     }
 }
 
@@ -86,31 +103,17 @@ impl Report {
 ///
 /// # Errors
 /// Only if `input` cannot be read; violations are in the report.
-pub fn verify(mut input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Report> {
+pub fn verify(input: impl BufRead, anchor: Option<&Anchor>) -> io::Result<Report> {
     // That some stubs are erased events shows only at their attestations, so the rules are checked both ways.
     let (mut strict, mut lenient) = (Verifier::default(), Verifier::default());
     lenient.rules.expects_erased_stubs = true;
-    let mut line = Vec::new();
-    loop {
-        line.clear();
-        let mut limited = input.by_ref().take(MAX_LINE_BYTES as u64 + 1);
-        limited.read_until(b'\n', &mut line)?;
-        if line.is_empty() {
-            break;
-        }
-        let is_too_long = line.len() > MAX_LINE_BYTES;
-        let parsed = if is_too_long {
-            Err("is too long".to_owned())
-        } else {
-            Line::parse(&line)
-        };
-        strict.check_line(parsed.as_ref(), anchor);
-        lenient.check_line(parsed.as_ref(), anchor);
-        if is_too_long {
-            break;
-        }
-    }
-    let has_erased_stubs = strict.report.hidden > 0 && strict.erasures.has_unnamed_attestation;
+    reader::read_lines(input, |number, parsed| {
+        strict.check_line(number, parsed.as_ref(), anchor);
+        lenient.check_line(number, parsed.as_ref(), anchor);
+    })?;
+    // A truncated export may have lost its attestations.
+    let may_have_erasure = strict.erasures.has_unnamed_attestation || !strict.report.has_end;
+    let has_erased_stubs = strict.report.hidden > 0 && may_have_erasure;
     let report = strict.finish(anchor);
     Ok(if has_erased_stubs && !report.objections.is_empty() {
         lenient.finish(anchor)
@@ -139,8 +142,8 @@ impl Verifier {
         self.report.objections.push(Objection { line, what });
     }
 
-    fn check_line(&mut self, line: Result<&Line, &String>, anchor: Option<&Anchor>) {
-        self.line_number += 1;
+    fn check_line(&mut self, number: u64, line: Result<&Line, &String>, anchor: Option<&Anchor>) {
+        self.line_number = number;
         if self.report.has_end {
             self.add_objection("comes behind the end");
             return;
@@ -148,12 +151,17 @@ impl Verifier {
         match line {
             Err(what) => self.add_objection(what),
             Ok(Line::Begin { cluster_id, filtered }) => {
-                if self.line_number != 1 {
+                if self.report.has_begin || self.chain.count > 0 {
                     self.add_objection("begins an export in the middle of one");
                 }
-                self.rules.on_begin(cluster_id.clone(), *filtered);
+                self.report.has_begin = true;
+                self.rules.on_begin(Some(cluster_id.clone()), *filtered);
             }
             Ok(Line::Hidden(position)) => {
+                if !self.report.has_begin {
+                    // The missing line may have said that the export is filtered.
+                    self.rules.on_begin(None, true);
+                }
                 self.report.hidden += 1;
                 self.rules.on_hidden_event(position.index);
                 self.check_link(position, anchor);
@@ -221,6 +229,9 @@ impl Verifier {
     }
 
     fn finish(mut self, anchor: Option<&Anchor>) -> Report {
+        if !self.report.has_end {
+            self.erasures.forget_attestations(|id| self.chain.may_follow(id));
+        }
         for (line, what) in self.erasures.take_unattested() {
             self.line_number = line;
             self.add_objection(what);

@@ -9,8 +9,8 @@ use anyhow::Context as _;
 use clap::Parser;
 use confman_audit_verifier::{Anchor, Report, verify};
 
-/// Verifies the chain, the versions and the approvals of an export. Exits with 1 for a violation, and with 8 if events of
-/// a later release could only be hashed.
+/// Verifies the chain, the versions and the approvals of an export. Exits with 1 for a violation, and with 8 if the
+/// export is empty or truncated, or events of a later release could only be hashed.
 #[derive(Debug, Parser)]
 struct Arguments {
     /// The export, or `-` for standard input.
@@ -54,16 +54,8 @@ fn print_report(report: &Report) -> io::Result<()> {
     )?;
     writeln!(out, "head: {}:{}", report.events, report.hash)?;
     // An altered event is often unknown too, and must not look like one of a later release.
-    if report.only_hashed > 0 && report.objections.is_empty() {
-        let reason = "they have or depend on something that this release does not know";
-        writeln!(
-            out,
-            "incomplete: {} events were only hashed; {reason}",
-            report.only_hashed
-        )?;
-    }
-    if !report.has_end {
-        writeln!(out, "there is no last line: truncation cannot be excluded")?;
+    if let Some(reason) = report.why_incomplete().filter(|_| report.objections.is_empty()) {
+        writeln!(out, "incomplete: {reason}")?;
     }
     Ok(())
 }

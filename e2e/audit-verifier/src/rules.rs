@@ -104,8 +104,8 @@ impl Request {
 }
 
 impl Rules {
-    pub(super) fn on_begin(&mut self, cluster_id: String, filtered: bool) {
-        self.cluster_id = Some(cluster_id);
+    pub(super) fn on_begin(&mut self, cluster_id: Option<String>, filtered: bool) {
+        self.cluster_id = cluster_id;
         self.filtered = filtered || self.expects_erased_stubs;
         self.versions.filtered = self.filtered;
     }

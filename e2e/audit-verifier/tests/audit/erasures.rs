@@ -158,9 +158,18 @@ fn missing_or_hidden_attestation_is_detected() {
     let world = erased();
     let hidden = export(&world, |event| !is_attestation(event));
     assert_objects(&verify_lines(&hidden, None), "attestation is missing or hidden");
-    let before = world.state.audit().iter().position(is_attestation);
-    let cut = &export(&world, |_| true)[..=before.expect("an attestation")];
-    assert_objects(&verify_lines(cut, None), "attestation is missing or hidden");
+    let without_end = &hidden[..hidden.len() - 1];
+    assert_objects(&verify_lines(without_end, None), "attestation is missing or hidden");
+}
+
+#[test]
+fn export_that_is_truncated_before_attestations_is_incomplete() {
+    for lines in [export(&erased(), |_| true), export(&erased(), is_intact)] {
+        for kept in (0..lines.len()).map(|end| &lines[..end]).chain([&lines[1..]]) {
+            let report = verify_lines(kept, None);
+            assert_eq!(report.exit_code(), 8, "{report:?}");
+        }
+    }
 }
 
 /// Verifies the export of `world` with another comment on the event at `at`.

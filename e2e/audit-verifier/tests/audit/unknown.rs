@@ -86,6 +86,7 @@ fn unknown_attestation_covers_its_erased_event_only_in_an_approved_erasure() {
     lines[last] = rehash(serde_json::from_str(&extended).expect("JSON")).to_string();
     let report = verify_lines(&lines, None);
     assert_eq!((report.exit_code(), report.erased), (8, 4), "{report:?}");
+    assert_eq!(report.only_hashed, 1);
     assert_eq!(verify_in_product(&lines), Ok(1));
 
     let mut forged: Value = serde_json::from_str(&extended).expect("JSON");

@@ -1,5 +1,6 @@
 //! This build still offers the interface of every release, as recorded in `e2e/testdata`.
 
+mod audit_exports;
 mod flags;
 mod resources;
 mod rust_paths;

@@ -1,0 +1,121 @@
+//! Both audit verifiers accept the exports of every release, however they were saved, and no truncated one.
+
+use std::process::Command;
+
+use crate::REPOSITORY;
+
+const VERIFIED: u8 = 0;
+const ALTERED: u8 = 1;
+const INCOMPLETE: u8 = 8;
+
+#[track_caller]
+fn assert_both(export: impl AsRef<[u8]>, expected: u8) {
+    let bytes = export.as_ref();
+    let found = confman_node::cli::audit::verify(bytes, None);
+    let code = match &found {
+        Ok(summary) if summary.is_complete() => VERIFIED,
+        Ok(_) => INCOMPLETE,
+        Err(_) => ALTERED,
+    };
+    let report = confman_audit_verifier::verify(bytes, None).expect("memory can be read");
+    let text = String::from_utf8_lossy(bytes);
+    assert_eq!(
+        (code, report.exit_code()),
+        (expected, expected),
+        "{text}\n{found:?}\n{report:?}"
+    );
+}
+
+fn documented_export() -> &'static str {
+    let page = include_str!("../../../../docs/reference/audit-format.md");
+    let (_, rest) = page.split_once("```jsonl\n").expect("an example");
+    rest.split_once("```").expect("its end").0
+}
+
+fn released_exports() -> Vec<String> {
+    let mut exports = Vec::new();
+    for release in include_str!("../../../testdata/releases.txt").lines() {
+        let (version, _) = release.split_once(' ').expect("a version");
+        let archive = format!("{REPOSITORY}/e2e/testdata/{version}/data.tar.gz");
+        for name in tar(&["-tzf", &archive])
+            .lines()
+            .filter(|name| name.starts_with("./audit"))
+        {
+            exports.push(tar(&["-xzOf", &archive, name]));
+        }
+    }
+    assert!(exports.len() >= 7, "the recorded exports are found");
+    exports
+}
+
+fn tar(arguments: &[&str]) -> String {
+    let output = Command::new("tar").args(arguments).output().expect("tar starts");
+    assert!(output.status.success(), "{output:?}");
+    String::from_utf8(output.stdout).expect("text")
+}
+
+/// Adds a byte-order mark, CRLF and blank lines.
+fn resaved(export: &str) -> String {
+    format!("\u{feff}{}", export.replace('\n', "\r\n \t\r\n\n"))
+}
+
+#[test]
+fn released_exports_verify_only_if_whole() {
+    for export in released_exports() {
+        assert_both(export.trim_end(), VERIFIED);
+        assert_both(resaved(&export), VERIFIED);
+        let lines: Vec<&str> = export.lines().collect();
+        // In the export of 0.5.0, the first lines include an erased event and its attestation.
+        for kept in (0..20).chain(lines.len() - 2..lines.len()) {
+            assert_both(lines[..kept].join("\n"), INCOMPLETE);
+        }
+    }
+}
+
+#[test]
+fn export_that_is_truncated_at_any_byte_is_incomplete() {
+    for export in [documented_export().to_owned(), resaved(documented_export())] {
+        let bytes = export.as_bytes();
+        for kept in 0..=bytes.len() {
+            let is_whole = kept >= export.trim_end().len();
+            assert_both(&bytes[..kept], if is_whole { VERIFIED } else { INCOMPLETE });
+        }
+    }
+}
+
+#[test]
+fn only_the_last_line_may_be_truncated() {
+    let export = documented_export();
+    let (begin, rest) = export.split_at(export.find('\n').expect("a line") + 1);
+    let line = "{\"comment\":\"\u{1f980} \\u0007 \\\" \\n\",\"more\":[true,10]}".as_bytes();
+    for kept in 1..line.len() {
+        let part = &line[..kept];
+        assert_both([begin.as_bytes(), part].concat(), INCOMPLETE);
+        assert_both([begin.as_bytes(), part, b"\r\n\n"].concat(), INCOMPLETE);
+        assert_both([begin.as_bytes(), part, b"\n", rest.as_bytes()].concat(), ALTERED);
+        assert_both([export.as_bytes(), part].concat(), ALTERED);
+    }
+}
+
+#[test]
+fn verifiers_agree_on_other_damage() {
+    let export = documented_export();
+    let (begin, rest) = export.split_once('\n').expect("a line");
+    let truncated = &export[..export.len() - 10];
+    assert_both(format!("\n{export}"), VERIFIED);
+    assert_both(" \r\n\n", INCOMPLETE);
+    assert_both(rest, INCOMPLETE);
+    assert_both(truncated.replace("Friday", "Monday"), ALTERED);
+    assert_both(truncated.replace("Friday", "[erased in evt_9_0]"), INCOMPLETE);
+    assert_both(truncated.replace("Friday", "[erased in evt_4_1]"), ALTERED);
+    assert_both(export.replace("Friday", "[erased in evt_9_0]"), ALTERED);
+    assert_both(format!("{begin}\n\u{feff}{rest}"), ALTERED);
+    assert_both(export.replace('\n', "\r"), ALTERED);
+    assert_both(export.repeat(2), ALTERED);
+    assert_both("Bad Gateway", ALTERED);
+    let utf16: Vec<u8> = resaved(export).encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_both(utf16, ALTERED);
+    let longest = " ".repeat(confman_api::limits::AUDIT_LINE.value);
+    assert_both(format!("{longest}\n{export}"), VERIFIED);
+    assert_both(format!("{longest} \n{export}"), ALTERED);
+}
