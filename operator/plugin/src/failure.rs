@@ -26,7 +26,7 @@ pub(crate) enum FailureKind {
     Integrity,
     /// There are differences, and `--exit-code` was given.
     DiffFound,
-    /// The audit log is intact, but events of a later release could only be hashed.
+    /// The audit log arrived truncated, or events of a later release could only be hashed.
     Incomplete,
 }
 

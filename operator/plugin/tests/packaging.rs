@@ -1,5 +1,7 @@
-//! Tests of the plugin binary that need no cluster: the krew manifest, shell completion and `render`.
+//! Tests of the plugin binary that need no cluster: the krew manifest, shell completion, `render` and `audit --verify`.
 
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::net::TcpListener;
 use std::process::Command;
 
 use serde_json::Value;
@@ -119,4 +121,40 @@ spec:
     logo: "iQA="
 "#;
     assert_eq!(String::from_utf8_lossy(&output.stdout), expected);
+}
+
+/// Runs `audit --verify` against a server that sends `headers` and `body`, and then closes the connection.
+fn verify_download(headers: &str, body: &str) -> Option<i32> {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
+    let url = format!("http://{}", listener.local_addr().expect("an address"));
+    let response = format!("HTTP/1.1 200 OK\r\nconnection: close\r\n{headers}\r\n{body}");
+    std::thread::spawn(move || {
+        let (mut stream, _) = listener.accept().expect("the plugin connects");
+        for line in BufReader::new(&stream).lines() {
+            if line.expect("a request").is_empty() {
+                break;
+            }
+        }
+        stream.write_all(response.as_bytes()).expect("the plugin reads");
+    });
+    let mut plugin = Command::new(env!("CARGO_BIN_EXE_kubectl-confman"));
+    plugin.env_clear().args(["audit", "/", "--verify", "--no-kubernetes"]);
+    plugin.args(["--api-key", "key", "--url", &url]);
+    plugin.output().expect("it can be run").status.code()
+}
+
+#[test]
+fn truncated_audit_download_is_incomplete() {
+    let page = include_str!("../../../docs/reference/audit-format.md");
+    let (_, rest) = page.split_once("```jsonl\n").expect("an example");
+    let (export, _) = rest.split_once("```").expect("its end");
+    let end_line = export.rfind("{\"end\"").expect("an end line");
+    for headers in [String::new(), format!("content-length: {}\r\n", export.len())] {
+        assert_eq!(verify_download(&headers, export), Some(0));
+        for kept in [0, end_line - 10, end_line] {
+            assert_eq!(verify_download(&headers, &export[..kept]), Some(8), "{kept} {headers}");
+        }
+    }
+    let altered = export[..end_line].replace("Friday", "Monday");
+    assert_eq!(verify_download("", &altered), Some(6));
 }

@@ -203,11 +203,13 @@ async fn verify_chain(options: &Options, nodes: &NodeConnection, location: &Conf
     }
     let mut export = export.map_err(|error| nodes.to_failure(what, &error))?;
     let mut chain = VerifiedChain::default();
-    while let Some(line) = export
-        .next_line()
-        .await
-        .map_err(|error| nodes.to_failure(what, &error))?
-    {
+    let cause = loop {
+        let line = match export.next_line().await {
+            Ok(Some(line)) => line,
+            Ok(None) => break "the export has no end line".to_owned(),
+            Err(ClientError::Unreachable(cause)) => break cause,
+            Err(error) => return Err(nodes.to_failure(what, &error)),
+        };
         match line {
             AuditLine::Begin(_) => {}
             AuditLine::Event(event) => chain.push(&event).map_err(|error| broken(&error))?,
@@ -215,8 +217,12 @@ async fn verify_chain(options: &Options, nodes: &NodeConnection, location: &Conf
             AuditLine::Hidden(stub) => chain.push_hidden(&stub).map_err(|error| broken(&error))?,
             AuditLine::End(end) => return check_chain_end(options, &chain, &end),
         }
-    }
-    Err(FailureKind::Runtime.with_message("the audit log download was interrupted: try again"))
+    };
+    chain.check_attested_so_far().map_err(|error| broken(&error))?;
+    Err(FailureKind::Incomplete.with_message(format!(
+        "the check is incomplete: the download stopped after {} events ({cause}); try again",
+        chain.count()
+    )))
 }
 
 fn broken(error: &dyn std::error::Error) -> Failure {
