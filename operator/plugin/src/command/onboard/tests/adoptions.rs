@@ -122,6 +122,15 @@ fn sharers_are_named_and_join_the_rollout() {
 }
 
 #[test]
+fn move_names_who_keeps_the_old_config_map_and_reloader() {
+    let mut objects = Objects::new();
+    objects.add_sharer("Deployment", &json!({"name": "worker"}));
+    objects.get("Deployment", "web")["metadata"]["annotations"] = json!({"reloader.stakater.com/auto": "true"});
+    objects.assert_noted(ARGS, "get no published value: Deployment worker.");
+    objects.assert_noted(ARGS, "Reloader watches Deployment web");
+}
+
+#[test]
 fn values_overflow_into_further_config_sets() {
     let mut objects = Objects::new().at_version_6();
     for number in 0..2000 {
