@@ -1,12 +1,15 @@
 //! Heuristics that detect values that look like credentials, by their name or their content.
 
 mod placeholders;
+mod references;
 
 use confman_core::value::ConfigValue;
 
 use self::placeholders::{is_label, is_placeholder, split_words};
+use self::references::{is_not_literal, names_secret, names_variable_or_file, variable_name};
 use crate::decode::{decode, guess_charset};
 use crate::limits;
+use crate::message::Message;
 use crate::tree::{Members, Node, Path, Value};
 use crate::write::to_flat_text;
 
@@ -75,13 +78,13 @@ pub(crate) fn holds_credential(name: &str, value: &ConfigValue) -> bool {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Match {
     Credential,
-    /// An example value such as `your-api-key`, or a label such as `Forgot your password?`.
+    /// An example value such as `your-api-key`, a name such as `$api_key`, or a label such as `Forgot your password?`.
     Placeholder,
 }
 
 impl Match {
     fn for_value(value: &str) -> Self {
-        if is_placeholder(value) {
+        if is_placeholder(value) || variable_name(value).is_some_and(is_placeholder) || names_variable_or_file(value) {
             Self::Placeholder
         } else {
             Self::Credential
@@ -92,13 +95,18 @@ impl Match {
 /// Returns the first of the most serious matches in `text`, with its line number.
 fn scan_text(name: &str, text: &str) -> Option<(Match, usize)> {
     let is_word = |character: char| character.is_ascii_alphanumeric() || "_-.".contains(character);
+    let key_match = if has_only_example_keys(text) {
+        Match::Placeholder
+    } else {
+        Match::Credential
+    };
     let by_content = text.lines().zip(1..).filter_map(|(line, number)| {
         let tokens = line
             .split(|character| !is_word(character))
             .filter(|word| is_known_token(word));
         let values = tokens.chain(line.split("://").skip(1).filter_map(url_password));
         let settings = line.split([';', '&', ',', '?']).filter_map(match_setting);
-        let private_key = line.contains("PRIVATE KEY-----").then_some(Match::Credential);
+        let private_key = line.contains("PRIVATE KEY-----").then_some(key_match);
         Some((
             values.map(Match::for_value).chain(settings).chain(private_key).min()?,
             number,
@@ -109,11 +117,44 @@ fn scan_text(name: &str, text: &str) -> Option<(Match, usize)> {
         .min()
 }
 
-/// The full names and line numbers of the first matches in one value.
+/// Returns `true` if `text` has the end of a PEM block, but nothing as long as a line of a key.
+fn has_only_example_keys(text: &str) -> bool {
+    let mut base64_runs = text.split(|it: char| !it.is_ascii_alphanumeric() && !"+/".contains(it));
+    text.contains("-----END ") && base64_runs.all(|run| run.len() < 40)
+}
+
+/// Where a match is.
+pub(crate) struct Finding {
+    /// The full name of the value.
+    pub(crate) path: String,
+    line: usize,
+    /// Set if the file escapes or folds the lines of the value, so that `line` is only where it starts.
+    line_of_value: Option<usize>,
+}
+
+impl Finding {
+    fn new(path: Path<'_>, node: &Node, line_of_value: usize) -> Self {
+        let exact = node.line_in_file(line_of_value);
+        Self {
+            path: path.to_name(),
+            line: exact.unwrap_or(node.line),
+            line_of_value: (exact.is_none() && line_of_value > 1).then_some(line_of_value),
+        }
+    }
+
+    pub(crate) fn locate(&self, mut message: Message) -> Message {
+        if let Some(line) = self.line_of_value {
+            message.text = format!("{} (line {line} of the value)", message.text);
+        }
+        message.at_line(self.line)
+    }
+}
+
+/// The first matches in one value.
 #[derive(Default)]
 pub(crate) struct Findings {
-    pub(crate) credentials: Vec<(String, usize)>,
-    pub(crate) placeholders: Vec<(String, usize)>,
+    pub(crate) credentials: Vec<Finding>,
+    pub(crate) placeholders: Vec<Finding>,
     is_translation: bool,
 }
 
@@ -133,7 +174,7 @@ impl Findings {
             return false;
         }
         let name = path.to_name();
-        self.credentials.len() == limits::MAX_MESSAGES || self.credentials.iter().any(|(found, _)| *found == name)
+        self.credentials.len() == limits::MAX_MESSAGES || self.credentials.iter().any(|found| found.path == name)
     }
 
     fn scan_node(&mut self, name: &str, path: Path<'_>, node: &Node) {
@@ -156,7 +197,7 @@ impl Findings {
                 Match::Placeholder => &mut self.placeholders,
             };
             if list.len() < limits::MAX_MESSAGES {
-                list.push((path.to_name(), if node.line == 0 { line } else { node.line }));
+                list.push(Finding::new(path, node, line));
             }
         }
     }
@@ -193,7 +234,7 @@ fn match_by_name(name: &str, value: &str) -> Option<Match> {
     let words = split_words(name);
     let is_secret = match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         // In nginx, these directives name upstreams.
-        [.., "proxy" | "fastcgi" | "grpc", "pass"] | [] => false,
+        [.., "proxy" | "fastcgi" | "grpc" | "scgi" | "uwsgi", "pass"] | [] => false,
         [.., before, "key"] => KEY_QUALIFIERS.contains(before),
         [.., "secret", "key", "base"] => true,
         [.., last] => CREDENTIAL_WORDS.contains(last) || last.ends_with("password"),
@@ -201,49 +242,13 @@ fn match_by_name(name: &str, value: &str) -> Option<Match> {
     if !is_secret || is_not_literal(value) {
         return None;
     }
-    // Helm charts name a Kubernetes Secret in `existingSecret` or `imagePullSecret`.
-    let has_word = |word: &str| words.iter().rev().take(4).any(|it| it == word);
-    let names_object = has_word("secret")
-        && ["existing", "pull", "tls"].into_iter().any(has_word)
-        && value.chars().all(|it| it.is_ascii_lowercase() || "-._".contains(it));
-    let is_harmless = names_object || (is_label(value) && !has_word("passphrase"));
+    let is_passphrase = words.iter().rev().take(4).any(|word| word == "passphrase");
+    let is_harmless = names_secret(&words, value) || (is_label(value) && !is_passphrase);
     Some(if is_harmless {
         Match::Placeholder
     } else {
         Match::for_value(value)
     })
-}
-
-/// Returns `true` if `value` is not a literal secret: it is nearly empty, a keyword, a path or URL, a reference to a
-/// variable or secret, or encrypted.
-fn is_not_literal(value: &str) -> bool {
-    const PREFIXES: [&str; 14] = [
-        "${",
-        "$(",
-        "{{",
-        "<",
-        "%",
-        "#{",
-        "/",
-        "{cipher}",
-        "ENC(",
-        "ENC[",
-        "vault:",
-        "keyvault:",
-        "k8s://",
-        "env://",
-    ];
-    const WORDS: [&str; 10] = [
-        "null", "none", "true", "false", "yes", "off", "include", "omit", "required", "optional",
-    ];
-    let value = value.trim();
-    let is_variable = |name: &str| name.chars().all(|it| it.is_ascii_uppercase() || it == '_');
-    value.len() < 3
-        || PREFIXES.iter().any(|start| value.starts_with(start))
-        || WORDS.iter().any(|word| value.eq_ignore_ascii_case(word))
-        || value.strip_prefix('$').is_some_and(is_variable)
-        || value.starts_with("http://")
-        || value.starts_with("https://")
 }
 
 fn is_known_token(word: &str) -> bool {
@@ -262,8 +267,12 @@ fn url_password(rest: &str) -> Option<&str> {
 fn match_setting(text: &str) -> Option<Match> {
     let separators = ["=", ": ", "\":"].into_iter();
     let separator = separators.filter_map(|separator| text.find(separator)).min();
+    // A comparison in a script sets nothing.
+    let separator = separator.filter(|at| !text[*at..].starts_with("== "));
     separator.and_then(|at| {
         let value = text[at + 1..].trim_start_matches([':', ' ']);
+        // PHP and Ruby write `name => value`.
+        let value = value.strip_prefix("> ").unwrap_or(value);
         let value = value.split(" #").next().unwrap_or_default();
         // In JSON on one line, brackets close after the last value.
         let value = if value.contains(['{', '[']) {

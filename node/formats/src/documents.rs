@@ -165,7 +165,7 @@ fn combine(base: &mut Node, later: Node, path: Path<'_>, options: &Options, repo
                 let message = Message::warning(text).at_line(later.line).for_key(&path.to_name());
                 report.add(message.suggest("flatten", ".", "keeps both"));
             }
-            *base = Node::new(later.line, value);
+            *base = Node::new(later.line, value).with_text_line(later.text_line);
         }
     }
 }

@@ -5,6 +5,7 @@ use confman_core::setting_name::FOLDER_SEPARATOR;
 use serde_json::{Map, Value as Json};
 
 use crate::folders::{self, stored_name};
+use crate::key_vault::{mentions_secret, sole_uri};
 use crate::limits;
 use crate::lists::{self, ListNames};
 use crate::message::{Message, Report, excerpt};
@@ -76,9 +77,14 @@ impl Flattening<'_> {
         lists: &mut ListNames,
         report: &mut Report,
     ) {
+        // A Key Vault reference is one value.
+        if sole_uri(&node).is_some_and(mentions_secret) {
+            flat.push((name, node));
+            return;
+        }
         // Past a limit the import is rejected anyway, so stop flattening.
         let is_within_limits = name.len() <= ConfigKey::MAX_BYTES && flat.len() <= limits::MAX_KEYS;
-        let (separator, Node { line, value }) = (self.separator, node);
+        let (separator, Node { line, text_line, value }) = (self.separator, node);
         if is_within_limits && matches!(value, Value::List(_) | Value::Null) {
             let has_indexes = self.arrays == ArrayStyle::Index || value != Value::Null;
             lists.add_list(&name, has_indexes.then_some(separator));
@@ -138,7 +144,7 @@ impl Flattening<'_> {
             | Value::Date(_)
             | Value::Bytes(_)
             | Value::List(_)
-            | Value::Map(_)) => flat.push((name, Node::new(line, leaf))),
+            | Value::Map(_)) => flat.push((name, Node::new(line, leaf).with_text_line(text_line))),
         }
     }
 

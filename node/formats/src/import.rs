@@ -14,8 +14,9 @@ use crate::lists::{self, ListNames};
 use crate::message::{Message, Report, Severity};
 use crate::options::{ArrayStyle, CredentialPolicy, DuplicatePolicy, Options};
 use crate::parse::{SourceFile, parse};
+use crate::read::vault_references;
 use crate::resolve::{ValueResolver, should_replace_duplicate};
-use crate::tree::{Members, Node, Value};
+use crate::tree::{Members, Node, Path, Value};
 
 /// The value of an imported key.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -222,11 +223,12 @@ impl Importer<'_> {
         if matches!(node.value, Value::Map(_)) {
             error = error.suggest_option("flatten", "makes it a key of its own, to skip only that");
         }
-        let warning = Message::warning("this looks like a placeholder or a label; check that it is not a credential")
-            .suggest("credentials", "skip", "leaves such keys out");
+        let warning =
+            Message::warning("this looks like a placeholder, a name or a label; check that it is not a credential")
+                .suggest("credentials", "skip", "leaves such keys out");
         for (message, found) in [(error, &findings.credentials), (warning, &findings.placeholders)] {
-            for (path, line) in found {
-                self.report.add(message.clone().at_line(*line).for_key(path));
+            for finding in found {
+                self.report.add(finding.locate(message.clone()).for_key(&finding.path));
             }
         }
     }
@@ -253,10 +255,14 @@ impl Importer<'_> {
             self.options.credentials,
         ) {
             (None, _) | (_, Some(CredentialPolicy::Allow)) => {}
-            (Some((path, line)), Some(CredentialPolicy::Skip)) => {
-                let holder = if path == name { "it" } else { path };
+            (Some(finding), Some(CredentialPolicy::Skip)) => {
+                let holder = if finding.path == name {
+                    "it"
+                } else {
+                    finding.path.as_str()
+                };
                 let message = Message::warning(format!("left out, because {holder} seems to hold a credential"));
-                self.report.add(message.at_line(*line).for_key(name));
+                self.report.add(finding.locate(message).for_key(name));
                 self.imported.skipped.insert(key);
                 return Ok(());
             }
@@ -267,6 +273,7 @@ impl Importer<'_> {
                 }
             }
         }
+        vault_references::warn_of_unconverted(node, Path::Root(name), &mut self.report);
         let is_credential = !findings.credentials.is_empty();
         let mut resolver = ValueResolver {
             key: name,

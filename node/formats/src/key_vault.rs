@@ -2,6 +2,8 @@
 
 use std::ops::RangeInclusive;
 
+use crate::tree::Node;
+
 /// The Key Vault domains of Azure's clouds; the first is the default. No other host is allowed, because a client sends
 /// its Azure token to the host of a reference.
 const DOMAINS: [&str; 3] = ["vault.azure.net", "vault.azure.cn", "vault.usgovcloudapi.net"];
@@ -14,6 +16,17 @@ pub struct InvalidReference(&'static str);
 pub fn secret_uri(reference: &str) -> Option<Result<String, InvalidReference>> {
     let rest = reference.strip_prefix("keyvault://")?;
     Some(build_uri(rest).map_err(InvalidReference))
+}
+
+/// Returns the URI of the object `{"uri": …}`, which is how Azure writes a reference.
+pub(crate) fn sole_uri(node: &Node) -> Option<&str> {
+    let uri = node.member("uri").or_else(|| node.member("Uri"))?;
+    uri.value.scalar_text().filter(|_| node.has_only(&["uri"]))
+}
+
+/// Returns `true` if `text` seems to contain the URI of a secret, in any cloud.
+pub(crate) fn mentions_secret(text: &str) -> bool {
+    text.contains("/secrets/") && text.to_ascii_lowercase().contains(".vault.")
 }
 
 fn build_uri(text: &str) -> Result<String, &'static str> {

@@ -14,7 +14,9 @@ use crate::limits;
 use crate::lists::ListNames;
 use crate::message::{Message, Report};
 use crate::options::Options;
-use crate::read::{azure, config_map, consul, dotenv, ini, json, properties, toml, yaml};
+use crate::read::{
+    azure, config_map, consul, dotenv, ini, json, object_list, properties, toml, vault_references, yaml,
+};
 use crate::resolve::{check_order, deduplicate, deduplicate_ini};
 use crate::syntax::wrappers::{find_wrapper, leading_wrapper, wrapper_read_as_key};
 use crate::syntax::{self, check_syntax};
@@ -50,7 +52,16 @@ pub(crate) fn parse(
     let text = read_text(source.bytes, format, options, report)?;
     let format = format.map_or_else(|| sniff_format(&text), Ok)?;
     let documents = parse_documents(&text, format, options, report)?;
-    let Some(mut document) = select_documents(documents, format, options, report)? else {
+    if let [list] = documents.as_slice()
+        && object_list::is_list(list)
+        && refine_format(format, list, options) == Format::ConfigMap
+    {
+        return Ok((
+            Format::ConfigMap,
+            object_list::read_members(list, &options.documents, report)?,
+        ));
+    }
+    let Some(document) = select_documents(documents, format, options, report)? else {
         return Ok((format, Members::new()));
     };
     if options.key.is_none()
@@ -69,7 +80,26 @@ pub(crate) fn parse(
         return Ok((format, consul::read_members(&document, options, report)?));
     }
     if format == Format::ConfigMap {
-        return Ok((format, config_map::read_members(&document)?));
+        let kind = config_map::manifest_kind(&document).unwrap_or_default();
+        return Ok((format, config_map::read_members(&document, kind, report)?));
+    }
+    let mut members = split_into_keys(document, format, options, lists, report)?;
+    for (name, node) in &mut members {
+        vault_references::convert(name, node, report);
+    }
+    Ok((format, members))
+}
+
+/// Returns the members of an application's own file, as the `key` and `flatten` options name them.
+fn split_into_keys(
+    mut document: Node,
+    format: Format,
+    options: &Options,
+    lists: &mut ListNames,
+    report: &mut Report,
+) -> Result<Members, Message> {
+    if options.key.is_none() {
+        report.add_if_some(config_map::check_other_kind(&document));
     }
     if format.is_typed() {
         report.add_if_some(check_order(&document));
@@ -92,16 +122,16 @@ pub(crate) fn parse(
             .suggest_raw());
     };
     let Some(separator) = options.flatten.as_deref() else {
-        return Ok((format, members));
+        return Ok(members);
     };
     if !format.supports_nesting() {
         for (name, _) in &mut members {
             *name = stored_name(name, separator);
         }
-        return Ok((format, members));
+        return Ok(members);
     }
     let arrays = options.arrays;
-    Ok((format, Flattening { separator, arrays }.flatten(members, lists, report)))
+    Ok(Flattening { separator, arrays }.flatten(members, lists, report))
 }
 
 fn read_raw(source: &SourceFile<'_>, options: &Options, report: &mut Report) -> Result<Members, Message> {
@@ -271,7 +301,9 @@ fn refine_format(format: Format, document: &Node, options: &Options) -> Format {
         format
     } else if consul::is_export(document) {
         Format::Consul
-    } else if matches!(config_map::manifest_kind(document), Some("ConfigMap" | "Secret")) {
+    } else if object_list::is_list(document)
+        || matches!(config_map::manifest_kind(document), Some("ConfigMap" | "Secret"))
+    {
         Format::ConfigMap
     } else {
         format

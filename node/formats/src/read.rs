@@ -6,6 +6,8 @@ pub(crate) mod consul;
 pub(crate) mod dotenv;
 pub(crate) mod ini;
 pub(crate) mod json;
+pub(crate) mod object_list;
 pub(crate) mod properties;
 pub(crate) mod toml;
+pub(crate) mod vault_references;
 pub(crate) mod yaml;

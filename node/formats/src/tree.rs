@@ -16,6 +16,8 @@ pub(crate) const VALUE_BYTES: usize = 32;
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(crate) line: usize,
+    /// Where the value's text starts, if each of its lines is a line of the file. Otherwise 0.
+    pub(crate) text_line: usize,
     pub(crate) value: Value,
 }
 
@@ -68,7 +70,34 @@ impl PartialEq for Node {
 
 impl Node {
     pub(crate) fn new(line: usize, value: Value) -> Self {
-        Self { line, value }
+        Self {
+            line,
+            text_line: 0,
+            value,
+        }
+    }
+
+    pub(crate) fn with_text_line(self, text_line: usize) -> Self {
+        Self { text_line, ..self }
+    }
+
+    /// Records that the text starts on `line`, unless escapes in `written` have added or removed line breaks.
+    pub(crate) fn written_at(self, line: usize, written: &str) -> Self {
+        let text = self.value.scalar_text().unwrap_or_default();
+        if text.matches('\n').count() == written.matches('\n').count() {
+            self.with_text_line(line)
+        } else {
+            self
+        }
+    }
+
+    /// Returns the line of the file that is line `number` of the value's text, if there is one.
+    pub(crate) fn line_in_file(&self, number: usize) -> Option<usize> {
+        match (self.line, self.text_line) {
+            (0, _) => Some(number),
+            (_, 0) => None,
+            (_, first) => Some(first + number - 1),
+        }
     }
 
     /// Returns `true` for an object that has no members but `names`, in any case.

@@ -1,5 +1,7 @@
 //! Tells example values and user-interface labels from the credentials that their names suggest.
 
+use super::references::is_among;
+
 /// Words that ask the reader to fill in a value.
 const MARKERS: &str = "change changeit changeme changethis dummy example fake fixme here insert placeholder redacted \
     replace replaceme sample tbd todo unset xxx your";
@@ -8,7 +10,7 @@ const NOUNS: &str = "apikey credentials key pass passphrase passwd pw pwd secret
 const NOUN_SUFFIXES: &str = "password secret token adgangskode contraseña hasło heslo jelszó kennwort lösenord \
     palavra-passe parola passord passwort salasana senha wachtwoord şifre";
 /// Starts of the location of a credential.
-const LOCATIONS: [&str; 8] = [
+const LOCATIONS: [&str; 10] = [
     "./",
     "../",
     "~/",
@@ -17,6 +19,8 @@ const LOCATIONS: [&str; 8] = [
     "arn:aws:",
     "op://",
     "@microsoft.keyvault(",
+    "@microsoft.appconfiguration(",
+    "{\"uri\"",
 ];
 const TEMPLATE_MARKS: [(&str, &str); 4] = [("[", "]"), ("{", "}"), ("@", "@"), ("__", "__")];
 
@@ -32,7 +36,6 @@ pub(super) fn is_placeholder(value: &str) -> bool {
         return true;
     }
     let words = split_words(value);
-    let is_among = |list: &str, word: &str| list.split(' ').any(|known| known == word);
     // Random text splits into many short words, and a chosen password mostly has a digit or a symbol.
     let is_readable = words.len() * 3 <= value.len();
     let digits = value.matches(|it: char| it.is_ascii_digit()).count();

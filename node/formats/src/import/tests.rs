@@ -1,5 +1,8 @@
 //! Tests the import of files in each format.
 
+mod manifests;
+mod secrets;
+
 use base64::Engine as _;
 use serde_json::{Value, json};
 

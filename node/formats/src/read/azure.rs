@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use confman_core::setting_name::FOLDER_SEPARATOR;
 
-use super::json;
+use super::{json, vault_references};
 use crate::folders;
-use crate::key_vault::secret_uri;
 use crate::message::{Message, Report, excerpt};
 use crate::options::Options;
 use crate::resolve::deduplicate;
@@ -156,6 +155,8 @@ fn read_value(item: &Node, report: &mut Report) -> Result<Node, Message> {
         Some("keyvaultref+json") => {
             let text = "this Key Vault reference needs a uri such as https://VAULT.vault.azure.net/secrets/NAME";
             let reference = read_reference(text_of(item, "value")).ok_or_else(|| Message::error(text))?;
+            let note = Message::note(vault_references::describe(&reference));
+            report.add(note.at_line(item.line).for_key(key));
             return Ok(Node::new(item.line, Value::Text(reference)));
         }
         Some("snapshot-ref+json") => {
@@ -176,16 +177,18 @@ fn read_value(item: &Node, report: &mut Report) -> Result<Node, Message> {
         let message = Message::warning("kept as text, because it is not the JSON that its content type promises");
         report.add(message.at_line(item.line).for_key(key));
     }
-    Ok(Node::new(item.line, value))
+    let mut node = Node::new(item.line, value);
+    // With `--fields`, a listing may lack the content types.
+    if declared.is_none() {
+        vault_references::convert(key, &mut node, report);
+    }
+    Ok(node)
 }
 
 /// Converts `{"uri": …}` to the reference that the nodes serve as that URI.
 fn read_reference(text: &str) -> Option<String> {
     let document = json::read(text).ok()??;
-    let (host, path) = text_of(&document, "uri").strip_prefix("https://")?.split_once('/')?;
-    let host = host.trim_end_matches(":443").to_ascii_lowercase();
-    let reference = format!("keyvault://{host}/{}", path.trim_end_matches('/'));
-    secret_uri(&reference)?.is_ok().then_some(reference)
+    vault_references::from_uri(text_of(&document, "uri"))
 }
 
 /// Gives JSON from inside a string the `line` of its key-value, and counts it towards the limits of the whole file.

@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::message::Message;
+use crate::message::{Message, Report, excerpt};
 use crate::tree::{Members, Node, Value};
 
 /// Returns the `kind` of a manifest, if it belongs to Kubernetes' core API group.
@@ -12,10 +12,24 @@ pub(crate) fn manifest_kind(document: &Node) -> Option<&str> {
     field("kind").filter(|_| field("apiVersion") == Some("v1"))
 }
 
-/// Returns the entries of the manifest's `data` and `binaryData`. Fails if `document` is not a `ConfigMap`.
-pub(crate) fn read_members(document: &Node) -> Result<Members, Message> {
-    if manifest_kind(document) != Some("ConfigMap") {
-        let text = "expected the manifest of one ConfigMap; for a Secret, submit references with --secret-ref";
+pub(super) fn object_name(document: &Node) -> Option<&str> {
+    document.member("metadata")?.member("name")?.value.scalar_text()
+}
+
+/// Returns a warning if `document`, whose members are about to become keys, is a Kubernetes object.
+pub(crate) fn check_other_kind(document: &Node) -> Option<Message> {
+    document.member("apiVersion")?;
+    let kind = excerpt(document.member("kind")?.value.scalar_text()?);
+    let name = excerpt(object_name(document)?);
+    let text = format!("{kind} {name} is not a ConfigMap, so its fields, such as apiVersion and kind, become keys");
+    Some(Message::warning(text).at_line(document.line).suggest_raw())
+}
+
+/// Returns the entries of the manifest's `data` and `binaryData`. Fails if its `kind` is not `ConfigMap`.
+pub(crate) fn read_members(document: &Node, kind: &str, report: &mut Report) -> Result<Members, Message> {
+    if kind != "ConfigMap" {
+        let text = "expected the manifest of a ConfigMap, or a file with only a List of them; for a Secret, submit \
+                    references with --secret-ref";
         return Err(Message::error(text).at_line(document.line));
     }
     let mut members = Members::new();
@@ -27,13 +41,20 @@ pub(crate) fn read_members(document: &Node) -> Result<Members, Message> {
             let error = |text| Message::error(text).at_line(node.line).for_key(name);
             let text = node.value.scalar_text();
             let text = text.ok_or_else(|| error("the value must be a string"))?;
-            let value = if field == "data" {
-                Value::Text(text.to_owned())
+            if matches!(node.value, Value::Number(_) | Value::Bool(_) | Value::YamlBool(..)) {
+                let warning = Message::warning("read as text, but Kubernetes reads a number or a boolean; quote it");
+                report.add(warning.at_line(node.line).for_key(name));
+            }
+            let entry = if field == "data" {
+                Node::new(node.line, Value::Text(text.to_owned())).with_text_line(node.text_line)
             } else {
                 let bytes = STANDARD.decode(text.split_whitespace().collect::<String>());
-                Value::Bytes(bytes.map_err(|_| error("the value is not base64"))?)
+                Node::new(
+                    node.line,
+                    Value::Bytes(bytes.map_err(|_| error("the value is not base64"))?),
+                )
             };
-            members.push((name.clone(), Node::new(node.line, value)));
+            members.push((name.clone(), entry));
         }
     }
     Ok(members)

@@ -37,7 +37,9 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
         for warning in reader.warnings {
             report.add(Message::warning(warning).at_line(line).for_key(name));
         }
-        members.push((name.to_owned(), Node::new(line, Value::Text(reader.value))));
+        let written = after.strip_suffix(reader.rest).unwrap_or_default().trim_end();
+        let node = Node::new(line, Value::Text(reader.value)).written_at(line, written);
+        members.push((name.to_owned(), node));
         rest = reader.rest.trim_start();
     }
     Ok(Node::new(1, Value::Map(members)))

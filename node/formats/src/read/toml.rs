@@ -60,6 +60,14 @@ impl Reader<'_> {
             }
             DeValue::Table(table) => self.read_table(table, depth + 1)?,
         };
-        Ok(Node::new(line, value))
+        let node = Node::new(line, value);
+        if !matches!(node.value, Value::Text(_)) {
+            return Ok(node);
+        }
+        // A line break right after the opening quotes is not part of the text.
+        Ok(match written.split_once('\n') {
+            Some(("'''" | r#"""""#, rest)) => node.written_at(line + 1, rest),
+            Some(_) | None => node.written_at(line, written),
+        })
     }
 }

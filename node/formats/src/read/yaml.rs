@@ -122,7 +122,11 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         } else {
             Value::Map(self.read_members(depth + 1)?)
         };
-        let node = Node::new(line, value);
+        let mut node = Node::new(line, value);
+        if let Some((text, ScalarStyle::Literal)) = event.scalar() {
+            // The span of a block starts after its leading empty lines.
+            node.text_line = line.saturating_sub(text.len() - text.trim_start_matches('\n').len());
+        }
         if let Some(anchor) = event.anchor_id() {
             count_copy(&node, line, depth, self.copied_bytes)?;
             self.anchors.insert(anchor, node.clone());
@@ -150,7 +154,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         while let Some(event) = self.next_in_collection()? {
             let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
             let written = event.0.scalar().map(|(text, _)| text.to_owned());
-            let Node { line, value: name } = self.read_node(event, depth)?;
+            let Node { line, value: name, .. } = self.read_node(event, depth)?;
             let is_unquoted = self.dialect == Dialect::Go && !matches!(name, Value::Text(_));
             let name = written.or_else(|| name.scalar_text().map(str::to_owned));
             let reason = "a key is a mapping or a list; if this is a {{ template }}, quote it";
@@ -161,7 +165,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
             let value = self
                 .next_in_collection()?
                 .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
-            let value = self.read_node(value, depth)?.value;
+            let Node { value, text_line, .. } = self.read_node(value, depth)?;
             // Some of Go's parsers let a merge key override what precedes it, and take a quoted `<<` for one.
             if self.dialect == Dialect::Go && name == "<<" && !(is_merge && members.is_empty() && merged.is_empty()) {
                 return Err(SyntaxError::new(
@@ -172,7 +176,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
             if is_merge {
                 collect_merged_members(value, line, &mut merged)?;
             } else {
-                members.push((name, Node::new(line, value)));
+                members.push((name, Node::new(line, value).with_text_line(text_line)));
             }
         }
         if !merged.is_empty() {
