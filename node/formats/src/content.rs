@@ -4,13 +4,16 @@
 //! final newline. The [`limits`] of an import apply.
 
 mod document;
+mod portability;
 #[cfg(test)]
 mod tests;
 
 use std::borrow::Cow;
 
 pub use self::document::Document;
+pub use self::portability::find_unportable;
 use crate::decode::{DecodeError, decode};
+use crate::format::Format;
 use crate::limits;
 use crate::lines::LineIndex;
 use crate::message::Report;
@@ -58,6 +61,26 @@ impl ContentType {
         }
     }
 
+    /// Recognises a file by the extension of its `name`. For `.config`, the start of its `text` decides.
+    pub fn from_file(name: &str, text: &str) -> Option<Self> {
+        if xml::is_xml_file(name, text) {
+            return Some(Self::Xml);
+        }
+        let (stem, extension) = name.rsplit_once('.')?;
+        match Format::from_extension(name)? {
+            // Visual Studio saves `appsettings.json` with a byte-order mark, which .NET accepts.
+            Format::Json if extension.eq_ignore_ascii_case("jsonc") || stem.contains("appsettings") => {
+                Some(Self::Jsonc)
+            }
+            Format::Json => Some(Self::Json),
+            Format::Yaml => Some(Self::Yaml),
+            Format::Toml => Some(Self::Toml),
+            Format::Properties => Some(Self::Properties),
+            Format::Dotenv => Some(Self::Dotenv),
+            Format::Ini | Format::Consul | Format::ConfigMap | Format::Raw => None,
+        }
+    }
+
     /// Returns `true` if each document is a flat object whose members are all text, even `port=80`.
     pub fn is_flat_text(self) -> bool {
         matches!(self, Self::Properties | Self::Dotenv)
@@ -94,10 +117,11 @@ impl Content {
 
 /// Why a value does not parse. Its `Display` form quotes nothing from the value, so it is safe for a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("line {line}: not valid {content_type}")]
+#[error("line {line}: {verdict} {content_type}")]
 pub struct ContentError {
     content_type: ContentType,
     line: usize,
+    verdict: &'static str,
     detail: String,
     size: usize,
 }
@@ -106,6 +130,11 @@ impl ContentError {
     /// Returns the line number, starting at 1.
     pub fn line(&self) -> usize {
         self.line
+    }
+
+    /// Says whether the file is invalid or over a limit, and why. Like [`Self::detail`], this is not for a secret.
+    pub fn describe(&self) -> String {
+        format!("is {} {}: {}", self.verdict, self.content_type, self.detail)
     }
 
     /// Returns the parser's message. It may quote the value, so it must not be shown for a secret.
@@ -129,6 +158,11 @@ pub fn parse(content_type: ContentType, bytes: &[u8]) -> Result<Content, Content
         Err(error) => Err(ContentError {
             content_type,
             line: error.line,
+            verdict: if error.is_limit() {
+                "over a limit for checking"
+            } else {
+                "not valid"
+            },
             detail: error.message,
             size,
         }),
@@ -155,7 +189,7 @@ fn read_documents(
 /// Decodes a file, and ends each of its lines with LF.
 fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, SyntaxError> {
     if bytes.len() > limits::MAX_FILE_BYTES {
-        return Err(SyntaxError::new(
+        return Err(SyntaxError::limit(
             1,
             format!("more than {} bytes", limits::MAX_FILE_BYTES),
         ));

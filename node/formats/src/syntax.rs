@@ -7,7 +7,8 @@ pub(crate) mod xml;
 
 use std::collections::BTreeSet;
 
-use granit_parser::{Event, Parser, Span};
+use granit_parser::{ErrorKind, Event, Parser, Span};
+use jsonc_parser::errors::ParseErrorKind;
 use jsonc_parser::tokens::Token;
 use jsonc_parser::{CollectOptions, ParseOptions, Scanner, ScannerOptions};
 use toml::de::DeTable;
@@ -25,6 +26,7 @@ pub struct SyntaxError {
     pub line: usize,
     /// The parser's message, which may quote a few characters of the text.
     pub message: String,
+    is_limit: bool,
 }
 
 impl From<SyntaxError> for Message {
@@ -36,7 +38,23 @@ impl From<SyntaxError> for Message {
 impl SyntaxError {
     pub(crate) fn new(line: usize, message: impl Into<String>) -> Self {
         let message = message.into();
-        Self { line, message }
+        Self {
+            line,
+            message,
+            is_limit: false,
+        }
+    }
+
+    pub(crate) fn limit(line: usize, message: impl Into<String>) -> Self {
+        Self {
+            is_limit: true,
+            ..Self::new(line, message)
+        }
+    }
+
+    /// Returns `true` if the text may be valid, but is too large or too deep to parse.
+    pub fn is_limit(&self) -> bool {
+        self.is_limit
     }
 
     /// Blames a wrapper around `text` instead, if there is one.
@@ -119,6 +137,9 @@ pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'
             let start = error.range().start;
             let hint = hints::pasted_character(text, start..start).or_else(|| hints::foreign_literal(text, start));
             let line = LineIndex::new(text).line_at(start);
+            if matches!(error.kind(), ParseErrorKind::NestingDepthExceeded) {
+                return Err(SyntaxError::limit(line, message));
+            }
             Err(SyntaxError::new(line, hint.unwrap_or(message)).or_wrapper(text))
         }
     }
@@ -145,7 +166,7 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
         }
         if values > limits::MAX_VALUES {
             let line = LineIndex::new(text).line_at(scanner.token_start());
-            return Err(SyntaxError::new(
+            return Err(SyntaxError::limit(
                 line,
                 format!("more than {} values", limits::MAX_VALUES),
             ));
@@ -175,7 +196,12 @@ fn parser_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), S
     let mut options = granit_parser::Options::default();
     options.set_emit_comments(false);
     let events = Parser::new_from_str_with_options(text, options);
-    events.map(|event| event.map_err(|error| SyntaxError::new(error.marker().line(), error.info())))
+    events.map(|event| {
+        event.map_err(|error| SyntaxError {
+            is_limit: matches!(error.kind(), ErrorKind::RecursionLimitExceeded),
+            ..SyntaxError::new(error.marker().line(), error.info())
+        })
+    })
 }
 
 pub(crate) fn parse_toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
@@ -205,7 +231,7 @@ fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
             continue;
         };
         let line = LineIndex::new(text).line_at(token.span().start());
-        return Err(SyntaxError::new(line, message));
+        return Err(SyntaxError::limit(line, message));
     }
     Ok(())
 }
@@ -258,7 +284,7 @@ mod tests {
             ("a.json", "[", "[[]],", limits::MAX_VALUES / 2, "200000 values"),
         ] {
             let error = check_syntax(name, &(start.to_owned() + &item.repeat(count))).expect_err("too large");
-            assert!(error.message.contains(expected), "{error}");
+            assert!(error.is_limit() && error.message.contains(expected), "{error}");
         }
         let text = format!("a = '{0}' # {0}", ".".repeat(limits::MAX_TOML_TABLES + 1));
         assert_eq!(check_syntax("a.toml", &text), Ok(()));

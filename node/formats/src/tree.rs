@@ -182,6 +182,6 @@ impl ParseBudget {
         } else {
             return Ok(());
         };
-        Err(SyntaxError::new(line, message))
+        Err(SyntaxError::limit(line, message))
     }
 }

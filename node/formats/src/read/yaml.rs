@@ -213,7 +213,7 @@ fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Res
             "anchors and aliases expand to more than {} bytes",
             limits::MAX_ALIAS_BYTES
         );
-        return Err(SyntaxError::new(line, message));
+        return Err(SyntaxError::limit(line, message));
     }
     if let Value::List(items) = &node.value {
         for item in items {

@@ -3,6 +3,8 @@
 //! `roxmltree` never fetches anything and does not recurse into elements. But its work on entities, prefixes and one
 //! element's attributes can grow quadratically, so the first two are hidden from it and the last is limited.
 
+pub(crate) mod markup;
+
 use roxmltree::{Document, Error, ParsingOptions};
 
 use super::SyntaxError;
@@ -17,7 +19,7 @@ const CONFIG_STARTS: [&str; 5] = ["<?xml", "<!", "<configuration", "<log4net", "
 const MASKED_COLON: &str = "\u{2d0}";
 
 /// Returns `true` if the file is meant to be XML.
-pub(super) fn is_xml_file(file_name: &str, text: &str) -> bool {
+pub(crate) fn is_xml_file(file_name: &str, text: &str) -> bool {
     let Some((_, extension)) = file_name.rsplit_once('.') else {
         return false;
     };
@@ -39,7 +41,12 @@ pub(crate) fn check(text: &str) -> Result<(), SyntaxError> {
     check_attribute_counts(text)?;
     let has_dtd = text.contains("<!DOCTYPE");
     let mut masked = text.replace(':', MASKED_COLON);
+    if masked.starts_with("<?xml") && matches!(masked.as_bytes().get(5), Some(b'\t' | b'\r' | b'\n')) {
+        // The parser knows the declaration only by a space.
+        masked.insert(5, ' ');
+    }
     if has_dtd {
+        masked = mask_quoted_brackets(&masked);
         // Neither replacement can be part of a name, so masking forms no new reference.
         masked = mask_references(&masked, '%', ' ');
         masked = mask_references(&masked, '&', '~');
@@ -51,6 +58,22 @@ pub(crate) fn check(text: &str) -> Result<(), SyntaxError> {
     };
     Document::parse_with_options(&masked, options).map_err(|error| explain(&error, text))?;
     Ok(())
+}
+
+/// Hides each `>` between the quotes of a declaration, where the parser would end the declaration.
+fn mask_quoted_brackets(text: &str) -> String {
+    let mut masked = String::with_capacity(text.len());
+    for piece in markup::split(text) {
+        if (piece.starts_with("<!ATTLIST") || piece.starts_with("<!NOTATION"))
+            && let Some(inside) = piece.strip_suffix('>')
+        {
+            masked.push_str(&inside.replace('>', " "));
+            masked.push('>');
+        } else {
+            masked.push_str(piece);
+        }
+    }
+    masked
 }
 
 /// Replaces each reference to an entity: `marker`, a name and a semicolon.
@@ -79,7 +102,7 @@ fn check_attribute_counts(text: &str) -> Result<(), SyntaxError> {
     for tag in text.split_inclusive('<') {
         if !tag.starts_with(['!', '?']) && count_attributes(tag) > limits::MAX_XML_ATTRIBUTES {
             let message = format!("an element has more than {} attributes", limits::MAX_XML_ATTRIBUTES);
-            return Err(SyntaxError::new(LineIndex::new(text).line_at(offset), message));
+            return Err(SyntaxError::limit(LineIndex::new(text).line_at(offset), message));
         }
         offset += tag.len();
     }
@@ -112,9 +135,11 @@ fn explain(error: &Error, text: &str) -> SyntaxError {
     } else {
         usize::try_from(position.row).unwrap_or(1)
     };
-    let message = if matches!(error, Error::NodesLimitReached) {
-        format!("more than {} elements, texts and comments", limits::MAX_VALUES)
-    } else if matches!(error, Error::MalformedEntityReference(_)) {
+    if matches!(error, Error::NodesLimitReached) {
+        let message = format!("more than {} elements, texts and comments", limits::MAX_VALUES);
+        return SyntaxError::limit(line, message);
+    }
+    let message = if matches!(error, Error::MalformedEntityReference(_)) {
         "a & starts no valid reference; write it as &amp;".to_owned()
     } else {
         error.to_string().replace(&format!(" at {position}"), "")
@@ -129,6 +154,9 @@ mod tests {
     #[test]
     fn well_formed_xml_passes_without_its_dtd() {
         for text in [
+            "<?xml\tversion='1.0'?><a/>",
+            "<?xml\nversion='1.0'?><a/>",
+            "<!DOCTYPE a [<!-- it's --><!ATTLIST a b CDATA '>'>]><a/>",
             "\u{feff}<?xml version='1.0'?>\r\n<a xmlns='urn:a' xmlns:b='urn:b' b:c='&amp;'><![CDATA[&<]]></a>",
             "<!DOCTYPE log4j:configuration SYSTEM 'log4j.dtd'>\n<log4j:configuration>%d;%n</log4j:configuration>",
             "<!DOCTYPE a PUBLIC '-//Hibernate//EN'\n'absent.dtd'><a>&nbsp;&#65;</a>",
@@ -175,7 +203,7 @@ mod tests {
         let wide = format!("<a{}/>", " b='>'".repeat(limits::MAX_XML_ATTRIBUTES + 1));
         for (text, cause) in [(deep, "200000 elements"), (wide, "256 attributes")] {
             let error = check_syntax("a.xml", &text).expect_err(cause);
-            assert!(error.message.contains(cause), "{error}");
+            assert!(error.is_limit() && error.message.contains(cause), "{error}");
         }
     }
 }
