@@ -106,6 +106,10 @@ impl CompiledSchema {
             .then_some(&self.summary.key_names)
     }
 
+    pub(super) fn checks_content(&self, bound_at: BindingVersion) -> bool {
+        bound_at.has(Feature::SchemaContent) && self.summary.has_content
+    }
+
     pub(super) fn bound_key_rules(&self, key: &str, bound_at: BindingVersion) -> KeyRules {
         if bound_at.has(Feature::SchemaSpellings) {
             self.rules_of_all_spellings(key)

@@ -18,6 +18,7 @@ use super::content_schemas::ContentFormat;
 use super::error::SchemaError;
 use super::fault::Fault;
 use super::metered::{MeteredJson, MeteredNode};
+use super::portability;
 
 /// How many files may be nested. A YAML word parses to itself, so a recursive schema would otherwise never end.
 const MAX_CONTENT_DEPTH: u8 = 8;
@@ -56,6 +57,18 @@ impl ContentKeyword {
         }
     }
 
+    /// Returns whether the `type` in the `contentSchema` refuses a fraction.
+    fn refuses_fractions(&self) -> bool {
+        let (Some(id), Some(index)) = (&self.id, self.index.upgrade()) else {
+            return false;
+        };
+        let (Some(Ok(index)), Ok(fraction)) = (index.get(), parse(ContentType::Json, b"0.5")) else {
+            return false;
+        };
+        let faults = validate_documents(index, id, fraction.documents(), 0, Detail::AllFaults);
+        faults.iter().any(|fault| fault.keyword == "type")
+    }
+
     fn find_faults(&self, instance: MeteredNode<'_>, detail: Detail) -> Vec<Fault> {
         let (Some(depth), Some(format)) = (instance.content_depth, self.format) else {
             return Vec::new();
@@ -75,8 +88,14 @@ impl ContentKeyword {
         };
         let content = match parse_within_budget(content_type, &bytes) {
             Ok(content) => content,
-            Err(error) => return vec![syntax_fault(content_type, &bytes, error.line())],
+            Err(error) => return vec![syntax_fault(&bytes, &error)],
         };
+        // A mere verdict may decide an `if`, which must take the same branch as in a validation.
+        if detail == Detail::AllFaults
+            && let Some(fault) = portability::find_fault(content_type, &bytes, || self.refuses_fractions())
+        {
+            return vec![fault];
+        }
         let (Some(id), Some(index)) = (&self.id, self.index.upgrade()) else {
             return Vec::new();
         };
@@ -131,11 +150,12 @@ fn parse_within_budget(content_type: ContentType, bytes: &[u8]) -> Result<Conten
     parsed
 }
 
-/// Leaves out the parser's message, which may quote the value. The fault stays the same for as long as the text of its
-/// line does.
-fn syntax_fault(content_type: ContentType, bytes: &[u8], line: usize) -> Fault {
+/// The message may quote a name from the file, and is replaced for a secret. The fault stays the same for as long as the
+/// text of its line does.
+fn syntax_fault(bytes: &[u8], error: &ContentError) -> Fault {
+    let line = error.line();
     let text = bytes.split(|byte| *byte == b'\n').nth(line.saturating_sub(1));
-    let message = format!("is not valid {content_type}");
+    let message = error.describe();
     Fault {
         line: Some(line),
         ..Fault::new("contentMediaType", &message, text.unwrap_or(bytes).trim_ascii_end())

@@ -4,7 +4,7 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::cluster_version::{BindingVersion, Feature};
+use confman_core::cluster_version::BindingVersion;
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_VIOLATION_TEXT_BYTES, Violation};
 use jsonschema::ValidationError;
@@ -16,6 +16,7 @@ use super::compiled::CompiledSchema;
 use super::fault::Fault;
 use super::metered::MeteredNode;
 use super::object::{NamespaceDocument, ValueForm};
+use super::portability::{self, Search};
 use super::readings::Reading;
 
 /// The keyword reported when validation exceeds its budget.
@@ -116,6 +117,40 @@ pub(super) fn fits_quick_budget(
     })
 }
 
+/// Returns the line and cause of the first text in `object` that common parsers refuse. Quotes nothing from it.
+pub(super) fn describe_unportable(
+    schema: &CompiledSchema,
+    bound_at: BindingVersion,
+    object: &NamespaceDocument,
+    rules: RuleLookup<'_>,
+) -> Option<String> {
+    let validator = &schema.validator().ok()?;
+    let validation = Validation {
+        schema,
+        validator,
+        rules,
+        bound_at,
+    };
+    let search = || -> Option<Fault> {
+        let _search = Search::start();
+        budget::start_collecting_errors(MAX_LISTED_ERRORS);
+        for reading in &validation.readings(object) {
+            for error in validator.inner.iter_errors(validation.root(reading)) {
+                let faults = Fault::from_error(reading.json(), &error);
+                if let Some(fault) = faults.into_iter().find(|fault| fault.keyword == portability::KEYWORD) {
+                    return Some(fault);
+                }
+            }
+        }
+        None
+    };
+    let found = Budget::Quick
+        .run(search)
+        .or_else(|_| schema.run_exclusive(|| Budget::Full.run(search)));
+    let fault = found.ok().flatten()?;
+    Some(format!("line {}: {}", fault.line?, fault.message))
+}
+
 /// Validates documents against one schema.
 struct Validation<'a> {
     schema: &'a CompiledSchema,
@@ -126,7 +161,7 @@ struct Validation<'a> {
 
 impl Validation<'_> {
     fn checks_content(&self) -> bool {
-        self.bound_at.has(Feature::SchemaContent) && self.schema.summary().has_content
+        self.schema.checks_content(self.bound_at)
     }
 
     fn root<'o>(&self, reading: &'o Reading<'_>) -> MeteredNode<'o> {

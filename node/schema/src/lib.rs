@@ -31,6 +31,7 @@ mod metered;
 mod object;
 mod pinned;
 mod pointer;
+mod portability;
 mod readings;
 mod schema_set;
 mod source;

@@ -9,13 +9,14 @@ use confman_core::cluster_version::BindingVersion;
 use confman_core::ids::{ConfigKey, RequestId};
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
 use confman_core::setting_name::to_shown;
+use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
 use super::compiled::CompiledSchema;
 use super::confman;
 use super::findings;
 use super::key_names::KeyNames;
-use super::object::{NamespaceDocument, SchemaValue, ValueForm};
+use super::object::{NamespaceDocument, ParsedValue, SchemaValue, ValueForm};
 
 /// All schemas that apply to a namespace. Values must satisfy every one of them.
 #[derive(Clone, Default)]
@@ -81,6 +82,25 @@ impl SchemaSet {
             schema.summary().ineffective.value_warnings(object, names)
         });
         warnings.take(Warning::MAX_LISTED).collect()
+    }
+
+    /// Returns whether some schema parses text.
+    pub fn checks_content(&self) -> bool {
+        self.bindings()
+            .any(|(schema, bound_at)| schema.checks_content(bound_at))
+    }
+
+    /// Says why common parsers would refuse or misread `value`, in the format that a schema gives to it or to text in it.
+    pub fn describe_unportable(&self, key: &ConfigKey, value: &ConfigValue) -> Option<String> {
+        if !self.checks_content() {
+            return None;
+        }
+        let mut object = NamespaceDocument::default();
+        object.replace(key, Some(ParsedValue::from_value(value)));
+        let rules = |key: &str| self.key_rules(key);
+        self.bindings()
+            .filter(|(schema, bound_at)| schema.checks_content(*bound_at))
+            .find_map(|(schema, bound_at)| findings::describe_unportable(schema, bound_at, &object, &rules))
     }
 
     fn names_with_structures(&self) -> Vec<&KeyNames> {

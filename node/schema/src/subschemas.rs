@@ -340,6 +340,8 @@ impl<'a> SchemaGraph<'a> {
         reference: &str,
     ) -> Result<Result<usize, &'static str>, SchemaError> {
         const UNRESOLVED: &str = "does not resolve to a schema";
+        const MAYBE_PASTED: &str = "does not resolve to a schema; if it is part of a pasted schema, store that on its own \
+             and refer to it as confman:/PATH?revision=N";
         const EXTERNAL: &str = "points outside the document, and nothing is fetched: store that schema and refer to it as \
              confman:/PATH?revision=N";
         if reference.is_empty() {
@@ -364,7 +366,8 @@ impl<'a> SchemaGraph<'a> {
         let document = self.add_subschema(registry, json, format!("{uri}#"), base, draft)?;
         let target = resolver.lookup(reference).ok();
         let Some(target) = target.filter(|target| is_schema(target.contents())) else {
-            return Ok(Err(UNRESOLVED));
+            let is_nested = uri.is_empty() && index != document;
+            return Ok(Err(if is_nested { MAYBE_PASTED } else { UNRESOLVED }));
         };
         let (json, within, draft) = target.into_inner();
         let pointer = format!("{}{}", self.subschemas[document].pointer, decode_fragment(reference));

@@ -48,6 +48,23 @@ async fn file_that_a_descendant_makes_secret_is_never_quoted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn text_that_common_parsers_refuse_gets_one_warning() {
+    let keys = json!({"rate": typed_rate(), "typed.yml": {"contentMediaType": "application/yaml"}});
+    let tree = Tree::parent(schema(json!({"properties": keys}))).await;
+    tree.publish(&tree.parent, json!({"rate": "5"})).await;
+    for (key, text) in [
+        ("rate", "4\n"),
+        ("typed.yml", "pool: 5\n\t\nlevel: info\n"),
+        ("plain.yml", "pool: 5\n\t\nlevel: info\n"),
+        ("app.json", "{\"pool\": 5, \"pool\": 6}"),
+        ("app.json", "{\"greeting\": \"one\ntwo\"}"),
+    ] {
+        let planned = tree.dry_run(&tree.parent, changes(json!({key: text}))).await;
+        assert_eq!(warnings(&planned.json()), ["InvalidSyntax"], "{key}: {text}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn binding_warns_until_the_text_is_typed() {
     let rate = |rule: Value| schema(json!({"properties": {"rate": rule}}));
     let tree = Tree::parent(json!({})).await;

@@ -11,6 +11,7 @@ mod lists;
 mod rendering;
 mod spellings;
 mod standby;
+mod syntax;
 mod unsettled;
 
 use std::borrow::Cow;
@@ -25,7 +26,6 @@ use confman_core::snapshot::{Snapshot, lineage};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
-use confman_formats::check_syntax;
 
 pub use self::advisory::may_warn_about_write;
 pub use self::folders::shared_folder_warnings;
@@ -34,7 +34,6 @@ pub use self::standby::{standby_warnings_for_final, standby_warnings_for_setting
 use super::baseline::Baseline;
 use super::verdict::validates_effective_views;
 use super::{Gate, MayRead, ValidationError, Validator};
-use crate::large_work;
 
 /// Maximum namespaces or outputs that a message names; the rest are counted.
 const MAX_LISTED_NAMES: usize = 3;
@@ -211,7 +210,12 @@ impl Validator {
                 };
                 warnings.extend(type_change_warning(key, old, new, is_secret || put.is_hidden));
             }
-            warnings.extend(invalid_syntax_warning(&put, is_secret || put.is_hidden));
+            let schemas = active.as_ref().map(|found| &found.schema_set);
+            warnings.extend(syntax::invalid_syntax_warning(
+                &put,
+                schemas,
+                is_secret || put.is_hidden,
+            ));
             puts.push(put);
         }
         warnings.extend(rendering::render_warnings(view, effect, &puts, &deleted, may_read)?);
@@ -275,29 +279,6 @@ fn common_prefix<'k>(one: &'k str, other: &'k str) -> &'k str {
 /// Compares type and content. Unlike comparing digests, this ignores how the values are protected.
 fn has_same_content(one: &ConfigValue, other: &ConfigValue) -> bool {
     one.value_type() == other.value_type() && one.canonical_bytes() == other.canonical_bytes()
-}
-
-fn invalid_syntax_warning(put: &WrittenValue<'_>, is_secret: bool) -> Option<Warning> {
-    let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
-    if !is_file || put.value.is_encrypted() {
-        return None;
-    }
-    // A file that was saved as UTF-16 is a binary value.
-    let decoded = confman_formats::decode(put.value.canonical_bytes(), None).ok()?;
-    let text: &str = &decoded.text;
-    let (_, extension) = put.key.as_str().rsplit_once('.')?;
-    let error = large_work::run(text.len(), || check_syntax(put.key.as_str(), text)).err()?;
-    let format = match extension.to_ascii_uppercase().as_str() {
-        "YML" => "YAML".to_owned(),
-        "CONFIG" => "XML".to_owned(),
-        other => other.to_owned(),
-    };
-    let message = if is_secret {
-        format!("the value is not valid {format}")
-    } else {
-        format!("the value is not valid {format}: {error}")
-    };
-    Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
 }
 
 /// The old or new value of a key, when checking for a change of type.

@@ -77,8 +77,68 @@ fn empty_and_broken_files_are_refused() {
         assert_eq!(report(&bind_key(&file(YAML, &json!({}))), empty), "");
     }
     let xml = bind_key(&json!({"contentMediaType": "application/xml"}));
-    assert_eq!(report(&xml, "<a>\n</b>"), "/a line 2: is not valid XML");
+    assert_eq!(
+        report(&xml, "<a>\n</b>"),
+        "/a line 2: is not valid XML: expected 'a' tag, not 'b'"
+    );
     assert_eq!(report(&xml, "<a/>"), "");
+}
+
+#[test]
+fn syntax_error_names_its_cause_unless_secret() {
+    let set = bind_key(&port_file(YAML));
+    assert!(report(&set, "pool: 5\npool: 6\n").contains("is not valid YAML: line 1 has this key too"));
+    let deep = format!("{}{}", "[".repeat(66), "]".repeat(66));
+    assert!(report(&set, &deep).contains("is over a limit for checking YAML: nested deeper"));
+    let secret = bind_key(&json!({"contentMediaType": "application/xml", "x-confman-sensitive": true}));
+    let expected = "/a line 1: does not satisfy contentMediaType; the value is hidden";
+    assert_eq!(report(&secret, "<a>&hunter2;</a>"), expected);
+}
+
+#[test]
+fn unportable_text_is_found_but_is_no_violation() {
+    let integer = file(JSON, &json!({"allOf": [{"type": "integer"}]}));
+    for (schema, text, line) in [
+        (&integer, "4", None),
+        (&integer, "4.0", Some("line 1")),
+        (&integer, "4\n", Some("line 1")),
+        (&file(JSON, &json!({"type": "number"})), "4.0", None),
+        (&port_file(JSON), "{}\n", None),
+        (&port_file(JSON), "\u{feff}{}", Some("line 1")),
+        (&port_file(YAML), "port: 5\n\t\nlevel: info\n", Some("line 2")),
+        (&port_file(PROPERTIES), "name=x\nport=8e1\n", Some("line 2")),
+    ] {
+        let set = bind_key(schema);
+        let found = set.describe_unportable(&key("a"), &ConfigValue::from_text(text).expect("a value"));
+        assert_eq!(
+            found.as_deref().and_then(|found| found.split(':').next()),
+            line,
+            "{text}"
+        );
+        assert_eq!(report(&set, text), "");
+    }
+}
+
+#[test]
+fn pasted_schema_is_refused_with_advice_that_works() {
+    let pasted = json!({
+        "$schema": "http://json-schema.org/draft-07/schema#",
+        "$id": "https://schemas.example/app.json",
+        "$ref": "#/definitions/app",
+        "definitions": {"app": {"properties": {"port": {"maximum": 65_535}}}},
+    });
+    let around = |inner: &Value| json!({"properties": {"a": file(YAML, inner)}}).to_string();
+    let error = CompiledSchema::compile(&around(&pasted))
+        .map(drop)
+        .expect_err("unresolved");
+    assert!(error.to_string().contains("confman:/PATH"), "{error}");
+    let path = NamespacePath::parse("/shared").expect("a path");
+    let reference = SchemaReference { path, revision: 1 };
+    let text = around(&json!({"$ref": reference.uri()}));
+    let stored = StoredSchemaTexts::from([(reference, pasted.to_string())]);
+    let compiled = CompiledSchema::compile_with_stored(&text, &stored).expect("a schema");
+    let set = SchemaSet::from_bindings([(Arc::new(compiled), NOW)]);
+    assert!(report(&set, "port: 99999").ends_with("65535"));
 }
 
 #[test]

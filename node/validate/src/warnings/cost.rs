@@ -16,7 +16,8 @@ use super::advisory::invalid_reference_warning;
 use super::lists::written_list;
 use super::rendering::can_render_value;
 use super::spellings::added_members;
-use super::{ComparedValue, WrittenValue, invalid_syntax_warning, type_change_warning};
+use super::syntax::invalid_syntax_warning;
+use super::{ComparedValue, WrittenValue, type_change_warning};
 
 const MAX_VALUE_BYTES: usize = 4 << 10;
 /// Limits the keys with metadata in each ancestor, which are searched for final ones.
@@ -63,7 +64,9 @@ impl Validator {
         let is_simple = is_small(change.value)
             && !request.terms.allows_undo()
             && written_list(change.key, change.value).is_none()
-            && self.cached_schemas(view.namespaces(), namespace).is_some()
+            && self
+                .cached_schemas(view.namespaces(), namespace)
+                .is_some_and(|active| !active.schema_set.checks_content())
             && self.cached_secret_schemas(view.namespaces(), namespace).is_some()
             && view.namespaces_below(namespace)?.is_empty()
             && view.standby_ids(namespace)?.is_empty()
@@ -118,7 +121,7 @@ impl Validator {
         let own = view.namespaces().get(namespace);
         depends_on_history
             || type_change_warning(change.key, old, ComparedValue { value, origin: None }, false).is_some()
-            || invalid_syntax_warning(&put, false).is_some()
+            || invalid_syntax_warning(&put, None, false).is_some()
             || invalid_reference_warning(change.key, value).is_some()
             || !own.is_some_and(|own| can_render_value(own, &put))
             || !self

@@ -1,0 +1,68 @@
+//! Warns about a value that its program could not parse. The key's extension or a schema gives the format.
+
+use confman_core::value::ValueType;
+use confman_core::warning::Warning;
+use confman_formats::content::{ContentType, find_unportable};
+use confman_formats::{check_syntax, decode};
+use confman_schema::SchemaSet;
+
+use super::WrittenValue;
+use crate::large_work;
+
+const UNPORTABLE: &str = "common parsers refuse or misread the value";
+
+/// What is wrong with a value.
+struct Problem {
+    summary: String,
+    /// The line and cause, which are left out for a secret.
+    detail: String,
+}
+
+pub(super) fn invalid_syntax_warning(
+    put: &WrittenValue<'_>,
+    schemas: Option<&SchemaSet>,
+    is_secret: bool,
+) -> Option<Warning> {
+    let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
+    if !is_file || put.value.is_encrypted() {
+        return None;
+    }
+    let Problem { summary, detail } =
+        check_by_extension(put.key.as_str(), put.value.canonical_bytes()).or_else(|| check_by_schema(put, schemas?))?;
+    let message = if is_secret {
+        summary
+    } else {
+        format!("{summary}: {detail}")
+    };
+    Some(Warning::new(Warning::INVALID_SYNTAX, put.key, message))
+}
+
+fn check_by_schema(put: &WrittenValue<'_>, schemas: &SchemaSet) -> Option<Problem> {
+    let detail = schemas.describe_unportable(put.key, &put.value)?;
+    let summary = UNPORTABLE.to_owned();
+    Some(Problem { summary, detail })
+}
+
+fn check_by_extension(name: &str, bytes: &[u8]) -> Option<Problem> {
+    let (_, extension) = name.rsplit_once('.')?;
+    // A file that was saved as UTF-16 is a binary value.
+    let text = decode(bytes, None).ok().map(|decoded| decoded.text);
+    let content_type = ContentType::from_file(name, text.as_deref().unwrap_or_default())?;
+    large_work::run(bytes.len(), || {
+        let (summary, error) = match text.as_deref().and_then(|text| check_syntax(name, text).err()) {
+            Some(error) if error.is_limit() => ("the value exceeds a limit of the syntax check".to_owned(), error),
+            Some(error) => (format!("the value is not valid {}", format_name(extension)), error),
+            None => (UNPORTABLE.to_owned(), find_unportable(content_type, bytes)?),
+        };
+        let detail = error.to_string();
+        Some(Problem { summary, detail })
+    })
+}
+
+fn format_name(extension: &str) -> String {
+    match extension.to_ascii_uppercase().as_str() {
+        "YML" => "YAML".to_owned(),
+        "CONFIG" => "XML".to_owned(),
+        other => other.to_owned(),
+    }
+}
