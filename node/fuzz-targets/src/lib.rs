@@ -14,8 +14,9 @@ use confman_core::proposal::Command;
 use confman_core::schema::{MAX_VIOLATION_TEXT_BYTES, MAX_VIOLATIONS, Violation};
 use confman_core::value::{ConfigValue, canonical_json_text};
 use confman_core::webhook::WebhookUrl;
+use confman_formats::content::{ContentType, find_unportable, parse};
 use confman_formats::options::{CredentialPolicy, DuplicatePolicy, NumberMode, Options};
-use confman_formats::{Format, SourceFile, import};
+use confman_formats::{Format, SourceFile, check_syntax, import};
 use confman_schema::{CompiledSchema, NamespaceDocument, SchemaSet, SchemaValue};
 
 pub type Target = (&'static str, fn(&[u8]));
@@ -24,6 +25,7 @@ pub const ALL: &[Target] = &[
     ("audit_line", audit_line),
     ("body", body),
     ("command", command),
+    ("content", content),
     ("cursor", cursor),
     ("diff", diff),
     ("file", file),
@@ -108,6 +110,39 @@ pub fn file(bytes: &[u8]) {
         if let Some(utf16) = &utf16 {
             let charset = Some("utf-16".to_owned());
             assert_eq!(read(utf16, &Options { charset, ..options }), imported);
+        }
+    }
+}
+
+/// Reads the input as a file inside a value, in every format. Each error must name a line of the file, all bytes must
+/// be charged, and a byte-order mark must not change the documents.
+pub fn content(bytes: &[u8]) {
+    let lines = 1..=bytes.len() + 2;
+    for name in [
+        "a.json",
+        "a.jsonc",
+        "a.yaml",
+        "a.toml",
+        "a.properties",
+        "a.env",
+        "a.xml",
+    ] {
+        let content_type = ContentType::from_file(name, "").expect("a known extension");
+        let errors = [
+            check_syntax(name, text(bytes)).err(),
+            find_unportable(content_type, bytes),
+        ];
+        assert!(errors.iter().flatten().all(|error| lines.contains(&error.line)));
+        match parse(content_type, bytes) {
+            Err(error) => assert!(lines.contains(&error.line()) && error.size() >= bytes.len()),
+            Ok(parsed) => {
+                assert!(parsed.size() >= bytes.len());
+                assert_eq!(parsed.documents().is_empty(), content_type.is_syntax_only());
+                if bytes.is_ascii() {
+                    let marked = parse(content_type, format!("\u{feff}{}", text(bytes)).as_bytes());
+                    assert_eq!(marked.expect("the same file").documents(), parsed.documents());
+                }
+            }
         }
     }
 }
