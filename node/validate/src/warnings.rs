@@ -90,7 +90,7 @@ impl Validator {
                 warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
                 warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read)?);
-                self.advisory_warnings(view, request, &edit, effect, may_read)
+                self.advisory_warnings(view, request, &edit, effect, may_read, &warnings)
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
                 let schema = change.settings.governance.schema.as_ref();

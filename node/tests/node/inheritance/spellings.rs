@@ -153,7 +153,11 @@ async fn consul_lists_every_spelling_and_the_winner_last() {
 #[tokio::test(flavor = "multi_thread")]
 async fn spelling_warning_reveals_no_member_of_a_secret() {
     let tree = Tree::new(encrypted("logins"), json!({})).await;
-    tree.publish(&tree.parent, json!({"logins": {"root": "x"}})).await;
+    let values = json!({"logins": {"root": "x"}, "shells": {"root": "x"}});
+    tree.publish(&tree.parent, values).await;
+    let public = tree.dry_run(&tree.child, changes(json!({"shells.root": "y"}))).await;
+    assert_eq!(warnings(&public.json()), ["OtherSpelling"]);
+    public.assert_contains("a member of the key shells");
     let guess = tree.dry_run(&tree.child, changes(json!({"logins.root": "y"}))).await;
     guess.assert_status(200);
     guess.assert_omits("OtherSpelling");

@@ -76,9 +76,10 @@ impl Validator {
         edit: &Edit<'_>,
         effect: &Effect,
         may_read: MayRead<'_>,
+        earlier: &[Warning],
     ) -> Result<Vec<Warning>, ValidationError<V::Error>> {
         let mut warnings = self.final_key_warnings(state, edit, effect)?;
-        let mut spellings = other_spelling_warnings(&Gate::new(state, self), edit, effect, may_read)?;
+        let mut spellings = other_spelling_warnings(&Gate::new(state, self), edit, effect, may_read, earlier)?;
         // The warning about a final key already says that there is another spelling.
         spellings.retain(|spelling| warnings.iter().all(|warning| warning.key != spelling.key));
         warnings.extend(spellings);

@@ -1,5 +1,6 @@
 //! Warns when a request adds a setting that another key already has in another spelling, such as `db.url` beside `db/url`
-//! or beside the object `db`. Some clients merge the two, and others keep them apart.
+//! or beside the object `db`. Some clients merge the two, and others keep them apart. A new key that differs from another
+//! only by its separators, such as `DB_URL`, is probably meant to be that key, so it warns too.
 //!
 //! The names of a secret's members are part of its value, so only its key is compared.
 
@@ -24,9 +25,29 @@ const MAX_SEARCHED_BYTES: usize = 1 << 20;
 /// With more prefixes than this, one scan of a namespace replaces a scan for each.
 const MAX_PREFIXES: usize = 4;
 
+const SAME_SETTING: &str = "is the same setting in another spelling, so clients may disagree about its value";
+const OTHER_SEPARATORS: &str = "has the same name with other separators, and this key does not replace it";
+
 /// Spring's naming with nesting at `:` covers whatever any client merges.
 pub(super) fn setting_name(text: &str) -> SettingName {
     SettingName::parse(Naming::Spring, &text.replace(':', "."))
+}
+
+/// Returns `key` in lower case, without the separators inside it. One between digits stays, since `1.10` is not `11.0`.
+fn without_separators(key: &ConfigKey) -> String {
+    let mut joined = String::new();
+    let mut follows_separator = false;
+    for letter in key.as_str().chars() {
+        let is_separator = !joined.is_empty() && (".:_-[]".contains(letter) || FOLDER_SEPARATOR.contains(letter));
+        if follows_separator && letter.is_ascii_digit() && joined.ends_with(|last: char| last.is_ascii_digit()) {
+            joined.push('.');
+        }
+        if !is_separator {
+            joined.push(letter.to_ascii_lowercase());
+        }
+        follows_separator = is_separator;
+    }
+    joined
 }
 
 fn is_folder_entry(key: &ConfigKey) -> bool {
@@ -55,10 +76,15 @@ pub(super) fn other_spelling_warnings<V: Snapshot>(
     edit: &Edit<'_>,
     effect: &Effect,
     may_read: MayRead<'_>,
+    earlier: &[Warning],
 ) -> Result<Vec<Warning>, V::Error> {
     let mut search = Search::for_added_settings(gate, edit, effect)?;
     if search.added.is_empty() {
         return Ok(Vec::new());
+    }
+    // Keys that collide in a projection have a warning already.
+    for warning in earlier.iter().filter(|warning| warning.code == Warning::NOT_RENDERABLE) {
+        search.new_keys.remove(&without_separators(&warning.key));
     }
     let namespace = effect.own_view().path();
     for (key, value) in edit.new_values() {
@@ -76,6 +102,8 @@ pub(super) fn other_spelling_warnings<V: Snapshot>(
 struct Search<'a> {
     /// The keys of the request, by the normalized names of the settings that they add.
     added: BTreeMap<String, Vec<&'a ConfigKey>>,
+    /// The new keys of the request, by their names without separators.
+    new_keys: BTreeMap<String, Vec<&'a ConfigKey>>,
     /// The first characters of those keys, in both cases.
     prefixes: BTreeSet<String>,
     /// The first other spelling of each key, and the message about it.
@@ -89,6 +117,7 @@ impl<'a> Search<'a> {
             let before = effect.own_view().key(key).and_then(KeyEffect::before);
             if before.is_none() {
                 search.add(key, key.as_str());
+                search.new_keys.entry(without_separators(key)).or_default().push(key);
             }
             if !has_members(value) || gate.is_secret_key(effect.own_view().path(), key) {
                 continue;
@@ -183,7 +212,10 @@ impl<'a> Search<'a> {
             let keys = state.live_keys(owner, prefix, MAX_KEYS)?;
             // An empty scan takes time too.
             *keys_left = keys_left.saturating_sub(keys.len().max(1));
-            similar.extend(keys.into_iter().filter(|key| self.may_contain_added(key)));
+            similar.extend(
+                keys.into_iter()
+                    .filter(|key| self.may_contain_added(key) || self.new_keys.contains_key(&without_separators(key))),
+            );
         }
         Ok(similar)
     }
@@ -196,28 +228,32 @@ impl<'a> Search<'a> {
         }
         let mut names = member_names(other, value);
         names.insert(other.as_str().to_owned());
-        for name in names {
-            for &key in self.added.get(setting_name(&name).as_str()).into_iter().flatten() {
-                // Two keys of one request get one warning between them.
-                let is_reported = self.found.get(other).is_some_and(|(partner, _)| partner == key);
-                if key != other && !is_reported {
-                    self.found
-                        .entry(key)
-                        .or_insert_with(|| (other.clone(), describe(other, &name, place)));
-                }
+        let mut matches: Vec<(&'a ConfigKey, &str, &str)> = Vec::new();
+        for name in &names {
+            for &key in self.added.get(setting_name(name).as_str()).into_iter().flatten() {
+                matches.push((key, name.as_str(), SAME_SETTING));
+            }
+        }
+        for &key in self.new_keys.get(&without_separators(other)).into_iter().flatten() {
+            matches.push((key, other.as_str(), OTHER_SEPARATORS));
+        }
+        for (key, name, relation) in matches {
+            // Two keys of one request get one warning between them.
+            let is_reported = self.found.get(other).is_some_and(|(partner, _)| partner == key);
+            if key != other && !is_reported {
+                self.found
+                    .entry(key)
+                    .or_insert_with(|| (other.clone(), describe(other, name, place, relation)));
             }
         }
     }
 }
 
-fn describe(other: &ConfigKey, name: &str, place: Option<&str>) -> String {
+fn describe(other: &ConfigKey, name: &str, place: Option<&str>, relation: &str) -> String {
     let existing = match place {
         None => "a key in a namespace below".to_owned(),
         Some(place) if name == other.as_str() => format!("the key {} in {place}", other.shown()),
         Some(place) => format!("a member of the key {} in {place}", other.shown()),
     };
-    format!(
-        "{existing} is the same setting in another spelling, so clients may disagree about its value; use that key, or \
-         delete it"
-    )
+    format!("{existing} {relation}; use that key, or delete it")
 }
