@@ -80,6 +80,8 @@ pub enum Feature {
     ErasedDescriptions,
     /// While the log's time is ahead, freezes also follow the leader's clock, and two root admins can reset the time.
     TimeResets,
+    /// A schema applies to the settings inside Spring files, and the `contentSchema` of such a file to every spelling.
+    SpringSettings,
 }
 
 impl Feature {
@@ -117,6 +119,7 @@ impl Feature {
             | Self::OneActivation
             | Self::SettledHandover
             | Self::TimeResets
+            | Self::SpringSettings
             | Self::ErasedDescriptions => 6,
         }
     }

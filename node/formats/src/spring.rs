@@ -12,6 +12,7 @@ mod locks;
 mod merge;
 mod nested;
 mod profiles;
+mod settings;
 #[cfg(test)]
 mod tests;
 
@@ -26,9 +27,11 @@ use confman_core::value::ConfigValue;
 
 pub use self::document::render_file;
 use self::files::KeyKind;
+pub use self::files::{SHARED_FILES, file_stem, is_named_after, is_spring_file};
 use self::flatten::{FlattenError, Flattener, Properties};
 pub use self::locks::FinalLocks;
 pub use self::merge::{ChangedProperties, changed_property_names};
+pub use self::settings::{Setting, visit_file_settings};
 pub use crate::compat::spring::*;
 
 /// One namespace that contributes to an application's configuration, with its own (not inherited) keys.

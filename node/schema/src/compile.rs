@@ -22,6 +22,8 @@ use super::ineffective::IneffectiveKeywords;
 use super::instrument::{COMPILE_COST_KEYWORD, CompileCounter, NoOpKeyword, SubschemaCosts};
 use super::measure::regex_bytes;
 use super::metered::{MeteredJson, MeteredNode};
+use super::outline::Outline;
+use super::setting_scope::SettingScope;
 use super::source::SchemaSource;
 use super::subschemas::{SchemaGraph, keyword_type_error};
 use super::vocabulary::{self, AppliesTo, CONTENT_KEYWORD};
@@ -65,6 +67,7 @@ pub(super) struct SchemaSummary {
     pub(super) digest: Digest,
     pub(super) rule_tables: Vec<KeyRuleTable>,
     pub(super) key_names: KeyNames,
+    pub(super) setting_scope: SettingScope,
     pub(super) is_property_only: bool,
     /// Whether `required` is the only keyword about the whole namespace, if there is any.
     pub(super) has_independent_keys: bool,
@@ -79,11 +82,16 @@ pub(super) struct SchemaSummary {
 pub(super) struct SizedValidator {
     pub(super) inner: Validator<MeteredJson>,
     pub(super) memory_bytes: u64,
+    pub(super) outline: Outline,
     /// The content keywords of `inner` hold this only weakly.
     content_index: Arc<ContentIndex>,
 }
 
 impl SizedValidator {
+    pub(super) fn content_validator(&self) -> Option<&Validator<MeteredJson>> {
+        self.content_index.get()?.as_ref().ok()
+    }
+
     fn set_content_index(&mut self, built: Result<Self, SchemaError>) {
         let bytes = built.as_ref().map_or(0, |index| index.memory_bytes);
         self.memory_bytes = self.memory_bytes.saturating_add(bytes);
@@ -112,17 +120,19 @@ impl KeyRuleTable {
     }
 
     pub(super) fn rules_for(&self, key: &str) -> KeyRules {
+        self.named_rules(key).unwrap_or_else(|| self.additional.clone())
+    }
+
+    /// Returns the rules from `properties` and `patternProperties`, or `None` if neither covers `key`.
+    pub(super) fn named_rules(&self, key: &str) -> Option<KeyRules> {
         let named = self.by_name.get(key);
         let text = CompactJson::string(key);
         let matching = self
             .by_pattern
             .iter()
             .filter(|(pattern, _)| pattern.is_valid(MeteredNode::root(text.root())));
-        let mut found: Vec<&KeyRules> = named.into_iter().chain(matching.map(|(_, rules)| rules)).collect();
-        if found.is_empty() {
-            found.push(&self.additional);
-        }
-        found.into_iter().cloned().fold(KeyRules::default(), KeyRules::merge)
+        let found = named.into_iter().chain(matching.map(|(_, rules)| rules));
+        found.cloned().reduce(KeyRules::merge)
     }
 }
 
@@ -190,6 +200,7 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
         patterns,
         upfront_steps,
         content_index,
+        outline,
     } = Analysis::new(&texts[0].1, digests[0], &documents, mode)?;
     drop(texts);
     for document in &mut documents {
@@ -204,7 +215,7 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
     let mut validator = match builder.build(&documents[0], &documents[1..])? {
         Ok(validator) => validator,
         Err(error) if may_retry(mode, &patterns) => {
-            drop((summary, builder, documents, error));
+            drop((summary, outline, builder, documents, error));
             return compile_in_mode(source, keeps_ids, CompileMode::Lenient);
         }
         Err(error) => return Err(to_schema_error(&error, &patterns, mode)),
@@ -213,6 +224,8 @@ fn compile_in_mode(source: &SchemaSource, keeps_ids: bool, mode: CompileMode) ->
         .keys()
         .map(|pattern| regex_bytes(pattern, mode.pattern_size_limit()));
     validator.memory_bytes = sizes.fold(validator.memory_bytes, u64::saturating_add);
+    validator.memory_bytes = validator.memory_bytes.saturating_add(outline.memory_bytes() as u64);
+    validator.outline = outline;
     let mut summary = summary?;
     if let Some(index) = content_index {
         let built = builder.build(&index, &documents);
@@ -246,6 +259,7 @@ struct Analysis {
     patterns: Patterns,
     upfront_steps: u64,
     content_index: Option<SchemaDocument>,
+    outline: Outline,
 }
 
 impl Analysis {
@@ -287,10 +301,11 @@ impl Analysis {
         let reachable = analysis::reachable_subschemas(&graph);
         let compile_name_pattern = |pattern: &str| compile_pattern(pattern, "", CompileMode::Strict).ok();
         let built = build_rule_tables(&graph, &root_subschemas, &rules, mode);
-        let summary = built.map(|(rule_tables, compiled)| SchemaSummary {
+        let mut summary = built.map(|(rule_tables, compiled)| SchemaSummary {
             digest,
             rule_tables,
             key_names: KeyNames::find(&graph, &order.leaves_first, &rules, compiled, &compile_name_pattern),
+            setting_scope: SettingScope::default(),
             is_property_only: !root_subschemas.iter().any(|index| relates_keys(index, &[])),
             has_independent_keys: !root_subschemas.iter().any(|index| relates_keys(index, &["required"])),
             cluster_version: if is_version_one { 1 } else { 2 },
@@ -300,12 +315,16 @@ impl Analysis {
             content_error: None,
             ineffective: IneffectiveKeywords::find(&graph, &order.leaves_first, &reachable, &compile_name_pattern),
         });
+        if let Ok(summary) = &mut summary {
+            summary.setting_scope = SettingScope::find(&graph, &summary.key_names);
+        }
         Ok(Self {
             summary,
             costs,
             patterns,
             upfront_steps,
             content_index: build_index(documents, &graph, &reachable),
+            outline: Outline::new(&graph),
         })
     }
 }
@@ -347,6 +366,7 @@ impl ValidatorBuilder {
                 let copies = BYTES_PER_COMPILE_STEP * (steps_before - budget::steps_left());
                 SizedValidator {
                     inner,
+                    outline: Outline::default(),
                     memory_bytes: self.costs.validator_bytes.saturating_add(copies),
                     content_index: Arc::clone(&self.content_index),
                 }

@@ -13,6 +13,7 @@ use confman_core::setting_name::to_stored;
 use confman_core::warning::Warning;
 use serde_json::Value;
 
+use super::budget::charge;
 use super::compile::{self, KeyRuleTable, SchemaSummary, SizedValidator};
 use super::error::SchemaError;
 use super::key_names::KeyNames;
@@ -119,14 +120,28 @@ impl CompiledSchema {
     }
 
     fn rules_of_all_spellings(&self, key: &str) -> KeyRules {
+        self.merge_spellings(key, |name| self.key_rules(name))
+    }
+
+    /// Returns the rules of a setting inside a file. It is no key, so `additionalProperties` does not apply to it.
+    pub(super) fn setting_rules(&self, setting: &str) -> KeyRules {
+        self.merge_spellings(setting, |name| {
+            let tables = &self.summary.rule_tables;
+            charge((tables.len() * name.len()) as u64);
+            let rules = tables.iter().filter_map(|table| table.named_rules(name));
+            rules.fold(KeyRules::default(), KeyRules::merge)
+        })
+    }
+
+    fn merge_spellings(&self, key: &str, rules_of: impl Fn(&str) -> KeyRules) -> KeyRules {
         if self.summary.rule_tables.is_empty() {
             return KeyRules::default();
         }
         let names = &self.summary.key_names;
         let own = names.own_name(key);
-        let mut rules = self.key_rules(&own).merge(names.overlapping_secrets(&own));
+        let mut rules = rules_of(&own).merge(names.overlapping_secrets(&own));
         for alias in names.aliases(&own) {
-            rules = rules.merge(self.key_rules(&alias));
+            rules = rules.merge(rules_of(&alias));
         }
         rules
     }
@@ -153,11 +168,20 @@ impl CompiledSchema {
 
     /// Builds the warning that a schema has `problem` until it is bound again.
     pub fn old_binding_warning(problem: &str) -> Option<Warning> {
-        let message = format!(
-            "{problem}, because the schema was bound before cluster version 5; from that version on, bind it again with \
-             any change, such as a new \"$comment\""
-        );
-        schema_warning(Warning::OLD_SCHEMA_BINDING, message)
+        Self::missing_feature_warning(problem, Feature::SchemaSpellings)
+    }
+
+    /// Like [`Self::old_binding_warning`], for a binding that lacks `feature`.
+    pub fn missing_feature_warning(problem: &str, feature: Feature) -> Option<Warning> {
+        schema_warning(Warning::OLD_SCHEMA_BINDING, describe_old_binding(problem, feature))
+    }
+
+    /// Returns whether a binding with `Feature::SpringSettings` checks more of `key` than an earlier one. Files that are
+    /// named after one of `applications` count like `application.yml`.
+    pub fn covers_settings_of(&self, key: &str, applications: &[String]) -> bool {
+        self.summary
+            .setting_scope
+            .covers(&self.summary.key_names, key, applications)
     }
 
     /// Returns true if each key can be validated on its own, because no keyword relates several keys.
@@ -240,7 +264,11 @@ impl CompiledSchema {
     pub(super) fn memory_bytes(&self) -> usize {
         let tables = self.summary.rule_tables.iter().map(|table| table.memory_bytes);
         let names = self.summary.key_names.memory_bytes() + self.summary.ineffective.memory_bytes;
-        size_of::<Self>() + self.source.memory_bytes() + names + tables.sum::<usize>()
+        size_of::<Self>()
+            + self.source.memory_bytes()
+            + names
+            + self.summary.setting_scope.memory_bytes
+            + tables.sum::<usize>()
     }
 
     pub(super) fn any_rule_matches(&self, predicate: fn(&KeyRules) -> bool) -> bool {
@@ -250,6 +278,14 @@ impl CompiledSchema {
             .flat_map(KeyRuleTable::rules)
             .any(predicate)
     }
+}
+
+pub(super) fn describe_old_binding(problem: &str, feature: Feature) -> String {
+    format!(
+        "{problem}, because the schema was bound before cluster version {}; from that version on, bind it again with \
+         any change, such as a new \"$comment\"",
+        feature.version()
+    )
 }
 
 /// Builds a warning about a schema as a whole. Its key names the setting.

@@ -26,7 +26,7 @@ const STEPS_PER_FILE: u64 = 200;
 /// This is charged before parsing, so that a large file is not parsed within the quick budget.
 const STEPS_PER_READ_BYTE: u64 = 8;
 const STEPS_PER_BUILT_BYTE: u64 = 2;
-const PARSER_STACK_BYTES: usize = 1 << 20;
+pub(super) const PARSER_STACK_BYTES: usize = 1 << 20;
 
 /// The compiled index of [`content_schemas`](super::content_schemas). It stays unset if the schema has none.
 pub(super) type ContentIndex = OnceLock<Result<Validator<MeteredJson>, SchemaError>>;
@@ -131,7 +131,7 @@ impl<'i> Keyword<'i, MeteredJson> for ContentKeyword {
 }
 
 /// Returns the bytes of `text`. Base64 may be wrapped into lines, as the `base64` command writes it.
-fn decode(text: &str, is_base64: bool) -> Option<Cow<'_, [u8]>> {
+pub(super) fn decode(text: &str, is_base64: bool) -> Option<Cow<'_, [u8]>> {
     if !is_base64 {
         return Some(Cow::Borrowed(text.as_bytes()));
     }

@@ -18,6 +18,7 @@ use super::metered::MeteredNode;
 use super::object::{NamespaceDocument, ValueForm};
 use super::portability::{self, Search};
 use super::readings::Reading;
+use super::settings::SettingCheck;
 
 /// The keyword reported when validation exceeds its budget.
 const TOO_LARGE_KEYWORD: &str = "too-large-for-schema";
@@ -48,6 +49,7 @@ pub(super) fn new_violations(
     before: Option<&NamespaceDocument>,
     after: &NamespaceDocument,
     rules: RuleLookup<'_>,
+    applications: &[String],
 ) -> Vec<Violation> {
     let Ok(validator) = &schema.validator() else {
         return vec![too_large_violation("the schema cannot be compiled again")];
@@ -57,6 +59,7 @@ pub(super) fn new_violations(
         validator,
         rules,
         bound_at,
+        applications,
     };
     let existing = LazyCell::new(|| {
         let found = before.and_then(|before| validation.find(before, u64::MAX).ok());
@@ -94,6 +97,7 @@ pub(super) fn fingerprints(
         validator,
         rules,
         bound_at: BindingVersion::default(),
+        applications: &[],
     };
     let found = validation.find(object, u64::MAX).ok()?;
     Some(found.into_iter().map(|finding| finding.fingerprint).collect())
@@ -105,6 +109,7 @@ pub(super) fn fits_quick_budget(
     bound_at: BindingVersion,
     object: &NamespaceDocument,
     rules: RuleLookup<'_>,
+    applications: &[String],
 ) -> bool {
     schema.cached_validator().as_deref().is_some_and(|validator| {
         let validation = Validation {
@@ -112,6 +117,7 @@ pub(super) fn fits_quick_budget(
             validator,
             rules,
             bound_at,
+            applications,
         };
         validation.find_within(Budget::Quick, object, u64::MAX).is_ok()
     })
@@ -157,6 +163,7 @@ struct Validation<'a> {
     validator: &'a SizedValidator,
     rules: RuleLookup<'a>,
     bound_at: BindingVersion,
+    applications: &'a [String],
 }
 
 impl Validation<'_> {
@@ -203,11 +210,51 @@ impl Validation<'_> {
             validate()
         };
         let invalid = invalid.map_err(|BudgetExhausted| Exhausted::Validating)?;
+        let in_settings = self.find_in_settings(budget, object);
+        let mut findings = in_settings.map_err(|BudgetExhausted| Exhausted::Validating)?;
         if invalid.is_empty() {
-            return Ok(Vec::new());
+            return Ok(findings);
         }
         let found = self.collect(budget, object, &invalid, max_errors, |root| validator.iter_errors(root));
-        found.map_err(|BudgetExhausted| Exhausted::Listing)
+        findings.extend(found.map_err(|BudgetExhausted| Exhausted::Listing)?);
+        Ok(findings)
+    }
+
+    /// Lists the findings in the settings that Spring reads from `object`.
+    fn find_in_settings(&self, budget: Budget, object: &NamespaceDocument) -> Result<Vec<Finding>, BudgetExhausted> {
+        if !self.bound_at.has(Feature::SpringSettings) {
+            return Ok(Vec::new());
+        }
+        let mut covered = Vec::new();
+        for (key, value) in object.entries() {
+            if self.schema.covers_settings_of(key, self.applications)
+                && matches!(object.get(key), Some((_, ValueForm::Plain(_))))
+            {
+                covered.push((&**key, value.root()));
+            }
+        }
+        if covered.is_empty() {
+            return Ok(Vec::new());
+        }
+        let list_findings = || {
+            budget::start_collecting_errors(u64::MAX);
+            let mut found = Vec::new();
+            for &(key, value) in &covered {
+                let rules = (self.rules)(key);
+                let check = SettingCheck::new(self.schema, self.validator, key, &rules);
+                for fault in check.run(value, self.applications) {
+                    found.push(Finding {
+                        fingerprint: fault.fingerprint,
+                        violation: build_violation(fault, &rules),
+                    });
+                }
+            }
+            found
+        };
+        match budget {
+            Budget::Quick => budget.run(list_findings),
+            Budget::Full => self.schema.run_exclusive(|| budget.run(list_findings)),
+        }
     }
 
     /// Returns true if `object`, which is invalid, certainly has a finding that is not among the `existing` ones.

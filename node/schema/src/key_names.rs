@@ -13,6 +13,7 @@ use confman_core::schema::KeyRules;
 use confman_core::setting_name::{FOLDER_SEPARATOR, SettingName, Spellings, to_shown, to_stored};
 use jsonschema::Validator;
 
+pub(super) use self::build::strings;
 use super::compact::CompactJson;
 use super::metered::{MeteredJson, MeteredNode};
 
@@ -41,21 +42,21 @@ struct Secret {
 }
 
 /// A map that may repeat a name, and that takes less memory than a tree.
-struct SortedNames<T>(Vec<(Box<str>, T)>);
+pub(super) struct SortedNames<T>(Vec<(Box<str>, T)>);
 
 impl<T> SortedNames<T> {
-    fn new(mut entries: Vec<(Box<str>, T)>) -> Self {
+    pub(super) fn new(mut entries: Vec<(Box<str>, T)>) -> Self {
         entries.sort_by(|one, other| one.0.cmp(&other.0));
         entries.shrink_to_fit();
         Self(entries)
     }
 
-    fn starting_with(&self, prefix: &str) -> &[(Box<str>, T)] {
+    pub(super) fn starting_with(&self, prefix: &str) -> &[(Box<str>, T)] {
         let rest = &self.0[self.0.partition_point(|(name, _)| &**name < prefix)..];
         &rest[..rest.partition_point(|(name, _)| name.starts_with(prefix))]
     }
 
-    fn equal_to(&self, wanted: &str) -> &[(Box<str>, T)] {
+    pub(super) fn equal_to(&self, wanted: &str) -> &[(Box<str>, T)] {
         let found = self.starting_with(wanted);
         &found[..found.partition_point(|(name, _)| name.len() == wanted.len())]
     }
@@ -64,7 +65,7 @@ impl<T> SortedNames<T> {
         &self.starting_with(prefix)[self.equal_to(prefix).len()..]
     }
 
-    fn memory_bytes(&self) -> usize {
+    pub(super) fn memory_bytes(&self) -> usize {
         let names: usize = self.0.iter().map(|(name, _)| name.len()).sum();
         names + 2 * size_of_val(self.0.as_slice())
     }
@@ -105,7 +106,7 @@ impl KeyNames {
         self.listed.equal_to(name).first().map(|(_, shape)| *shape)
     }
 
-    fn is_listed(&self, name: &str) -> bool {
+    pub(super) fn is_listed(&self, name: &str) -> bool {
         self.shape(name).is_some()
     }
 
@@ -177,6 +178,27 @@ impl KeyNames {
         found
     }
 
+    /// Returns the spellings under which `patternProperties` apply to the setting `name` in the key `file`. A pattern that
+    /// matches the file too is taken to describe files.
+    pub(super) fn patterned_spellings(&self, name: &str, file: &str) -> Vec<String> {
+        if self.patterns.is_empty() || self.is_listed(name) {
+            return Vec::new();
+        }
+        let mut spellings = self.spellings_for_patterns(name);
+        spellings.push(name.to_owned());
+        spellings.retain(|spelling| {
+            let patterns = self.matching_patterns(spelling);
+            !self.is_listed(spelling) && patterns.iter().any(|pattern| !self.pattern_matches(pattern, file))
+        });
+        spellings
+    }
+
+    pub(super) fn pattern_matches(&self, pattern: &str, name: &str) -> bool {
+        self.patterns
+            .get(pattern)
+            .is_some_and(|compiled| is_match(compiled, name))
+    }
+
     fn matching_patterns(&self, name: &str) -> BTreeSet<&str> {
         let matching = self.patterns.iter().filter(|(_, pattern)| is_match(pattern, name));
         matching.map(|(text, _)| text.as_str()).collect()
@@ -239,7 +261,7 @@ impl KeyNames {
 }
 
 /// Consul's entry for a folder, such as `db/`, is no spelling of `db`: no client reads it as a setting.
-fn is_folder_entry(name: &str) -> bool {
+pub(super) fn is_folder_entry(name: &str) -> bool {
     name.ends_with('/') || name.ends_with(FOLDER_SEPARATOR)
 }
 
@@ -250,6 +272,11 @@ fn normalize(name: &str) -> Vec<SettingName> {
     // A name of nothing but separators would be a prefix of every setting.
     forms.retain(|form| !form.as_str().is_empty());
     forms
+}
+
+/// Returns the normalized form that nests at every separator. Each of its elements ends with a line feed.
+pub(super) fn unified_name(name: &str) -> String {
+    normalize(name).last().map_or("", SettingName::as_str).to_owned()
 }
 
 fn is_match(pattern: &Validator<MeteredJson>, name: &str) -> bool {

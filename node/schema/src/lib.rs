@@ -6,7 +6,7 @@
 //! The `jsonschema` crate checks, resolves and evaluates schemas. This crate adds the `x-confman-*` keywords and bounds
 //! the work: `subschemas` and `analysis` reject schemas that would loop or take too much time or memory to compile, and
 //! validation runs within a `budget`. `content` applies schemas to the files that values hold. `key_names` and
-//! `readings` apply them to nested keys and to other spellings of a setting.
+//! `readings` apply them to nested keys and to other spellings of a setting, and `settings` to what Spring reads.
 
 mod analysis;
 mod budget;
@@ -29,11 +29,14 @@ mod key_names;
 mod measure;
 mod metered;
 mod object;
+mod outline;
 mod pinned;
 mod pointer;
 mod portability;
 mod readings;
 mod schema_set;
+mod setting_scope;
+mod settings;
 mod source;
 mod stopwatch;
 mod subschemas;

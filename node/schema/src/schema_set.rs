@@ -5,14 +5,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use confman_core::cluster_version::BindingVersion;
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::ids::{ConfigKey, RequestId};
 use confman_core::schema::{KeyRules, MAX_VIOLATIONS, TOO_MANY_VIOLATIONS_KEYWORD, Violation};
 use confman_core::setting_name::to_shown;
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
-use super::compiled::CompiledSchema;
+use super::compiled::{CompiledSchema, describe_old_binding};
 use super::confman;
 use super::findings;
 use super::key_names::KeyNames;
@@ -24,6 +24,7 @@ pub struct SchemaSet {
     schemas: Vec<Arc<CompiledSchema>>,
     /// The version of each schema's binding, in the same order.
     bound_at: Vec<BindingVersion>,
+    applications: Vec<String>,
 }
 
 /// The change to one key in an unpublished request. In a list of these, the changes of one request must be adjacent.
@@ -55,13 +56,42 @@ impl SchemaSet {
     /// Creates a set in which each schema means what it did before cluster version 5.
     pub fn new(schemas: Vec<Arc<CompiledSchema>>) -> Self {
         let bound_at = vec![BindingVersion::default(); schemas.len()];
-        Self { schemas, bound_at }
+        Self {
+            schemas,
+            bound_at,
+            applications: Vec::new(),
+        }
     }
 
     /// Creates a set in which each schema means what it did when it was bound.
     pub fn from_bindings(bindings: impl IntoIterator<Item = (Arc<CompiledSchema>, BindingVersion)>) -> Self {
         let (schemas, bound_at) = bindings.into_iter().unzip();
-        Self { schemas, bound_at }
+        Self {
+            schemas,
+            bound_at,
+            applications: Vec::new(),
+        }
+    }
+
+    /// Makes the set read the Spring files of `applications`, such as `orders.yml`, like `application.yml`.
+    #[must_use]
+    pub fn for_applications<'a>(mut self, applications: impl IntoIterator<Item = &'a str>) -> Self {
+        self.applications = applications.into_iter().map(str::to_owned).collect();
+        self
+    }
+
+    /// Warns about each of `keys` whose settings a schema would check if it were bound again.
+    pub fn old_binding_warnings<'k>(&self, keys: impl IntoIterator<Item = &'k ConfigKey>) -> Vec<Warning> {
+        let feature = Feature::SpringSettings;
+        let mut warnings = Vec::new();
+        for key in keys {
+            let mut old = self.bindings().filter(|(_, bound_at)| !bound_at.has(feature));
+            if old.any(|(schema, _)| schema.covers_settings_of(key.as_str(), &self.applications)) {
+                let message = describe_old_binding("is not checked as Spring reads it", feature);
+                warnings.push(Warning::new(Warning::OLD_SCHEMA_BINDING, key, message));
+            }
+        }
+        warnings
     }
 
     fn bindings(&self) -> impl Iterator<Item = (&Arc<CompiledSchema>, BindingVersion)> {
@@ -191,7 +221,7 @@ impl SchemaSet {
     pub fn fits_quick_budget(&self, object: &NamespaceDocument) -> bool {
         let rules = |key: &str| self.key_rules(key);
         self.bindings()
-            .all(|(schema, bound_at)| findings::fits_quick_budget(schema, bound_at, object, &rules))
+            .all(|(schema, bound_at)| findings::fits_quick_budget(schema, bound_at, object, &rules, &self.applications))
     }
 
     /// Returns true if changing `key` to its value in `after` is valid regardless of its previous value. False means
@@ -201,9 +231,9 @@ impl SchemaSet {
         let key_rules = rules(key.as_str());
         let is_unrestricted =
             !key_rules.immutable && key_rules.deprecated.is_none() && self.secret_ref_violations(after).is_empty();
-        let mut violations = self
-            .bindings()
-            .flat_map(|(schema, bound_at)| findings::new_violations(schema, bound_at, None, after, &rules));
+        let mut violations = self.bindings().flat_map(|(schema, bound_at)| {
+            findings::new_violations(schema, bound_at, None, after, &rules, &self.applications)
+        });
         is_unrestricted && violations.next().is_none()
     }
 
@@ -232,7 +262,14 @@ impl SchemaSet {
         let mut violations = self.transition_violations(before, after, keys);
         let rules = |key: &str| self.key_rules(key);
         for (schema, bound_at) in self.bindings() {
-            violations.extend(findings::new_violations(schema, bound_at, Some(before), after, &rules));
+            violations.extend(findings::new_violations(
+                schema,
+                bound_at,
+                Some(before),
+                after,
+                &rules,
+                &self.applications,
+            ));
         }
         limit_violations(violations)
     }
@@ -265,7 +302,14 @@ impl SchemaSet {
         let mut violations: Vec<_> = references.map(|(_, violation)| violation).collect();
         let rules = |key: &str| self.key_rules(key);
         for (schema, bound_at) in self.bindings() {
-            violations.extend(findings::new_violations(schema, bound_at, None, object, &rules));
+            violations.extend(findings::new_violations(
+                schema,
+                bound_at,
+                None,
+                object,
+                &rules,
+                &self.applications,
+            ));
         }
         limit_violations(violations)
     }

@@ -10,6 +10,7 @@ mod properties;
 mod public;
 mod released;
 mod rules;
+mod settings;
 mod spellings;
 
 use std::sync::Arc;

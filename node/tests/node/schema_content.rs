@@ -113,3 +113,27 @@ async fn request_warns_about_text_under_maximum() {
     let planned = tree.dry_run(&tree.parent, changes(json!({"rate": "100000"}))).await;
     assert_eq!(warnings(&planned.json()), ["IneffectiveKeyword"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn schema_checks_settings_as_spring_reads_them() {
+    let content = json!({"properties": {"server": {"properties": {"port": {"maximum": 65_535}}}}});
+    let keys = json!({
+        "application.yml": {"contentMediaType": "application/yaml", "contentSchema": content},
+        "db.pool": {"maximum": 50},
+        "db.password": {"x-confman-encrypted": true},
+    });
+    let tree = Tree::new(schema(json!({"properties": keys})), json!({})).await;
+    for (key, text, keyword) in [
+        ("application.yml", "server.port: 99999", "maximum"),
+        ("server.port", "99999", "maximum"),
+        ("child.properties", "db.pool=999", "maximum"),
+        ("application.yml", "db: {password: hunter2}", "x-confman-encrypted"),
+    ] {
+        let submitted = tree.submit(&tree.child, changes(json!({key: text}))).await;
+        assert_violates(&submitted, keyword);
+        submitted.assert_omits("hunter2");
+        assert_violates(&tree.write(&tree.child, key, json!(text)).await, keyword);
+    }
+    let good = json!({"application.yml": "server.port: 80\ndb.password: ${DB_PASSWORD}\n"});
+    tree.publish(&tree.child, good).await;
+}

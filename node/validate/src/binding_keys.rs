@@ -17,27 +17,47 @@ use super::{MAX_KEYS, ValidationError, Validator, own_schema_text};
 const MAX_NAMED_SECRETS: usize = 20;
 
 /// Warns if `namespace` bound `schema` at a cluster version in which schemas did not apply to other spellings of a key,
-/// and an existing key has such a spelling.
+/// or to the settings that Spring reads, and that matters for an existing key.
 pub(super) fn old_binding_warning<V: Snapshot>(
     view: &V,
     namespace: &ConfigNamespace,
     schema: &CompiledSchema,
 ) -> Result<Option<Warning>, V::Error> {
-    if namespace.schema_bound_at.has(Feature::SchemaSpellings) {
+    let path = &namespace.path;
+    if !namespace.schema_bound_at.has(Feature::SchemaSpellings)
+        && let Some(key) = describe_missed_key(view, path, |key| schema.has_other_spelling_of(key.as_str()))?
+    {
+        let problem = format!("keywords for another spelling do not apply to {key}");
+        return Ok(CompiledSchema::old_binding_warning(&problem));
+    }
+    if namespace.schema_bound_at.has(Feature::SpringSettings) {
         return Ok(None);
     }
-    let is_missed = |key: &ConfigKey| schema.has_other_spelling_of(key.as_str());
-    for layer in inheritance_layers(view.namespaces(), &namespace.path) {
-        if let Some(key) = view.live_keys(&layer, "", MAX_KEYS)?.into_iter().find(is_missed) {
-            let problem = format!("keywords for another spelling do not apply to {}", key.shown());
-            return Ok(CompiledSchema::old_binding_warning(&problem));
+    let applications: Vec<String> = path.segments().map(str::to_owned).collect();
+    let Some(key) = describe_missed_key(view, path, |key| schema.covers_settings_of(key.as_str(), &applications))?
+    else {
+        return Ok(None);
+    };
+    let problem = format!("{key} is not checked as Spring reads it");
+    Ok(CompiledSchema::missing_feature_warning(
+        &problem,
+        Feature::SpringSettings,
+    ))
+}
+
+/// Describes the first key that `is_missed`, in the effective view of `path` or else in a descendant.
+fn describe_missed_key<V: Snapshot>(
+    view: &V,
+    path: &NamespacePath,
+    is_missed: impl Fn(&ConfigKey) -> bool,
+) -> Result<Option<String>, V::Error> {
+    for layer in inheritance_layers(view.namespaces(), path) {
+        if let Some(key) = view.live_keys(&layer, "", MAX_KEYS)?.into_iter().find(&is_missed) {
+            return Ok(Some(key.shown().into_owned()));
         }
     }
-    if !keys_below(view, &namespace.path)?.iter().any(is_missed) {
-        return Ok(None);
-    }
-    let problem = "keywords for another spelling do not apply to a key of a descendant";
-    Ok(CompiledSchema::old_binding_warning(problem))
+    let is_below = keys_below(view, path)?.iter().any(is_missed);
+    Ok(is_below.then(|| "a key of a descendant".to_owned()))
 }
 
 /// Lists up to [`MAX_KEYS`] keys of the descendants that inherit from `path`. No warning names them, since its reader may have

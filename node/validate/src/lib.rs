@@ -413,7 +413,9 @@ impl Validator {
                 compiled.push((self.compile_supported(view, &text)?, namespace.schema_bound_at));
             }
         }
-        Ok(SchemaSet::from_bindings(compiled))
+        let own = lineage.first().filter(|_| !compiled.is_empty());
+        let applications = own.into_iter().flat_map(|own| own.path.segments());
+        Ok(SchemaSet::from_bindings(compiled).for_applications(applications))
     }
 
     /// Converts a value to the form that schemas validate, decrypting it if possible.

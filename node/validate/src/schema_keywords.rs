@@ -105,6 +105,7 @@ impl Validator {
         // Validation reports a schema that cannot be loaded.
         let schemas = self.schema_set_in(view, path).unwrap_or_default();
         let mut warnings = schemas.member_warnings(edit.new_values().map(|(key, _)| key));
+        warnings.extend(schemas.old_binding_warnings(edit.new_values().map(|(key, _)| key)));
         if !schemas.may_warn_about_values() {
             return warnings;
         }

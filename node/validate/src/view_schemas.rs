@@ -11,6 +11,7 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, SchemaBinding, SchemaReference};
 use confman_core::schema::KeyRules;
 use confman_core::snapshot::Snapshot;
+use confman_formats::spring::{file_stem, is_named_after};
 use confman_schema::{CompiledSchema, SchemaSet};
 
 use super::{ValidationError, Validator, own_schema_text};
@@ -71,9 +72,16 @@ impl<'e> ViewSchemas<'e> {
                 by_owner.insert(&owner.path, index);
                 members.push(index);
             }
-            let set = *by_members.entry(members).or_insert_with_key(|members: &Vec<usize>| {
+            let applications = if members.is_empty() {
+                Vec::new()
+            } else {
+                edited_applications(view)
+            };
+            let entry = by_members.entry((members, applications));
+            let set = *entry.or_insert_with_key(|(members, applications): &(Vec<usize>, Vec<&str>)| {
                 let members = members.iter().filter_map(|index| compiled.get(*index).cloned());
-                schemas.sets.push(SchemaSet::from_bindings(members));
+                let set = SchemaSet::from_bindings(members).for_applications(applications.iter().copied());
+                schemas.sets.push(set);
                 schemas.sets.len() - 1
             });
             schemas.set_by_view.push((view, set));
@@ -109,6 +117,18 @@ impl<'e> ViewSchemas<'e> {
             (key, rules)
         })
     }
+}
+
+/// Returns the applications of `view` that have a Spring file among the edited keys. Leaving out the others lets views
+/// share their set.
+fn edited_applications(view: &ViewEffect) -> Vec<&str> {
+    let stems: Vec<&str> = view
+        .keys()
+        .filter_map(|edited| file_stem(edited.key().as_str()))
+        .collect();
+    let mut applications: Vec<&str> = view.path().segments().collect();
+    applications.retain(|application| stems.iter().any(|stem| is_named_after(stem, application)));
+    applications
 }
 
 fn schema_binding(owner: &ConfigNamespace) -> Option<Binding<'_>> {

@@ -163,8 +163,10 @@ impl<'a, V: Snapshot> ViolationFinder<'a, V> {
     /// Returns `true` if `violation` concerns a key that gets a new value in `view`.
     fn is_written(&self, view: &ViewEffect, violation: &Violation) -> bool {
         let mut written = view.keys().filter(|key| key.after().is_some_and(Origin::is_new));
+        // The pointer can continue into a file.
+        let key_pointer = format!("/{}", violation.pointer.split('/').nth(1).unwrap_or_default());
         self.purpose == ValidationPurpose::Write
-            && written.any(|key| confman_core::json::pointer_token(key.key().as_str()) == violation.pointer)
+            && written.any(|key| confman_core::json::pointer_token(key.key().as_str()) == key_pointer)
     }
 
     fn validate_view(

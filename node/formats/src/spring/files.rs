@@ -18,6 +18,8 @@ use crate::tree::Node;
 const SHARED_STEM: &str = "application";
 /// The extensions of Spring files, lowest precedence first.
 const EXTENSIONS: [&str; 3] = ["yaml", "yml", "properties"];
+/// The files that every application reads, in every profile.
+pub const SHARED_FILES: [&str; 3] = ["application.yaml", "application.yml", "application.properties"];
 
 /// How a Spring application reads a key. Later variants take precedence over earlier ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,7 +88,7 @@ impl FileRank {
         active: &[String],
         flattener: &mut Flattener,
     ) -> Result<Vec<(usize, Properties)>, FlattenError> {
-        let documents = parse_documents(value, self.extension)?;
+        let documents = parse_documents(value.canonical_bytes(), self.extension)?;
         let mut active_documents = Vec::new();
         for (number, document) in (1..).zip(documents) {
             let line = document.line;
@@ -111,13 +113,17 @@ impl FileRank {
 /// Returns the lower-case stem and the index in [`EXTENSIONS`] of a key that could be a Spring file.
 fn split_file_name(key: &ConfigKey, value: &ConfigValue) -> Option<(String, usize)> {
     let is_text = matches!(value.value_type(), ValueType::String | ValueType::Binary);
-    let (stem, extension) = key.as_str().rsplit_once('.').filter(|_| is_text)?;
-    let extension = EXTENSIONS.iter().position(|it| it.eq_ignore_ascii_case(extension))?;
+    let (stem, extension) = split_extension(key.as_str()).filter(|_| is_text)?;
     Some((stem.to_ascii_lowercase(), extension))
 }
 
-fn parse_documents(value: &ConfigValue, extension: usize) -> Result<Vec<Node>, FlattenError> {
-    let bytes = value.canonical_bytes();
+pub(super) fn split_extension(key: &str) -> Option<(&str, usize)> {
+    let (stem, extension) = key.rsplit_once('.')?;
+    let extension = EXTENSIONS.iter().position(|it| it.eq_ignore_ascii_case(extension))?;
+    Some((stem, extension))
+}
+
+pub(super) fn parse_documents(bytes: &[u8], extension: usize) -> Result<Vec<Node>, FlattenError> {
     let decoded = decode(bytes, guess_charset(bytes)).map_err(|_| FlattenError::MalformedLine(1))?;
     let text = decoded.text.replace("\r\n", "\n").replace('\r', "\n");
     Ok(match EXTENSIONS[extension] {
@@ -128,15 +134,26 @@ fn parse_documents(value: &ConfigValue, extension: usize) -> Result<Vec<Node>, F
 
 /// Returns `true` if some application at or above `namespace` would read `key` as a Spring file.
 pub(super) fn is_read_as_file(key: &ConfigKey, namespace: &NamespacePath) -> bool {
-    let name = key.as_str().to_ascii_lowercase();
-    let Some((stem, _)) = name.rsplit_once('.').filter(|(_, it)| EXTENSIONS.contains(it)) else {
+    is_spring_file(key.as_str(), namespace.segments())
+}
+
+/// Returns `true` if `key` is a Spring file of all applications, or of one of `applications`.
+pub fn is_spring_file<'a>(key: &str, applications: impl Iterator<Item = &'a str>) -> bool {
+    let mut names = applications.chain([SHARED_STEM]);
+    file_stem(key).is_some_and(|stem| names.any(|name| is_named_after(stem, name)))
+}
+
+/// Returns `key` without its extension, if that is one of a Spring file.
+pub fn file_stem(key: &str) -> Option<&str> {
+    split_extension(key).map(|(stem, _)| stem)
+}
+
+/// Returns `true` if a file with this `stem` is for `application`, or for one of its profiles.
+pub fn is_named_after(stem: &str, application: &str) -> bool {
+    let Some((name, rest)) = stem.split_at_checked(application.len()) else {
         return false;
     };
-    let mut rests = namespace
-        .segments()
-        .chain([SHARED_STEM])
-        .filter_map(|it| stem.strip_prefix(it));
-    rests.any(|rest| rest.is_empty() || rest.starts_with('-'))
+    name.eq_ignore_ascii_case(application) && (rest.is_empty() || rest.starts_with('-'))
 }
 
 /// Properties that a key provides for some combination of application and profiles.
@@ -161,7 +178,8 @@ pub(super) fn candidate_groups(key: &ConfigKey, value: &ConfigValue) -> Vec<Cand
         is_too_large: own.is_err(),
         properties: own.unwrap_or_default(),
     }];
-    let documents = split_file_name(key, value).and_then(|(_, extension)| parse_documents(value, extension).ok());
+    let documents =
+        split_file_name(key, value).and_then(|(_, extension)| parse_documents(value.canonical_bytes(), extension).ok());
     for document in documents.into_iter().flatten() {
         let result = flattener.flatten_document(document);
         let is_too_large = matches!(result, Err(FlattenError::TooLarge));

@@ -74,8 +74,7 @@ impl Flattener {
         let leaf = match value {
             Value::Map(members) => {
                 return members.into_iter().try_for_each(|(inner, member)| {
-                    let separator = if inner.starts_with('[') { "" } else { "." };
-                    self.add_properties(format!("{name}{separator}{inner}"), member.value, properties)
+                    self.add_properties(member_name(&name, &inner), member.value, properties)
                 });
             }
             Value::List(items) if !items.is_empty() => {
@@ -95,8 +94,13 @@ impl Flattener {
     }
 }
 
+pub(super) fn member_name(parent: &str, member: &str) -> String {
+    let separator = if member.starts_with('[') { "" } else { "." };
+    format!("{parent}{separator}{member}")
+}
+
 /// Returns a JSON number if that is exact, and otherwise the text. A leading zero means octal, as in YAML 1.1.
-fn number_to_json(number: Number) -> Json {
+pub(super) fn number_to_json(number: Number) -> Json {
     let octal = number.source_text.strip_prefix('0');
     if let Some(Ok(value)) = octal.map(|digits| u64::from_str_radix(digits, 8)) {
         return value.into();

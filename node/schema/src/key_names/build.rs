@@ -205,7 +205,7 @@ fn required_names<'a>(subschema: &Subschema<'a>) -> Vec<&'a str> {
     names
 }
 
-fn strings(list: &Value) -> impl Iterator<Item = &str> {
+pub(crate) fn strings(list: &Value) -> impl Iterator<Item = &str> {
     list.as_array().into_iter().flatten().filter_map(Value::as_str)
 }
 

@@ -230,3 +230,46 @@ fn key_named_like_a_member_is_reported_as_unchecked() {
         .binding_warnings(&cluster.state, &path("/a"), nested.schema.as_ref());
     assert_eq!(unchecked(&warnings), 1);
 }
+
+#[test]
+fn spring_files_are_checked_and_an_old_binding_warns() {
+    let mut cluster = start("ada");
+    declare(&mut cluster, "a", with_schema(PORTS));
+    declare(&mut cluster, "a.orders", Governance::inherited());
+    for object in ["a", "a.orders"] {
+        for file in ["application.yml", "orders-prod.properties"] {
+            let refused = put(&mut cluster, object, file, "port: 101").expect_err("too large");
+            assert!(format!("{refused:?}").contains("greater than 100"), "{refused:?}");
+        }
+    }
+    put(&mut cluster, "a", "other.yml", "port: 101").expect("no Spring file");
+
+    let Ok(stored) = cluster.state.namespace(&path("/a"));
+    let mut old = Arc::unwrap_or_clone(stored.expect("a namespace"));
+    old.schema_bound_at.0 = Some(5);
+    cluster.state.commit(vec![Change::PutNamespace(Box::new(old))]);
+    assert!(cluster.schema_warnings(&path("/a")).is_empty());
+    let report = put(&mut cluster, "a", "application.yml", "port: 101").expect("an old binding");
+    for warnings in [report.warnings, cluster.schema_warnings(&path("/a"))] {
+        assert_eq!(warnings[0].code, Warning::OLD_SCHEMA_BINDING);
+        assert!(warnings[0].message.contains("cluster version 6"), "{warnings:?}");
+    }
+}
+
+#[test]
+fn new_key_with_other_separators_warns() {
+    for (existing, new, expected) in [
+        ("db.url", "DB_URL", 1),
+        ("db.url", "db__url", 1),
+        ("db.url", "db-url", 1),
+        ("db.url", "db.urls", 0),
+        ("v1.10", "v11.0", 0),
+    ] {
+        let mut cluster = start("ada");
+        declare(&mut cluster, "a", Governance::inherited());
+        put(&mut cluster, "a", existing, "1").expect("a valid value");
+        let warnings = put(&mut cluster, "a", new, "1").expect("a valid value").warnings;
+        assert_eq!(warnings.len(), expected, "{new}: {warnings:?}");
+        assert!(warnings.iter().all(|warning| warning.message.contains(existing)));
+    }
+}

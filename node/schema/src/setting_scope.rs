@@ -1,0 +1,154 @@
+//! Decides, by its name alone, which parts of a schema apply to the settings of a key.
+
+use std::collections::BTreeSet;
+
+use confman_formats::spring::{SHARED_FILES, file_stem, is_spring_file};
+
+use super::budget::{Budget, charge};
+use super::content_schemas::{content_id, content_schema};
+use super::key_names::{KeyNames, is_folder_entry, unified_name};
+use super::subschemas::{Edge, SchemaGraph};
+use super::vocabulary::AppliesTo;
+
+const STEPS_PER_EDGE: u64 = 64;
+
+enum Selector {
+    Name(String),
+    Pattern(String),
+}
+
+impl Selector {
+    fn of(edge: &Edge<'_>) -> Option<Self> {
+        if let AppliesTo::Property(name) = edge.applies {
+            file_stem(name).map(|_| Self::Name(name.to_owned()))
+        } else if let AppliesTo::MatchingProperties(pattern) = edge.applies {
+            Some(Self::Pattern(pattern.to_owned()))
+        } else {
+            None
+        }
+    }
+
+    fn matches(&self, names: &KeyNames, key: &str) -> bool {
+        match self {
+            Self::Name(name) => name.eq_ignore_ascii_case(key),
+            Self::Pattern(pattern) => names.pattern_matches(pattern, key),
+        }
+    }
+}
+
+/// The `contentSchema`s of keys that may be Spring files.
+pub(super) struct FileSchema {
+    selector: Selector,
+    /// The name of each in the content index, and its position in the outline.
+    pub(super) roots: Vec<(String, usize)>,
+    /// Whether this describes `application.yml`, which every profile reads, so that it also covers other keys.
+    is_shared: bool,
+}
+
+impl FileSchema {
+    pub(super) fn is_for(&self, names: &KeyNames, key: &str) -> bool {
+        self.selector.matches(names, key)
+    }
+}
+
+#[derive(Default)]
+pub(super) struct SettingScope {
+    files: Vec<FileSchema>,
+    /// The first elements of the names that the shared file schemas list, normalized.
+    shared_prefixes: BTreeSet<String>,
+    /// Whether the schema names a key that is no Spring file, and that such a file could therefore set.
+    has_keys: bool,
+    pub(super) memory_bytes: usize,
+}
+
+impl SettingScope {
+    /// Searches for as long as the budget of a validation lasts.
+    pub(super) fn find(graph: &SchemaGraph<'_>, names: &KeyNames) -> Self {
+        let mut scope = Self::default();
+        Budget::Full.run(|| scope.add_keys(graph, names)).unwrap_or_default();
+        scope
+    }
+
+    fn add_keys(&mut self, graph: &SchemaGraph<'_>, names: &KeyNames) {
+        for edge in unconditional_edges(graph, 0) {
+            let Some(selector) = Selector::of(&edge) else {
+                self.has_keys |= matches!(edge.applies, AppliesTo::Property(_));
+                continue;
+            };
+            self.has_keys |= matches!(selector, Selector::Pattern(_));
+            let mut roots = Vec::new();
+            for index in unconditional_subschemas(graph, edge.target) {
+                let subschema = &graph.subschemas[index];
+                roots.extend(content_id(subschema).zip(content_schema(graph, subschema)));
+            }
+            if roots.is_empty() {
+                continue;
+            }
+            let is_shared = SHARED_FILES.iter().any(|file| selector.matches(names, file));
+            if is_shared {
+                for (_, root) in &roots {
+                    self.add_shared_prefixes(graph, *root);
+                }
+            }
+            let (Selector::Name(text) | Selector::Pattern(text)) = &selector;
+            self.memory_bytes += text.len() + (1 + roots.len()) * size_of::<FileSchema>();
+            self.files.push(FileSchema {
+                selector,
+                roots,
+                is_shared,
+            });
+        }
+    }
+
+    fn add_shared_prefixes(&mut self, graph: &SchemaGraph<'_>, root: usize) {
+        for edge in unconditional_edges(graph, root) {
+            if let AppliesTo::Property(name) = edge.applies {
+                charge(name.len() as u64);
+                if self.shared_prefixes.insert(first_element(name)) {
+                    self.memory_bytes += name.len() + 2 * size_of::<String>();
+                }
+            }
+        }
+    }
+
+    /// Returns whether `key` can hold a setting that the schema describes elsewhere, or under another name.
+    pub(super) fn covers(&self, names: &KeyNames, key: &str, applications: &[String]) -> bool {
+        if is_spring_file(key, applications.iter().map(String::as_str)) {
+            return self.has_keys || !self.file_schemas(names, key).is_empty();
+        }
+        !self.shared_prefixes.is_empty()
+            && !is_folder_entry(key)
+            && self.shared_prefixes.contains(&first_element(key))
+            && !names.is_listed(&names.own_name(key))
+    }
+
+    pub(super) fn file_schemas(&self, names: &KeyNames, key: &str) -> Vec<&FileSchema> {
+        let files = self.files.iter();
+        files.filter(|file| file.is_shared || file.is_for(names, key)).collect()
+    }
+}
+
+fn first_element(name: &str) -> String {
+    unified_name(name).lines().next().unwrap_or_default().to_owned()
+}
+
+/// Returns `start`, and the subschemas that it applies through `allOf` and `$ref`.
+fn unconditional_subschemas(graph: &SchemaGraph<'_>, start: usize) -> BTreeSet<usize> {
+    let mut seen = BTreeSet::from([start]);
+    let mut pending = vec![start];
+    while let Some(index) = pending.pop() {
+        for edge in &graph.subschemas[index].edges {
+            charge(STEPS_PER_EDGE);
+            if edge.applies == AppliesTo::SameValue && !edge.is_ignored && seen.insert(edge.target) {
+                pending.push(edge.target);
+            }
+        }
+    }
+    seen
+}
+
+fn unconditional_edges<'a>(graph: &SchemaGraph<'a>, start: usize) -> Vec<Edge<'a>> {
+    let subschemas = unconditional_subschemas(graph, start).into_iter();
+    let edges = subschemas.flat_map(|index| &graph.subschemas[index].edges);
+    edges.filter(|edge| !edge.is_ignored).copied().collect()
+}

@@ -1,0 +1,149 @@
+//! Tests of settings as Spring reads them: dotted, in any spelling, and in keys as well as files.
+
+use std::sync::Arc;
+
+use confman_core::cluster_version::BindingVersion;
+use serde_json::{Value, json};
+
+use super::{SchemaSet, change, compile, key, locations, object};
+
+fn bind_at(version: u16, schema: &Value) -> SchemaSet {
+    SchemaSet::from_bindings([(
+        Arc::new(compile(schema).expect("a schema")),
+        BindingVersion(Some(version)),
+    )])
+}
+
+fn server_file(name: &str) -> Value {
+    let server = json!({"properties": {"port": {"type": "integer", "maximum": 65_535}}});
+    let content = json!({"properties": {"server": server}});
+    json!({"properties": {name: {"contentMediaType": "application/yaml", "contentSchema": content}}})
+}
+
+/// Each case has a key, its text, and the keywords that it violates.
+#[track_caller]
+fn assert_keywords(schemas: &SchemaSet, cases: &[(&str, &str, &str)]) {
+    for &(name, text, expected) in cases {
+        let violations = schemas.violations(&object(&json!({name: text})));
+        let keywords: Vec<_> = violations.iter().map(|found| found.keyword.as_str()).collect();
+        assert_eq!(keywords.join(" "), expected, "{name}: {text}");
+    }
+}
+
+#[test]
+fn content_schema_covers_dotted_names_other_files_and_keys() {
+    let schemas = bind_at(6, &server_file("application.yml"));
+    assert_keywords(
+        &schemas,
+        &[
+            ("application.yml", "server.port: 80", ""),
+            ("application.yml", "server.port: 99999", "maximum"),
+            ("application.yml", "server: {port: 99999}", "maximum"),
+            ("application.yml", "Server: {PORT: 99999}", "maximum"),
+            ("application-prod.yaml", "server: {port: 99999}", "maximum"),
+            ("application.properties", "server.port=80", ""),
+            ("application.properties", "server.port=http", "type"),
+            ("application.properties", "server.port=${PORT}", ""),
+            ("application.properties", "server.port=${PORT:99999}", "maximum"),
+            ("server.port", "99999", "maximum"),
+            ("server¦port", "99999", "maximum"),
+            ("prometheus.yml", "server.port: 99999", ""),
+        ],
+    );
+    let member = schemas.violations(&object(&json!({"server": {"port": 99_999}})));
+    assert_eq!(locations(&member), [("/server/port", "maximum")]);
+}
+
+#[test]
+fn schema_of_one_profile_spares_the_others() {
+    assert_keywords(
+        &bind_at(6, &server_file("application-prod.yml")),
+        &[
+            ("application-prod.yml", "server.port: 99999", "maximum"),
+            ("application-dev.yml", "server.port: 99999", ""),
+            ("server.port", "99999", ""),
+        ],
+    );
+}
+
+#[test]
+fn constraints_of_keys_apply_inside_files() {
+    let queue = json!({"type": "object", "required": ["host"], "properties": {"size": {"maximum": 9}}});
+    let schema = json!({
+        "properties": {
+            "db.max-pool": {"maximum": 50},
+            "pin": {"type": "string", "maxLength": 2},
+            "mq": {"anyOf": [queue, {"type": "null"}]},
+            "ports": {"type": "array", "items": {"maximum": 9}},
+            "level": {"additionalProperties": {"enum": ["INFO"]}},
+            "tls": {"if": {"required": ["on"]}, "else": {"properties": {"port": {"const": 80}}}},
+        },
+        "patternProperties": {"^limits/": {"maximum": 9}},
+    });
+    assert_keywords(
+        &bind_at(6, &schema),
+        &[
+            ("application.yml", "db: {maxPool: 50}\npin: 12\nmq.size: 9", ""),
+            ("application.yml", "tls: {'on': true, port: 443}", ""),
+            ("application.yml", "db: {maxPool: 999}", "maximum"),
+            ("application.yml", "pin: 123", "maxLength"),
+            ("application.yml", "mq.size: 10", "anyOf"),
+            ("application.yml", "ports: [1, 10]", "maximum"),
+            ("application.yml", "limits: {a: 10}", "maximum"),
+            ("application.properties", "ports=1, 10", "maximum"),
+            ("application.properties", "level.org.example=ALL", "enum"),
+        ],
+    );
+}
+
+#[test]
+fn violation_in_any_document_has_its_line_and_blocks_only_when_new() {
+    let schemas = bind_at(6, &server_file("application.yml"));
+    let text = "server.port: 80\n---\nspring.config.activate.on-profile: prod\nserver.port: 99999\n";
+    let before = json!({"application.yml": text});
+    let found = schemas.violations(&object(&before));
+    assert_eq!(locations(&found), [("/application.yml/server.port", "maximum")]);
+    assert_eq!(found[0].message, "line 4: is greater than 65535");
+    let write = |text: String| change(&schemas, &before, "application.yml", Some(Value::from(text))).len();
+    assert_eq!(write(format!("name: shop\n{text}")), 0);
+    assert_eq!(write(text.replace("80", "99999")), 1);
+}
+
+#[test]
+fn file_cannot_evade_the_marks_of_a_setting() {
+    let schemas = bind_at(
+        6,
+        &json!({"properties": {
+            "db.password": {"x-confman-encrypted": true},
+            "id": {"x-confman-immutable": true},
+            "application-vault.yml": {"x-confman-encrypted": true},
+        }}),
+    );
+    assert!(!schemas.key_rules("application.yml").is_masked());
+    assert_keywords(
+        &schemas,
+        &[
+            ("application.yml", "db: {password: hunter2}", "x-confman-encrypted"),
+            (
+                "application.properties",
+                "DB.Password=${A:hunter2}",
+                "x-confman-encrypted",
+            ),
+            ("application.yml", "db.password: ${DB_PASSWORD}", ""),
+            ("application-vault.yml", "db: {password: hunter2}", ""),
+            ("application.yml", "id: 2", "x-confman-immutable"),
+        ],
+    );
+}
+
+#[test]
+fn old_binding_accepts_the_setting_and_warns() {
+    let schema = server_file("application.yml");
+    let old = bind_at(5, &schema);
+    assert_keywords(&old, &[("application.yml", "server.port: 99999", "")]);
+    let keys = ["application.yml", "server.port", "other"].map(key);
+    let warnings = old.old_binding_warnings(&keys);
+    let warned: Vec<_> = warnings.iter().map(|warning| warning.key.as_str()).collect();
+    assert_eq!(warned, ["application.yml", "server.port"]);
+    assert!(bind_at(6, &schema).old_binding_warnings(&keys).is_empty());
+}
