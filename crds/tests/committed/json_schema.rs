@@ -21,9 +21,9 @@ pub(crate) fn from_crd_schema(api_version: &str, kind: &str, mut schema: Value) 
 fn object_meta() -> Value {
     let text = json!({"type": "string"});
     let integer = json!({"type": "integer"});
-    let map = json!({"type": "object", "additionalProperties": text});
+    let map = json!({"type": "object", "additionalProperties": {"type": "string", "nullable": true}});
     let objects = json!({"type": "array", "items": {"type": "object"}});
-    json!({"type": "object", "properties": {
+    let mut metadata = json!({"type": "object", "properties": {
         "annotations": map,
         "creationTimestamp": text,
         "deletionGracePeriodSeconds": integer,
@@ -39,7 +39,15 @@ fn object_meta() -> Value {
         "resourceVersion": text,
         "selfLink": text,
         "uid": text,
-    }})
+    }});
+    for field in metadata["properties"]
+        .as_object_mut()
+        .expect("it has fields")
+        .values_mut()
+    {
+        field["nullable"] = json!(true);
+    }
+    metadata
 }
 
 fn convert(schema: &mut Value) {
@@ -54,7 +62,16 @@ fn convert(schema: &mut Value) {
         schema["uniqueItems"] = json!(true);
     }
     let is_integer = schema["type"] == "integer";
-    if schema["nullable"] == true {
+    // Server-side apply does not drop `null`. A default replaces it, and an enum refuses it even if it is nullable.
+    if let Some(choices) = schema.get_mut("enum").and_then(Value::as_array_mut) {
+        choices.retain(|choice| !choice.is_null());
+    }
+    let is_accepted = if schema["nullable"] == true {
+        schema["enum"].is_null()
+    } else {
+        !schema["default"].is_null()
+    };
+    if is_accepted {
         allow_null(schema);
     }
     let keywords = schema.as_object_mut().expect("a schema is an object");
@@ -69,13 +86,8 @@ fn convert(schema: &mut Value) {
 }
 
 fn convert_children(schema: &mut Value) {
-    let required = schema["required"].as_array().cloned().unwrap_or_default();
     let properties = schema.get_mut("properties").and_then(Value::as_object_mut);
-    for (name, field) in properties.into_iter().flatten() {
-        // The API server treats `null` as an omitted field, and templates often render it.
-        if !required.contains(&json!(name)) {
-            field["nullable"] = json!(true);
-        }
+    for field in properties.into_iter().flat_map(serde_json::Map::values_mut) {
         convert(field);
     }
     for keyword in ["items", "additionalProperties"] {

@@ -100,7 +100,8 @@ fn kubeconform_refuses_only_misspelt_and_mistyped_fields() -> anyhow::Result<()>
     let cases = [
         ("ConfigSet", "spec.values", json!({"any": {"name": [1]}}), true),
         ("ConfigSet", "spec.valeus", json!({}), false),
-        ("ConfigSet", "spec.values", json!(null), true),
+        ("ConfigSet", "spec.values", json!(null), false),
+        ("ConfigSet", "spec.reason", json!(null), true),
         ("ConfigSet", "spec.namespaceRef", json!(null), false),
         ("ConfigSet", "metadata.labels", json!({"team": "shop"}), true),
         ("ConfigSet", "metadata.lables", json!({"team": "shop"}), false),
@@ -118,7 +119,7 @@ fn kubeconform_refuses_only_misspelt_and_mistyped_fields() -> anyhow::Result<()>
             json!([{"key": "a", "txet": ""}]),
             false,
         ),
-        ("ConfigNamespace", "spec.workflow.warnings", json!(null), true),
+        ("ConfigNamespace", "spec.workflow.warnings", json!(null), false),
         ("ConfigNamespace", "spec.workflow.warnings", json!("denny"), false),
         ("ConfigNamespace", "spec.workflow.minAprovers", json!(2), false),
         ("ConfmanCluster", "spec.resources.limits.cpu", json!(2), true),
