@@ -6,6 +6,7 @@
 
 mod document;
 mod helm;
+mod kubectl_syntax;
 pub mod objects;
 mod overlay;
 mod spec;

@@ -29,9 +29,28 @@ struct Position {
     line: usize,
     /// The length of the field's `|` block, which is the only style that keeps the lines of a text as they are.
     block_lines: usize,
+    retyped: Option<Retyped>,
+}
+
+/// An unquoted scalar that kubectl sends with another spelling.
+#[derive(Clone, Copy, Debug)]
+pub enum Retyped {
+    /// A value such as `NO`.
+    Boolean,
+    /// A value such as `1.10` or `0755`.
+    Number,
+    /// A key such as `on`.
+    Key,
 }
 
 impl Object {
+    /// Lists the JSON pointers of the fields that kubectl does not send as they are written.
+    pub fn retyped(&self) -> impl Iterator<Item = (&str, Retyped)> {
+        self.positions
+            .iter()
+            .filter_map(|(pointer, position)| Some((pointer.as_str(), position.retyped?)))
+    }
+
     /// Returns the line of the field at `pointer`, or of the nearest field around it. If that holds a `|` block,
     /// `inner_line` selects one of the block's lines.
     pub fn line(&self, mut pointer: &str, inner_line: Option<usize>) -> usize {
@@ -51,8 +70,8 @@ impl Object {
 #[derive(Clone, Copy, Debug)]
 pub struct Document<'t> {
     pub text: &'t str,
-    lines_before: usize,
-    is_json: bool,
+    pub lines_before: usize,
+    pub is_json: bool,
 }
 
 /// Splits a sequence of JSON objects, or else YAML at its `---` lines.
@@ -110,7 +129,9 @@ impl Document<'_> {
                 unquoted_keys: BTreeSet::new(),
             }
         } else {
-            yaml::read_like_go(&text).map_err(|error| explain(&text, &error))?
+            let stream = yaml::read_like_go(&text).map_err(|error| explain(&text, &error))?;
+            super::kubectl_syntax::check(&text, &stream.unquoted_keys)?;
+            stream
         };
         let converter = Converter {
             lines: text.lines().collect(),
@@ -160,6 +181,7 @@ impl Converter<'_> {
         let position = Position {
             line: self.lines_before + node.line,
             block_lines: self.block_lines(node),
+            retyped: find_retyping(&node.value),
         };
         let error = |reason: &str| SyntaxError::new(node.line, reason);
         if positions.insert(pointer.to_owned(), position).is_some() {
@@ -180,9 +202,15 @@ impl Converter<'_> {
             }
             Value::Map(members) => {
                 let mut object = Map::new();
-                for (name, member) in members {
-                    let name = self.resolve_key(name, member.line);
-                    let value = self.convert(member, &format!("{pointer}{}", pointer_token(&name)), positions)?;
+                for (written, member) in members {
+                    let name = self.resolve_key(written, member.line);
+                    let pointer = format!("{pointer}{}", pointer_token(&name));
+                    let value = self.convert(member, &pointer, positions)?;
+                    if name != *written
+                        && let Some(position) = positions.get_mut(&pointer)
+                    {
+                        position.retyped = Some(Retyped::Key);
+                    }
                     object.insert(name, value);
                 }
                 Ok(Json::Object(object))
@@ -218,6 +246,19 @@ impl Converter<'_> {
             0
         }
     }
+}
+
+fn find_retyping(value: &Value) -> Option<Retyped> {
+    let Value::Styled(written, ScalarStyle::Plain) = value else {
+        return None;
+    };
+    let (sent, retyped) = match resolve_plain(written).ok()? {
+        Json::Bool(boolean) => (boolean.to_string(), Retyped::Boolean),
+        Json::Number(number) if number.is_f64() => (number.as_f64()?.to_string(), Retyped::Number),
+        Json::Number(number) => (number.to_string(), Retyped::Number),
+        Json::Null | Json::String(_) | Json::Array(_) | Json::Object(_) => return None,
+    };
+    (!sent.eq_ignore_ascii_case(written)).then_some(retyped)
 }
 
 fn resolve_plain(text: &str) -> Result<Json, &'static str> {
