@@ -1,6 +1,7 @@
 //! `validate`, which runs here with an empty environment: no kubeconfig, no credential and no kubectl.
 
 mod agreement;
+mod api_server;
 
 use std::fs::{self, File};
 use std::process::Command;

@@ -6,6 +6,7 @@
 mod admit;
 mod finding;
 mod input;
+mod kubernetes;
 mod load;
 mod manifest;
 mod plan;

@@ -64,7 +64,7 @@ fn random_set(random: &mut SmallRng) -> String {
 }
 
 /// Parses the JSON that precedes any error message.
-fn parse(screen: &str) -> Value {
+pub(super) fn parse(screen: &str) -> Value {
     let mut values = serde_json::Deserializer::from_str(screen).into_iter::<Value>();
     values.next().and_then(Result::ok).expect(screen)
 }
@@ -132,7 +132,10 @@ async fn validate_agrees_with_a_node_on_a_random_tree() {
                     warning["message"].as_str()?
                 ))
             });
-            assert_eq!(messages(&offline, "warning"), warnings, "{context}");
+            // A node sees values only after Kubernetes has retyped them.
+            let mut shared = messages(&offline, "warning");
+            shared.retain(|message| !message.contains("Kubernetes reads"));
+            assert_eq!(shared, warnings, "{context}");
             for field in ["approvalsNeeded", "approverRules", "diff"] {
                 assert_eq!(offline["items"][0][field], online[field], "{context}");
             }

@@ -44,6 +44,8 @@ impl Admission {
         let content = conversion.convert().unwrap_or(Content::Invalid);
         let findings = conversion.findings;
         manifest.findings.extend(findings);
+        let findings = super::kubernetes::check(manifest);
+        manifest.findings.extend(findings);
         manifest.content = content;
         Ok(())
     }
@@ -76,16 +78,17 @@ impl Admission {
             }
         }
         for violation in schema.violations(&document) {
+            let is_null = manifest
+                .object
+                .json
+                .pointer(&violation.pointer)
+                .is_some_and(Value::is_null);
             let problem = match violation.keyword.as_str() {
                 "additionalProperties" => "unknown field; check its spelling and indentation",
+                "type" | "enum" if is_null => "server-side apply refuses null here; give a value, or remove the field",
                 _ => violation.message.as_str(),
             };
-            let field = violation
-                .pointer
-                .strip_prefix('/')
-                .unwrap_or("the object")
-                .replace('/', ".");
-            findings.push(manifest.at(Severity::Error, &violation.pointer, format!("{field}: {problem}")));
+            findings.push(manifest.at_field(Severity::Error, &violation.pointer, problem));
         }
         Ok(findings)
     }
@@ -219,7 +222,7 @@ impl Conversion<'_> {
     }
 }
 
-/// The API server treats a null field as omitted, but leaves configuration values as they are.
+/// Where the schema allows null, it means an omitted field. Configuration values stay as they are.
 fn drop_null_fields(value: &mut Value) {
     if let Value::Array(items) = value {
         for item in items {

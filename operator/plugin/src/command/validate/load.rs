@@ -52,7 +52,7 @@ impl Loader<'_> {
             Ok(_) | Err(DecodeError::UnknownCharset(_)) => return self.add_undecodable(file, 1, bytes),
         };
         for document in split_documents(&text) {
-            match document.objects() {
+            match super::kubernetes::read_objects(&document) {
                 Ok(objects) => {
                     for object in objects {
                         self.add_object(file, object);

@@ -116,6 +116,13 @@ impl Manifest {
         }
     }
 
+    /// Places a finding at the JSON `pointer`, and starts its message with the field's path.
+    pub(super) fn at_field(&self, severity: Severity, pointer: &str, message: &str) -> Finding {
+        let path = pointer.strip_prefix('/').unwrap_or("the object").replace('/', ".");
+        let field = path.replace("~1", "/").replace("~0", "~");
+        self.at(severity, pointer, format!("{field}: {message}"))
+    }
+
     pub(super) fn at_key(&self, severity: Severity, key: &str, message: &str) -> Finding {
         self.at(
             severity,
@@ -214,7 +221,7 @@ pub(super) fn split_key(pointer: &str) -> Option<(String, &str)> {
     Some((token.replace("~1", "/").replace("~0", "~"), inside))
 }
 
-fn escape_token(name: &str) -> String {
+pub(super) fn escape_token(name: &str) -> String {
     name.replace('~', "~0").replace('/', "~1")
 }
 

@@ -76,6 +76,8 @@ fn check_object(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>)
             pointer,
             format!("{field} is immutable; give the object a new name"),
         ));
+    } else if let Some(before) = before {
+        findings.extend(super::kubernetes::check_update(before, manifest));
     }
     if let Some(target) = manifest
         .namespace_ref()
