@@ -2,6 +2,7 @@
 //! `manifests` reads files of Kubernetes objects.
 
 pub(crate) mod manifests;
+pub(crate) mod search;
 
 use std::io::Read as _;
 use std::num::NonZeroUsize;

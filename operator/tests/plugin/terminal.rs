@@ -125,7 +125,7 @@ impl Terminal {
     }
 }
 
-fn kubernetes_bin_dir() -> PathBuf {
+pub(crate) fn kubernetes_bin_dir() -> PathBuf {
     let home = std::env::var_os("HOME").expect("HOME is set");
     Path::new(&home).join(".cache/confman/kube/bin")
 }

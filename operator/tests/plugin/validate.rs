@@ -2,6 +2,7 @@
 
 mod agreement;
 mod api_server;
+mod skipped;
 
 use std::fs::{self, File};
 use std::process::Command;

@@ -95,11 +95,15 @@ pub fn split_documents(text: &str) -> Vec<Document<'_>> {
 }
 
 fn json_ends(text: &str) -> Option<Vec<usize>> {
-    let mut stream = serde_json::Deserializer::from_str(text).into_iter::<Map<String, Json>>();
+    let mut stream = serde_json::Deserializer::from_str(text).into_iter::<serde::de::IgnoredAny>();
     let mut ends = Vec::new();
-    while let Some(object) = stream.next() {
-        object.ok()?;
-        ends.push(stream.byte_offset());
+    while let Some(value) = stream.next() {
+        value.ok()?;
+        let end = stream.byte_offset();
+        if !text[..end].ends_with('}') {
+            return None;
+        }
+        ends.push(end);
     }
     Some(ends)
 }

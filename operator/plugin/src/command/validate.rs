@@ -5,11 +5,13 @@
 
 mod admit;
 mod finding;
+mod foreign;
 mod input;
 mod kubernetes;
 mod load;
 mod manifest;
 mod plan;
+mod references;
 mod report;
 mod requests;
 mod schemas;
@@ -20,7 +22,7 @@ use std::path::{Path, PathBuf};
 use confman_api::namespace::SchemaReference;
 use confman_api::stamp::StampedUser;
 
-use self::finding::Severity;
+use self::finding::{Finding, Severity};
 use self::input::Input;
 use crate::client::connection::Options;
 use crate::client::location::split_key_path;
@@ -48,6 +50,10 @@ pub(crate) struct Validate {
     /// Exit with 7 if the manifests are valid and change something.
     #[arg(long, requires = "base")]
     exit_code: bool,
+    /// Fail on input that is not checked, such as an unrendered kustomization, empty input, or values whose namespace or
+    /// schema is missing. Use it in CI.
+    #[arg(long)]
+    strict: bool,
 }
 
 fn parse_final_key(text: &str) -> Result<String, &'static str> {
@@ -57,6 +63,13 @@ fn parse_final_key(text: &str) -> Result<String, &'static str> {
     Ok(text.to_owned())
 }
 
+fn no_manifest(skipped: &[Finding]) -> Failure {
+    let summary = "the input has no Confman manifest; check the path, or the command that writes to standard input";
+    let mut lines = vec![summary.to_owned()];
+    lines.extend(skipped.iter().map(report::format_finding));
+    FailureKind::NotFound.with_message(lines.join("\n"))
+}
+
 pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
     let paths = args.filename.iter().chain(&args.base);
     if paths.filter(|path| path.as_path() == Path::new("-")).count() > 1 {
@@ -64,10 +77,8 @@ pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
     }
     let namespace = options.namespace.as_deref().unwrap_or("default");
     let head = load::read(&args.filename, namespace)?;
-    if head.manifests.is_empty() && head.findings.is_empty() {
-        return Err(FailureKind::NotFound.with_message(
-            "the input has no Confman manifest; check the path, or the command that writes to standard input",
-        ));
+    if head.manifests.is_empty() && head.findings.iter().all(|finding| finding.severity != Severity::Error) {
+        return Err(no_manifest(&head.findings));
     }
     let input = Input {
         head,
@@ -82,7 +93,8 @@ pub(crate) fn run(options: &Options, args: &Validate) -> Result<(), Failure> {
         },
         now: crate::change::terms::now(),
     };
-    let results = simulate::run(&input)?;
+    let mut results = simulate::run(&input)?;
+    results.finish(args.strict);
     let printed = report::print(options.output, &results);
     // A closed pipe counts as success, and must not hide the verdict.
     if results.count(Severity::Error) > 0 {

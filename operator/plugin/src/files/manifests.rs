@@ -2,30 +2,26 @@
 //! `kubectl apply` would.
 
 use std::io::{self, Write as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use confman_formats::find_wrapper;
 use serde_json::Value;
 
 use crate::failure::{Failure, FailureKind};
-use crate::files::read_file_or_stdin;
-
-const API_VERSION_PREFIX: &[u8] = b"confman.io/v1";
+use crate::files::read_error;
+use crate::files::search::{API_VERSION_PREFIX, list_files, mentions_our_api, read_manifests};
+use crate::output::print_notice;
+use crate::text::sanitize;
 
 /// Reads the Confman objects in these files and directories; `-` is standard input. Other manifests are skipped.
 pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     let mut objects = Vec::new();
-    for file in list_files(paths)? {
-        let bytes = read_file_or_stdin(&file, u64::MAX)?;
-        // Drop zero bytes so that the search also works in UTF-16 files.
-        let without_nuls: Vec<u8> = bytes.iter().copied().filter(|byte| *byte != 0).collect();
-        if without_nuls
-            .windows(API_VERSION_PREFIX.len())
-            .any(|window| window == API_VERSION_PREFIX)
-        {
+    for file in list_all(paths)? {
+        let bytes = read_manifests(&file)?;
+        if mentions_our_api(bytes.as_slice()).map_err(|error| read_error(&file, &error))? {
             let parsed = parse_with_kubectl(&bytes).map_err(|error| {
-                let wrapper = find_wrapper(&String::from_utf8_lossy(&without_nuls), None);
+                let wrapper = find_wrapper(&String::from_utf8_lossy(&bytes).replace('\0', ""), None);
                 let cause = wrapper.map_or_else(|| error.to_string(), |wrapper| wrapper.to_string());
                 FailureKind::Usage.with_message(format!("{}: {cause}", file.display()))
             })?;
@@ -35,39 +31,22 @@ pub(crate) fn read_objects(paths: &[PathBuf]) -> Result<Vec<Value>, Failure> {
     objects.retain(|object| {
         object["apiVersion"]
             .as_str()
-            .is_some_and(|version| version.as_bytes().starts_with(API_VERSION_PREFIX))
+            .is_some_and(|version| version.starts_with(API_VERSION_PREFIX))
     });
     Ok(objects)
 }
 
-/// Lists the given files, and the YAML and JSON files below the given directories.
-pub(crate) fn list_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
+/// Lists the files of all `paths`, and warns of the entries that it skips.
+fn list_all(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure> {
     let mut files = Vec::new();
     for path in paths {
-        collect_files(path, &mut files)
-            .map_err(|error| FailureKind::Usage.with_message(format!("cannot read {}: {error}", path.display())))?;
+        let listing = list_files(path, paths)?;
+        for (skipped, reason) in listing.skipped {
+            print_notice(&sanitize(&format!("warning: {}: {reason}", skipped.display())));
+        }
+        files.extend(listing.files);
     }
     Ok(files)
-}
-
-fn collect_files(path: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
-    if !path.is_dir() {
-        files.push(path.to_owned());
-        return Ok(());
-    }
-    let mut entries = path.read_dir()?.collect::<io::Result<Vec<_>>>()?;
-    entries.sort_by_key(std::fs::DirEntry::file_name);
-    for entry in entries {
-        let path = entry.path();
-        let is_manifest = path
-            .extension()
-            .is_some_and(|it| ["yaml", "yml", "json"].iter().any(|known| it == *known));
-        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-        if !is_hidden && (is_manifest || entry.file_type()?.is_dir()) {
-            collect_files(&path, files)?;
-        }
-    }
-    Ok(())
 }
 
 /// Parses manifests by running an empty `kubectl patch --local`, which prints each object as JSON without a cluster.

@@ -13,7 +13,9 @@ pub(super) const STDIN: &str = "<stdin>";
 pub(super) enum Severity {
     Error,
     Warning,
-    /// The manifests do not have what a check needs.
+    /// A part of the input is not checked, and other input would fix that. [`Results::finish`] replaces this severity.
+    Skipped,
+    /// The answer depends on the cluster, so even `--strict` passes.
     Unknown,
 }
 
@@ -53,6 +55,17 @@ pub(super) struct Results {
 }
 
 impl Results {
+    /// Reports what was skipped as an error or as unknown, and sorts the findings.
+    pub(super) fn finish(&mut self, is_strict: bool) {
+        for finding in &mut self.findings {
+            if finding.severity == Severity::Skipped {
+                finding.severity = if is_strict { Severity::Error } else { Severity::Unknown };
+            }
+        }
+        self.findings.sort();
+        self.findings.dedup();
+    }
+
     pub(super) fn count(&self, severity: Severity) -> usize {
         self.findings
             .iter()

@@ -1,7 +1,7 @@
 //! Reads the Confman objects and `ConfigMap`s of some files. Unlike `diff -f`, it does not run kubectl, which reads the
 //! kubeconfig, gives no lines and takes a process for each file.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use confman_formats::config_set::objects::{Object, split_documents};
@@ -9,28 +9,21 @@ use confman_formats::{DecodeError, decode, guess_charset};
 
 use super::admit::Admission;
 use super::finding::{Finding, STDIN, Severity};
+use super::foreign;
 use super::manifest::{Content, Kind, Manifest, ObjectId, Revision};
 use crate::failure::Failure;
-use crate::files::manifests::list_files;
-use crate::files::read_file_or_stdin;
+use crate::files::search::{list_files, mentions_our_api, read_manifests};
 
 /// Reads `paths`. An object without a Kubernetes namespace is in `default_namespace`.
 pub(super) fn read(paths: &[PathBuf], default_namespace: &str) -> Result<Revision, Failure> {
     let mut loader = Loader {
         default_namespace,
         revision: Revision::default(),
+        files: BTreeMap::new(),
+        objects: 0,
     };
-    let mut seen = BTreeSet::new();
-    for path in list_files(paths)? {
-        let path = path.strip_prefix(".").unwrap_or(&path);
-        if seen.insert(path.to_owned()) {
-            let file = if path == Path::new("-") {
-                STDIN.to_owned()
-            } else {
-                path.display().to_string()
-            };
-            loader.add_file(&file, &read_file_or_stdin(path, u64::MAX)?);
-        }
+    for path in paths {
+        loader.add_path(path, paths)?;
     }
     let mut admission = Admission::default();
     for manifest in loader.revision.manifests.values_mut() {
@@ -42,16 +35,52 @@ pub(super) fn read(paths: &[PathBuf], default_namespace: &str) -> Result<Revisio
 struct Loader<'a> {
     default_namespace: &'a str,
     revision: Revision,
+    /// Whether each file read so far led to an object or a finding.
+    files: BTreeMap<String, bool>,
+    /// The number of Confman objects and `ConfigMap`s read so far.
+    objects: usize,
 }
 
 impl Loader<'_> {
+    fn add_path(&mut self, path: &Path, all_paths: &[PathBuf]) -> Result<(), Failure> {
+        let listing = list_files(path, all_paths)?;
+        let mut has_content = !listing.skipped.is_empty();
+        for (skipped, reason) in listing.skipped {
+            self.add_skipped(&shown_name(&skipped), 1, reason);
+        }
+        for file in &listing.files {
+            has_content |= self.read_once(file)?;
+        }
+        if !has_content {
+            self.revision.empty_paths.push(shown_name(path));
+        }
+        Ok(())
+    }
+
+    /// Returns whether the file led to an object or a finding.
+    fn read_once(&mut self, path: &Path) -> Result<bool, Failure> {
+        let file = shown_name(path);
+        if let Some(has_content) = self.files.get(&file) {
+            return Ok(*has_content);
+        }
+        let before = self.objects + self.revision.findings.len();
+        self.add_file(&file, &read_manifests(path)?);
+        let has_content = self.objects + self.revision.findings.len() > before;
+        self.files.insert(file, has_content);
+        Ok(has_content)
+    }
+
     fn add_file(&mut self, file: &str, bytes: &[u8]) {
         let text = match decode(bytes, None) {
             Ok(decoded) if !decoded.text.contains('\0') => decoded.text,
             Err(DecodeError::Malformed { line, .. }) => return self.add_undecodable(file, line, bytes),
             Ok(_) | Err(DecodeError::UnknownCharset(_)) => return self.add_undecodable(file, 1, bytes),
         };
+        self.revision.findings.extend(foreign::unrendered(file, &text));
         for document in split_documents(&text) {
+            if !foreign::is_worth_parsing(document.text) {
+                continue;
+            }
             match super::kubernetes::read_objects(&document) {
                 Ok(objects) => {
                     for object in objects {
@@ -59,6 +88,9 @@ impl Loader<'_> {
                     }
                 }
                 Err(error) if has_our_api_version(document.text) => self.add_error(file, error.line, error.message),
+                Err(error) if foreign::has_our_kind(document.text) => {
+                    self.add_skipped(file, error.line, format!("it is not checked: {}", error.message));
+                }
                 // Other tools' files need not be YAML at all.
                 Err(_) => {}
             }
@@ -66,7 +98,9 @@ impl Loader<'_> {
     }
 
     fn add_undecodable(&mut self, file: &str, line: usize, bytes: &[u8]) {
-        if has_our_api_version(&String::from_utf8_lossy(bytes).replace('\0', "")) {
+        if mentions_our_api(bytes).unwrap_or(true)
+            && has_our_api_version(&String::from_utf8_lossy(bytes).replace('\0', ""))
+        {
             let guess = guess_charset(bytes).map(|charset| format!(" from {charset}"));
             self.add_error(
                 file,
@@ -84,16 +118,18 @@ impl Loader<'_> {
             Ok(Kind::ConfigMap) if api_version == "v1" => {
                 let id = self.id_of(Kind::ConfigMap, &object);
                 self.revision.config_maps.insert(id, object);
+                self.objects += 1;
             }
             // Another API group may use the same kind. Without any group, `apiVersion` is missing or wrong.
             Ok(kind) if kind != Kind::ConfigMap && (is_ours || !api_version.contains('/')) => {
                 self.add_manifest(file, kind, object);
+                self.objects += 1;
             }
             Ok(_) | Err(_) if is_ours && kind != "ConfmanLogin" => {
                 let message = "kind: it must be ConfigSet, ConfigNamespace, PublishRequest or ConfmanCluster";
                 self.add_error(file, object.line("/kind", None), message.to_owned());
             }
-            Ok(_) | Err(_) => {}
+            Ok(_) | Err(_) => self.revision.findings.extend(foreign::unchecked_object(file, &object)),
         }
     }
 
@@ -132,11 +168,27 @@ impl Loader<'_> {
         }
     }
 
+    fn add_skipped(&mut self, file: &str, line: usize, message: String) {
+        self.revision
+            .findings
+            .push(Finding::in_file(Severity::Skipped, file, line, message));
+    }
+
     fn add_error(&mut self, file: &str, line: usize, message: String) {
         self.revision
             .findings
             .push(Finding::in_file(Severity::Error, file, line, message));
     }
+}
+
+fn shown_name(path: &Path) -> String {
+    if path == Path::new("-") {
+        return STDIN.to_owned();
+    }
+    let relative = path.strip_prefix(".").ok().filter(|rest| !rest.as_os_str().is_empty());
+    // Collecting the components drops repeated slashes, so that a file has one name.
+    let normalized: PathBuf = relative.unwrap_or(path).components().collect();
+    normalized.display().to_string()
 }
 
 fn has_our_api_version(text: &str) -> bool {

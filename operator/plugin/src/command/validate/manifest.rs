@@ -50,6 +50,8 @@ pub(super) struct Revision {
     pub(super) config_maps: BTreeMap<ObjectId, Object>,
     /// The findings about documents that are not among `manifests`.
     pub(super) findings: Vec<Finding>,
+    /// The given paths that led to no object and no finding.
+    pub(super) empty_paths: Vec<String>,
 }
 
 pub(super) struct Manifest {

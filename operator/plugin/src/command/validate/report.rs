@@ -1,5 +1,6 @@
 //! Prints the results as text, JSON, YAML, Markdown or GitHub annotations.
 
+use confman_api::digest::Digest;
 use confman_translate::text::escape_unprintable;
 use serde_json::json;
 
@@ -42,7 +43,7 @@ fn summary(results: &Results) -> String {
 }
 
 /// Formats a finding as compilers do, on one line and without control characters.
-fn format_finding(finding: &Finding) -> String {
+pub(super) fn format_finding(finding: &Finding) -> String {
     let Finding {
         severity,
         file,
@@ -97,14 +98,30 @@ fn render_markdown(results: &Results) -> String {
     parts.join("\n")
 }
 
-/// Users' text appears only inside a workflow command, where it cannot start one of its own.
+/// GitHub keeps only ten notices of 4,096 characters for a step, so the diffs go to the log.
+fn render_diff_log(results: &Results) -> String {
+    let styled = plans::render_text(&results.plans);
+    let text = anstream::adapter::strip_str(&styled).to_string();
+    // No text can contain its own digest, and so resume the commands.
+    let token = Digest::of(text.as_bytes()).to_string().replace(':', "-");
+    format!(
+        "::notice::Changed objects: {}. The log of this step has the diffs.\n::stop-commands::{token}\n{}\n::{token}::",
+        results.plans.len(),
+        text.trim_end()
+    )
+}
+
+/// Users' text appears only inside a workflow command or while commands are stopped, so it cannot start one of its own.
 fn render_annotations(results: &Results) -> String {
     let mut lines = Vec::new();
+    if !results.plans.is_empty() {
+        lines.push(render_diff_log(results));
+    }
     for finding in &results.findings {
         let command = match finding.severity {
             Severity::Error => "error",
             Severity::Warning => "warning",
-            Severity::Unknown => "notice",
+            Severity::Skipped | Severity::Unknown => "notice",
         };
         let place = if finding.file == STDIN {
             String::new()
@@ -115,11 +132,6 @@ fn render_annotations(results: &Results) -> String {
             format!(" file={file},line={}", finding.line)
         };
         lines.push(format!("::{command}{place}::{}", escape_data(&format_finding(finding))));
-    }
-    for plan in &results.plans {
-        let styled = plans::render_text(std::slice::from_ref(plan));
-        let text = anstream::adapter::strip_str(&styled).to_string();
-        lines.push(format!("::notice::{}", escape_data(text.trim_end())));
     }
     lines.push(format!("{}\n{NOT_CHECKED}\n", summary(results)));
     lines.join("\n")

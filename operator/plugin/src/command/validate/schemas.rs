@@ -10,6 +10,7 @@ use confman_translate as translate;
 
 use super::finding::{Finding, Severity};
 use super::manifest::{Kind, Manifest, Namespace, Revision};
+use super::references;
 use crate::failure::{Failure, FailureKind};
 use crate::files::read_file_or_stdin;
 
@@ -61,7 +62,7 @@ pub(super) fn resolve(
             let message = format!(
                 "the schema is not checked, because {name} is stored in the cluster; pass --schema {name}=FILE"
             );
-            return Err(manifest.at(Severity::Unknown, "/spec/schema", message));
+            return Err(manifest.at(Severity::Skipped, "/spec/schema", message));
         }
     }
     Ok(binding)
@@ -77,10 +78,12 @@ fn from_config_map(
         return Ok(None);
     };
     let name = &reference.name;
-    let Some(map) = revision.config_maps.get(&manifest.id.sibling(Kind::ConfigMap, name)) else {
+    let id = manifest.id.sibling(Kind::ConfigMap, name);
+    let Some(map) = revision.config_maps.get(&id) else {
+        let advice = references::advice(revision, &id);
         let message =
-            format!("the schema is not checked, because the input has no readable ConfigMap {name}; add it with -f");
-        return Err(manifest.at(Severity::Unknown, "/spec/schema/configMapRef", message));
+            format!("the schema is not checked, because the input has no readable ConfigMap {name}; {advice}");
+        return Err(manifest.at(Severity::Skipped, "/spec/schema/configMapRef", message));
     };
     let Some(text) = map.json["data"][&reference.key].as_str() else {
         let message = format!("ConfigMap {name} has no entry {}", reference.key);

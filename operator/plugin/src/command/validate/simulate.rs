@@ -15,6 +15,7 @@ use self::state::Simulation;
 use super::finding::{Finding, Results, Severity};
 use super::input::Input;
 use super::manifest::{Kind, Manifest};
+use super::references;
 use crate::failure::Failure;
 
 pub(super) fn run(input: &Input) -> Result<Results, Failure> {
@@ -23,6 +24,13 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         findings: input.head.findings.clone(),
         plans: Vec::new(),
     };
+    for path in &input.head.empty_paths {
+        let message =
+            "this input is empty, or has no Confman object or ConfigMap; check the path, or the command that writes it";
+        results
+            .findings
+            .push(Finding::in_file(Severity::Skipped, path, 1, message.to_owned()));
+    }
     for finding in &input.base.findings {
         results.findings.push(Finding {
             severity: Severity::Unknown,
@@ -32,6 +40,7 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
     }
     for manifest in input.head.manifests.values() {
         check_object(input, manifest, &mut results.findings);
+        name_adopted_config_maps(input, manifest, &mut results.findings);
     }
     let groups = group_by_cluster(input);
     // A manifest with errors may be the one that lists a final key.
@@ -52,9 +61,21 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         simulation.submit_values();
         simulation.check_views(&known);
     }
-    results.findings.sort();
-    results.findings.dedup();
     Ok(results)
+}
+
+/// An adopted `ConfigMap` may stay in the repository, where its content looks like the values that pods get.
+fn name_adopted_config_maps(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>) {
+    let projections = manifest.spec()["projections"].as_array().into_iter().flatten();
+    for name in projections.filter_map(|projection| projection["configMapName"].as_str()) {
+        let map = input.head.config_maps.get(&manifest.id.sibling(Kind::ConfigMap, name));
+        if map.is_some_and(|map| map.json["data"].is_object() || map.json["binaryData"].is_object()) {
+            let message = format!(
+                "the content of ConfigMap {name} is not checked, because published values replace it; edit them in a ConfigSet"
+            );
+            findings.push(manifest.at(Severity::Unknown, "/spec/projections", message));
+        }
+    }
 }
 
 /// Reports what needs no cluster: the object's own findings, its immutable fields and its reference to a namespace.
@@ -84,10 +105,12 @@ fn check_object(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>)
         .filter(|target| !input.head.manifests.contains_key(target))
     {
         let message = format!(
-            "its values are not checked, because the input has no ConfigNamespace {} in namespace {}; add it with -f, or set -n",
-            target.name, target.namespace
+            "its values are not checked, because the input has no ConfigNamespace {} in namespace {}; {}",
+            target.name,
+            target.namespace,
+            references::advice(&input.head, &target)
         );
-        findings.push(manifest.at(Severity::Unknown, "/spec/namespaceRef", message));
+        findings.push(manifest.at(Severity::Skipped, "/spec/namespaceRef", message));
     }
     if manifest.id.kind == Kind::ConfmanCluster && before.is_some() && input.is_changed(manifest) {
         let message =

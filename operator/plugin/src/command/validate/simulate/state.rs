@@ -10,6 +10,7 @@ use super::group::Group;
 use crate::command::validate::finding::{Finding, Results, Severity};
 use crate::command::validate::input::Input;
 use crate::command::validate::manifest::{Content, Kind, ObjectId};
+use crate::command::validate::references;
 use crate::failure::{Failure, FailureKind};
 
 pub(super) struct Simulation<'a> {
@@ -50,6 +51,11 @@ impl<'a> Simulation<'a> {
         }
         let mut manifests = input.head.manifests.values();
         let has_invalid = manifests.any(|manifest| manifest.id.kind == Kind::ConfigNamespace && manifest.has_errors());
+        let has_unread = input
+            .head
+            .findings
+            .iter()
+            .any(|finding| finding.severity != Severity::Unknown);
         Ok(Self {
             input,
             group,
@@ -61,7 +67,7 @@ impl<'a> Simulation<'a> {
             refused: BTreeSet::new(),
             without_schema: BTreeSet::new(),
             above_missing_schema: BTreeSet::new(),
-            has_broken_namespace: has_invalid || !input.head.findings.is_empty(),
+            has_broken_namespace: has_invalid || has_unread,
         })
     }
 
@@ -117,9 +123,17 @@ fn start_assumed(input: &Input, id: &ObjectId, group: &Group<'_>, results: &mut 
             "the input has no valid ConfmanCluster {}/{}, so its defaults, identities and delegations are not checked",
             id.namespace, id.name
         );
+        let (severity, message) = if references::is_cluster_renamed(&input.head, id) {
+            (
+                Severity::Skipped,
+                format!("{message}; {}", references::advice(&input.head, id)),
+            )
+        } else {
+            (Severity::Unknown, message)
+        };
         results
             .findings
-            .push(first.manifest.at(Severity::Unknown, "/spec/clusterRef", message));
+            .push(first.manifest.at(severity, "/spec/clusterRef", message));
     }
     let mut settings = ClusterSettings {
         kubernetes_namespace: id.namespace.clone(),

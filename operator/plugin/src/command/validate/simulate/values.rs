@@ -164,7 +164,7 @@ impl<'a> Simulation<'a> {
                 continue;
             };
             let message = format!("it is refused if its folder already belongs to {owner}; check it with --base");
-            self.report(manifest.at_key(Severity::Unknown, &key, &message));
+            self.report(manifest.at_key(Severity::Skipped, &key, &message));
             shared.insert(key);
         }
         if shared.is_empty() {

@@ -63,7 +63,7 @@ impl<'a> Simulation<'a> {
                 Ok(violations) => violations,
                 Err(rejection) => {
                     let message = format!("its values are not checked as a whole: {rejection}");
-                    self.report(declared.manifest.at(Severity::Unknown, "/spec", message));
+                    self.report(declared.manifest.at(Severity::Skipped, "/spec", message));
                     continue;
                 }
             };
