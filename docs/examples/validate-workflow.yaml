@@ -1,16 +1,15 @@
 # Checks the manifests in config/ on every pull request. Copy it to .github/workflows/, and set the repository variables
 # CONFMAN_PLUGIN_URL and CONFMAN_PLUGIN_SHA256 to the plugin's archive of the release that your nodes run.
 name: Validate configuration
-on: pull_request
+on: [pull_request, merge_group]
 permissions:
   contents: read
 jobs:
   validate:
     runs-on: ubuntu-latest
     steps:
-      # This is the merge commit, whose first parent is the target branch.
       - uses: actions/checkout@v4
-        with: {fetch-depth: 2, persist-credentials: false}
+        with: {fetch-depth: 0, persist-credentials: false}
       - name: Install the plugin
         working-directory: ${{ runner.temp }}
         env:
@@ -23,8 +22,12 @@ jobs:
           tar -xzf plugin.tar.gz -C bin
           echo "$PWD/bin" >> "$GITHUB_PATH"
       - name: Validate
+        shell: bash # Sets pipefail.
+        env:
+          # A pull request is checked out as a merge commit, whose first parent is the target branch.
+          BASE: ${{ github.event.merge_group.base_sha || 'HEAD^' }}
         run: |
-          git worktree add --detach ../base HEAD^
+          git worktree add --detach ../base "$BASE"
           mkdir -p ../base/config
-          kubectl-confman validate -f config --base ../base/config -o markdown >> "$GITHUB_STEP_SUMMARY" || true
-          kubectl-confman validate -f config --base ../base/config -o github
+          kubectl-confman validate --strict -f config --base ../base/config -o markdown >> "$GITHUB_STEP_SUMMARY" || true
+          kubectl-confman validate --strict -f config --base ../base/config -o github
