@@ -103,6 +103,15 @@ struct LineKindProbe<'a> {
     end: Option<&'a RawValue>,
 }
 
+/// Returns the event only if parsing changes none of its values. Otherwise its hash would not cover what `text` says,
+/// such as a time with another offset.
+fn parse_exact_event(text: &str) -> Option<AuditEvent> {
+    let event: AuditEvent = serde_json::from_str(text).ok()?;
+    let written = serde_json::to_string(&event).ok()?;
+    let value_of = |json: &str| serde_json::from_str::<serde_json::Value>(json).ok();
+    (written == text.trim_end() || value_of(&written)? == value_of(text)?).then_some(event)
+}
+
 impl AuditLine {
     /// Parses one line of an export.
     ///
@@ -111,9 +120,9 @@ impl AuditLine {
     pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
         let LineKindProbe { begin, hidden, end } = serde_json::from_str(text)?;
         if begin.is_none() && hidden.is_none() && end.is_none() {
-            return Ok(match serde_json::from_str(text) {
-                Ok(event) => Self::Event(event),
-                Err(_) => Self::Unknown(Box::new(OpaqueEvent::parse(text.trim_end_matches('\n'))?)),
+            return Ok(match parse_exact_event(text) {
+                Some(event) => Self::Event(Box::new(event)),
+                None => Self::Unknown(Box::new(OpaqueEvent::parse(text.trim_end_matches('\n'))?)),
             });
         }
         // No hash covers these lines, so one must not carry members that make it look like an event.

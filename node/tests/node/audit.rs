@@ -103,11 +103,12 @@ async fn partial_export_has_verifiable_stubs_that_leak_nothing() {
         ("/apps", &cluster.reader_key),
         ("/apps?action=config.published", &cluster.reader_key),
         ("?actor=user:bob", &cluster.reader_key),
+        ("/apps?from=2000-01-01T00:00:00Z", &cluster.reader_key),
     ] {
         let lines = export(&cluster, rest, key).await;
         let partial = verify_lines(&lines).expect("the partial export verifies");
         assert!(
-            partial.hidden > 0 && partial.hidden < partial.events,
+            partial.is_complete() && partial.hidden > 0 && partial.hidden < partial.events,
             "{rest}: {partial:?}"
         );
         let text = lines.concat();

@@ -2,6 +2,8 @@
 
 use std::process::Command;
 
+use serde_json::{Value, json};
+
 use crate::REPOSITORY;
 
 const VERIFIED: u8 = 0;
@@ -118,4 +120,54 @@ fn verifiers_agree_on_other_damage() {
     let longest = " ".repeat(confman_api::limits::AUDIT_LINE.value);
     assert_both(format!("{longest}\n{export}"), VERIFIED);
     assert_both(format!("{longest} \n{export}"), ALTERED);
+}
+
+#[test]
+fn respelt_value_is_an_alteration_but_respelt_json_is_not() {
+    for (from, to, expected) in [
+        ("22:14:50.000Z", "23:14:50.000+01:00", ALTERED),
+        ("22:14:50.000Z", "22:14:50Z", ALTERED),
+        ("22:14:50.000Z", "22:14:50.0009Z", ALTERED),
+        (r#""comment":"#, r#""traceId":null,"comment":"#, ALTERED),
+        (r#""stampKeyId":"#, r#""groups":[],"stampKeyId":"#, ALTERED),
+        (r#""term":1,"index":4"#, r#""index": 4, "term": 1"#, VERIFIED),
+        ("Friday", r"\u0046riday", VERIFIED),
+    ] {
+        assert!(documented_export().contains(from), "{from}");
+        assert_both(documented_export().replace(from, to), expected);
+    }
+}
+
+/// Returns `export` with a stub for each event that `is_shown` rejects, given its line's index.
+fn filtered(export: &str, is_shown: impl Fn(usize, &Value) -> bool) -> String {
+    let (mut lines, mut hidden) = (Vec::new(), 0_u64);
+    for (index, text) in export.lines().enumerate() {
+        let mut line: Value = serde_json::from_str(text).expect("JSON");
+        if let Some(begin) = line.get_mut("begin") {
+            begin["filtered"] = json!(true);
+        } else if let Some(end) = line.get_mut("end") {
+            end["hidden"] = json!(hidden);
+        } else if line.get("hidden").is_some() {
+            hidden += 1;
+        } else if !is_shown(index, &line) || text.contains("[erased in ") {
+            let members = line.as_object_mut().expect("an event");
+            members.retain(|name, _| ["id", "position", "seq", "previousHash", "hash"].contains(&name.as_str()));
+            line = json!({"hidden": line});
+            hidden += 1;
+        }
+        lines.push(line.to_string());
+    }
+    lines.join("\n")
+}
+
+#[test]
+fn released_exports_verify_with_a_filter_or_a_range() {
+    for export in released_exports() {
+        assert_both(
+            filtered(&export, |_, event| event["action"] == "config.published"),
+            VERIFIED,
+        );
+        assert_both(filtered(&export, |index, _| (20..40).contains(&index)), VERIFIED);
+        assert_both(filtered(&export, |_, _| false), VERIFIED);
+    }
 }
