@@ -6,7 +6,7 @@ mod references;
 use confman_core::value::ConfigValue;
 
 use self::placeholders::{is_label, is_placeholder, split_words};
-use self::references::{is_not_literal, names_secret, names_variable_or_file, variable_name};
+use self::references::{is_lookup, is_not_literal, names_secret, names_variable_or_file, variable_name};
 use crate::decode::{decode, guess_charset};
 use crate::limits;
 use crate::message::Message;
@@ -84,7 +84,8 @@ enum Match {
 
 impl Match {
     fn for_value(value: &str) -> Self {
-        if is_placeholder(value) || variable_name(value).is_some_and(is_placeholder) || names_variable_or_file(value) {
+        let is_name = variable_name(value).is_some_and(is_placeholder) || names_variable_or_file(value);
+        if is_name || is_placeholder(value) || is_lookup(value) {
             Self::Placeholder
         } else {
             Self::Credential

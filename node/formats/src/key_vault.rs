@@ -26,7 +26,11 @@ pub(crate) fn sole_uri(node: &Node) -> Option<&str> {
 
 /// Returns `true` if `text` seems to contain the URI of a secret, in any cloud.
 pub(crate) fn mentions_secret(text: &str) -> bool {
-    text.contains("/secrets/") && text.to_ascii_lowercase().contains(".vault.")
+    let has_secret_path = |rest: &str| {
+        rest.split_once('/')
+            .is_some_and(|(_, path)| path.starts_with("secrets/"))
+    };
+    text.contains("/secrets/") && text.to_ascii_lowercase().split(".vault.").skip(1).any(has_secret_path)
 }
 
 fn build_uri(text: &str) -> Result<String, &'static str> {

@@ -260,3 +260,23 @@ async fn parsed_file_becomes_change_set_once_ambiguity_is_resolved() {
     fixture.publish(json!({"changes": parsed["changes"]})).await;
     assert_eq!(fixture.dotenv().await, "db_port=5432\ndb_version=16.10\n");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn kubectl_list_and_azure_reference_are_imported() {
+    const LIST: &str = "apiVersion: v1\nkind: List\nitems:\n- {kind: ConfigMap, data: {pool: '5'}}\n";
+    const AZURE: &str = r#"{"login": {"uri": "https://shop.vault.azure.net/secrets/db"}}"#;
+    const ORDINARY: &str = r#"{"api": {"uri": "https://shop.example/secrets/db"}}"#;
+    let fixture = Fixture::start(json!({})).await;
+    for (file, key, expected) in [
+        (LIST, "pool", json!("5")),
+        (AZURE, "login", json!("keyvault://shop.vault.azure.net/secrets/db")),
+        (ORDINARY, "api", json!({"uri": "https://shop.example/secrets/db"})),
+    ] {
+        let request = fixture.ada.request(reqwest::Method::POST, "/parse?fileName=a.yaml");
+        let parsed = request.body("application/octet-stream", file).await.json();
+        assert_eq!(parsed["changes"].as_array().map(Vec::len), Some(1), "{parsed}");
+        fixture.publish(json!({"changes": parsed["changes"]})).await;
+        let stored = fixture.ada.get(&format!("/config/db/{key}")).await.json();
+        assert_eq!(stored["value"], expected, "{parsed}");
+    }
+}

@@ -1,9 +1,11 @@
 //! Recognises values that say where a credential is: a variable, a lookup, or the name of a Secret or a file.
 
-/// How templates, programs and secret stores start a reference, a location or encrypted text.
-const PREFIXES: &str = "${ $( {{ {% {$ {env. {file. < % #{ / {cipher} ENC( ENC[ $ANSIBLE_VAULT $__env{ $__file{ \
-    $__vault{ $ENV{ $env: ENV[ ENV.fetch( env( getenv( sys.env( os.environ os.getenv( process.env. System.getenv( \
-    vault: keyvault: env: k8s:// sm:// ref+ http:// https://";
+/// How templates and secret stores start a reference, a location or encrypted text.
+const PREFIXES: &str = "${ $( {{ {env. {file. < % #{ / {cipher} ENC( ENC[ $ANSIBLE_VAULT $__env{ $__file{ $__vault{ \
+    vault: keyvault: env:// k8s:// sm:// http:// https://";
+/// How programs start to look a value up.
+const LOOKUPS: &str = "$ENV{ $env: ENV[ ENV.fetch( env( getenv( sys.env( os.environ os.getenv( process.env. \
+    System.getenv( env:";
 const KEYWORDS: &str = "null nil none undefined true false yes off enabled disabled auto always never include omit \
     same-origin required optional read write";
 /// Parts of the YAML tags that look a value up, such as `!env_var` and `!secret`.
@@ -27,6 +29,15 @@ pub(super) fn is_not_literal(value: &str) -> bool {
         || PREFIXES.split(' ').any(|start| value.starts_with(start))
         || KEYWORDS.split(' ').any(|word| value.eq_ignore_ascii_case(word))
         || value.strip_prefix('$').is_some_and(is_variable)
+}
+
+/// Returns `true` if `value` starts with a lookup. A credential may follow as its default, as in `env('DB', 'hunter2')`.
+pub(super) fn is_lookup(value: &str) -> bool {
+    let value = value.trim();
+    LOOKUPS.split(' ').any(|start| value.starts_with(start))
+        || (value.starts_with("{$") && value.contains('}'))
+        || (value.starts_with("{%") && value.contains([' ', '}']))
+        || (value.starts_with("ref+") && value.contains("://"))
         || has_lookup_tag(value)
 }
 
@@ -35,7 +46,7 @@ fn has_lookup_tag(value: &str) -> bool {
         return false;
     };
     let tag = tag.to_ascii_lowercase();
-    LOOKUP_TAGS.split(' ').any(|part| tag.contains(part))
+    is_made_of_words(&tag) && LOOKUP_TAGS.split(' ').any(|part| tag.contains(part))
 }
 
 /// Returns the name in `$name`, in the YAML alias `*name`, or in Concourse's `((name))`.
@@ -64,6 +75,7 @@ pub(super) fn names_secret(words: &[String], value: &str) -> bool {
     has_any("secret credentials")
         && (has_any(OBJECT_QUALIFIERS) || has_suffix)
         && !value.contains(char::is_uppercase)
+        && (value.contains('-') || !value.contains(char::is_numeric))
         && is_made_of_words(value)
 }
 

@@ -179,7 +179,7 @@ fn read_value(item: &Node, report: &mut Report) -> Result<Node, Message> {
     }
     let mut node = Node::new(item.line, value);
     // With `--fields`, a listing may lack the content types.
-    if declared.is_none() {
+    if content_type(item).is_none() {
         vault_references::convert(key, &mut node, report);
     }
     Ok(node)

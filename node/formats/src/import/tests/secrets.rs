@@ -50,6 +50,10 @@ fn credentials_that_resemble_references_are_refused_at_their_line() {
         "password = Zq8x2kLm93",
         "password: $Zq8x2_kLm93",
         "password: $unshine",
+        "password = {$Zq8x2kLm93",
+        "password = {%Zq8x2kLm93",
+        "password = ref+Zq8x2kLm93",
+        "EXTERNAL_CLIENT_SECRET=hunter2",
         "password: !secret99",
         "password: !!str hunter2",
         "'password' => 'hunter2',",
@@ -133,4 +137,40 @@ fn azure_reference_that_stays_data_gets_a_warning() {
     }
     let vault = json!({"Vault": {"uri": "https://shop.vault.azure.net/"}});
     assert_eq!(findings("a.json", vault.to_string(), ""), [""; 0]);
+}
+
+#[test]
+fn lookup_gets_a_warning_because_its_default_may_be_a_credential() {
+    for setting in [
+        "'password' => env('DB', 'hunter2'),",
+        "'password' => getenv('DB') ?: 'hunter2',",
+        "password: process.env.DB || 'hunter2'",
+        "password: !env_var DB hunter2",
+        "password = {$DB:hunter2}",
+    ] {
+        assert_eq!(
+            findings("-", config_map(setting), ""),
+            ["warning 7 credentials"],
+            "{setting}"
+        );
+    }
+}
+
+#[test]
+fn ordinary_uri_stays_data() {
+    for uri in [
+        "https://shop.example/secrets/db",
+        "https://active.vault.service.consul/v1/secrets/db",
+        "https://shop.vault.azure.net/keys/db",
+    ] {
+        let file = json!({"Db": {"uri": uri}});
+        assert_eq!(values("a.json", file.to_string(), ""), file);
+        assert_eq!(values("a.json", file.to_string(), "flatten=:"), json!({"Db:uri": uri}));
+        assert_eq!(findings("a.json", file.to_string(), ""), [""; 0]);
+    }
+    // Azure's clients get text from a key-value whose content type is null.
+    let text = json!({"uri": URI}).to_string();
+    let listing = json!([{"key": "Db", "label": null, "contentType": null, "value": text}]).to_string();
+    assert_eq!(values("a.json", &listing, ""), json!({"Db": text}));
+    assert_eq!(findings("a.json", &listing, ""), ["warning 1"]);
 }
