@@ -82,6 +82,8 @@ pub enum Feature {
     TimeResets,
     /// A schema applies to the settings inside Spring files, and the `contentSchema` of such a file to every spelling.
     SpringSettings,
+    /// `workflow.warnings: deny` also refuses text that common parsers refuse.
+    PortableText,
 }
 
 impl Feature {
@@ -120,6 +122,7 @@ impl Feature {
             | Self::SettledHandover
             | Self::TimeResets
             | Self::SpringSettings
+            | Self::PortableText
             | Self::ErasedDescriptions => 6,
         }
     }

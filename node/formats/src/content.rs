@@ -18,8 +18,8 @@ use crate::limits;
 use crate::lines::LineIndex;
 use crate::message::Report;
 use crate::read::{dotenv, json, properties, toml, yaml};
-use crate::syntax::wrappers::{find_wrapper, wrapper_read_as_key};
-use crate::syntax::{SyntaxError, xml};
+use crate::syntax::wrappers::{blame_wrapper, wrapper_read_as_key};
+use crate::syntax::{ParseError, xml};
 use crate::tree::{Members, Node, Value};
 
 /// A format that [`parse`] reads. It is displayed as its usual name, such as `YAML`.
@@ -173,7 +173,7 @@ fn read_documents(
     content_type: ContentType,
     bytes: &[u8],
     built_bytes: &mut usize,
-) -> Result<Vec<Document>, SyntaxError> {
+) -> Result<Vec<Document>, ParseError> {
     let text = read_text(content_type, bytes)?;
     let trees = read_trees(content_type, &text, built_bytes).map_err(|mut error| {
         // Parsers report an unexpected end on the line after the last.
@@ -187,9 +187,9 @@ fn read_documents(
 }
 
 /// Decodes a file, and ends each of its lines with LF.
-fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, SyntaxError> {
+fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, ParseError> {
     if bytes.len() > limits::MAX_FILE_BYTES {
-        return Err(SyntaxError::limit(
+        return Err(ParseError::limit(
             1,
             format!("more than {} bytes", limits::MAX_FILE_BYTES),
         ));
@@ -199,7 +199,7 @@ fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, SyntaxEr
         .replace('\r', "\n");
     if let Some(offset) = text.find('\0') {
         let line = LineIndex::new(&text).line_at(offset);
-        return Err(SyntaxError::new(line, "a NUL byte is not text; save the file as UTF-8"));
+        return Err(ParseError::new(line, "a NUL byte is not text; save the file as UTF-8"));
     }
     if !text.ends_with('\n') {
         text.push('\n');
@@ -208,7 +208,7 @@ fn read_text(content_type: ContentType, bytes: &[u8]) -> Result<String, SyntaxEr
 }
 
 /// Decodes Unicode. Failing that, properties are Latin-1 as in Java, and XML is in the encoding that it declares.
-fn decode_text(content_type: ContentType, bytes: &[u8]) -> Result<Cow<'_, str>, SyntaxError> {
+fn decode_text(content_type: ContentType, bytes: &[u8]) -> Result<Cow<'_, str>, ParseError> {
     let fallback = match content_type {
         ContentType::Properties => Some("latin-1"),
         ContentType::Xml => xml::declared_encoding(bytes),
@@ -220,11 +220,11 @@ fn decode_text(content_type: ContentType, bytes: &[u8]) -> Result<Cow<'_, str>, 
             DecodeError::UnknownCharset(_) => 1,
             DecodeError::Malformed { line, .. } => line,
         };
-        SyntaxError::new(line, format!("{error}; save the file as UTF-8"))
+        ParseError::new(line, format!("{error}; save the file as UTF-8"))
     })
 }
 
-fn read_trees(content_type: ContentType, text: &str, copied_bytes: &mut usize) -> Result<Vec<Node>, SyntaxError> {
+fn read_trees(content_type: ContentType, text: &str, copied_bytes: &mut usize) -> Result<Vec<Node>, ParseError> {
     Ok(match content_type {
         ContentType::Json => vec![read_strict_json(text)?],
         ContentType::Jsonc => vec![read_json(text)?],
@@ -250,28 +250,28 @@ fn or_if_empty(mut trees: Vec<Node>, readings: impl IntoIterator<Item = Value>) 
     trees
 }
 
-fn read_json(text: &str) -> Result<Node, SyntaxError> {
-    json::read(text)?.ok_or_else(|| SyntaxError::new(1, "there is no JSON value"))
+fn read_json(text: &str) -> Result<Node, ParseError> {
+    json::read(text)?.ok_or_else(|| ParseError::new(1, "there is no JSON value"))
 }
 
 /// Refuses comments and trailing commas, as most programs that read JSON do.
-fn read_strict_json(text: &str) -> Result<Node, SyntaxError> {
+fn read_strict_json(text: &str) -> Result<Node, ParseError> {
     let tree = read_json(text)?;
     let reason = "JSON has no comments, trailing commas or unescaped control characters; the media type \
                   application/jsonc allows the first two";
-    serde_json::from_str::<serde::de::IgnoredAny>(text).map_err(|error| SyntaxError::new(error.line(), reason))?;
+    serde_json::from_str::<serde::de::IgnoredAny>(text).map_err(|error| ParseError::new(error.line(), reason))?;
     Ok(tree)
 }
 
-fn read_properties(text: &str) -> Result<Vec<Node>, SyntaxError> {
+fn read_properties(text: &str) -> Result<Vec<Node>, ParseError> {
     match wrapper_read_as_key(text) {
         Some(wrapper) => Err(wrapper),
         None => properties::read(text, None, &mut Report::default()),
     }
 }
 
-fn read_dotenv(text: &str) -> Result<Node, SyntaxError> {
+fn read_dotenv(text: &str) -> Result<Node, ParseError> {
     dotenv::read(text, None, &mut Report::default()).map_err(|error| {
-        find_wrapper(text, error.line).unwrap_or_else(|| SyntaxError::new(error.line.unwrap_or(1), error.text))
+        blame_wrapper(text, error.line).unwrap_or_else(|| ParseError::new(error.line.unwrap_or(1), error.text))
     })
 }

@@ -44,5 +44,5 @@ pub use import::{Entry, ImportResult, import};
 pub use message::{Fix, Message, Severity};
 pub use parse::SourceFile;
 pub use syntax::wrappers::find_wrapper;
-pub use syntax::{SyntaxError, check_syntax};
+pub use syntax::{ParseError, SyntaxError, check_file, check_syntax};
 pub use value::{JsonError, parse_json_value};

@@ -18,8 +18,8 @@ use crate::read::{
     azure, config_map, consul, dotenv, ini, json, object_list, properties, toml, vault_references, yaml,
 };
 use crate::resolve::{check_order, deduplicate, deduplicate_ini};
-use crate::syntax::wrappers::{find_wrapper, leading_wrapper, wrapper_read_as_key};
-use crate::syntax::{self, check_syntax};
+use crate::syntax::wrappers::{blame_wrapper, leading_wrapper, wrapper_read_as_key};
+use crate::syntax::{self, check_file};
 use crate::tree::{Members, Node, Path, Value};
 
 #[derive(Clone, Copy, Debug)]
@@ -149,7 +149,7 @@ fn read_raw(source: &SourceFile<'_>, options: &Options, report: &mut Report) -> 
         Value::from_bytes(without_bom.unwrap_or(source.bytes).to_vec())
     };
     if let Value::Text(text) = &value {
-        if let Err(error) = check_syntax(name, text) {
+        if let Err(error) = check_file(name, text) {
             let text = format!("the file does not parse: {}", error.message);
             report.add(Message::warning(text).at_line(error.line));
         }
@@ -218,7 +218,7 @@ fn parse_documents(text: &str, format: Format, options: &Options, report: &mut R
     let documents = match format {
         Format::Dotenv => match dotenv::read(text, options.quotes, report) {
             Ok(document) => Ok(vec![document]),
-            Err(error) => Err(find_wrapper(text, error.line).ok_or(error)?),
+            Err(error) => Err(blame_wrapper(text, error.line).ok_or(error)?),
         },
         Format::Properties => properties::read(text, options.quotes, report),
         Format::Ini => ini::read(text, options.quotes, report).map(|document| vec![document]),

@@ -1,5 +1,5 @@
 //! Wraps the JSON, YAML, TOML and XML parsers with size limits and a common error type. Used by the readers and by
-//! `check_syntax`.
+//! `check_file`.
 
 pub(crate) mod hints;
 pub(crate) mod wrappers;
@@ -26,7 +26,19 @@ pub struct SyntaxError {
     pub line: usize,
     /// The parser's message, which may quote a few characters of the text.
     pub message: String,
-    is_limit: bool,
+}
+
+impl SyntaxError {
+    pub(crate) fn new(line: usize, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self { line, message }
+    }
+}
+
+impl From<ParseError> for SyntaxError {
+    fn from(error: ParseError) -> Self {
+        Self::new(error.line, error.message)
+    }
 }
 
 impl From<SyntaxError> for Message {
@@ -35,7 +47,24 @@ impl From<SyntaxError> for Message {
     }
 }
 
-impl SyntaxError {
+/// A [`SyntaxError`], or a limit that the text exceeds.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("line {line}: {message}")]
+pub struct ParseError {
+    /// Line number, starting at 1.
+    pub line: usize,
+    /// The parser's message, which may quote a few characters of the text.
+    pub message: String,
+    is_limit: bool,
+}
+
+impl From<ParseError> for Message {
+    fn from(error: ParseError) -> Self {
+        SyntaxError::from(error).into()
+    }
+}
+
+impl ParseError {
     pub(crate) fn new(line: usize, message: impl Into<String>) -> Self {
         let message = message.into();
         Self {
@@ -59,7 +88,7 @@ impl SyntaxError {
 
     /// Blames a wrapper around `text` instead, if there is one.
     fn or_wrapper(self, text: &str) -> Self {
-        wrappers::find_wrapper(text, Some(self.line)).unwrap_or(self)
+        wrappers::blame_wrapper(text, Some(self.line)).unwrap_or(self)
     }
 }
 
@@ -69,6 +98,11 @@ impl SyntaxError {
 /// Multiple YAML documents, custom tags, JSON comments and trailing commas are accepted. YAML aliases are not expanded,
 /// and the size of JSON and TOML trees is limited, so time and memory are bounded.
 pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
+    check_file(file_name, text).map_err(SyntaxError::from)
+}
+
+/// Like [`check_syntax`], but tells limits from errors.
+pub fn check_file(file_name: &str, text: &str) -> Result<(), ParseError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     if xml::is_xml_file(file_name, text) {
         return xml::check(text);
@@ -76,7 +110,7 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
     match Format::from_extension(file_name) {
         Some(Format::Json) => parse_json(text)?
             .map(drop)
-            .ok_or_else(|| SyntaxError::new(1, "there is no JSON value")),
+            .ok_or_else(|| ParseError::new(1, "there is no JSON value")),
         Some(Format::Yaml) => check_yaml(text),
         Some(Format::Toml) => parse_toml(text).map(drop),
         Some(Format::Dotenv | Format::Properties | Format::Ini | Format::Consul | Format::ConfigMap | Format::Raw)
@@ -85,7 +119,7 @@ pub fn check_syntax(file_name: &str, text: &str) -> Result<(), SyntaxError> {
 }
 
 /// Checks that `text` is valid YAML, which includes having no duplicate mapping keys.
-fn check_yaml(text: &str) -> Result<(), SyntaxError> {
+fn check_yaml(text: &str) -> Result<(), ParseError> {
     // One entry per open collection. For a mapping: its keys so far, and whether a key comes next.
     let mut open_collections: Vec<Option<(BTreeSet<String>, bool)>> = Vec::new();
     for event in yaml_events(text) {
@@ -99,7 +133,7 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
         if let Some(Some((keys, is_key))) = open_collections.last_mut() {
             let key = event.scalar().filter(|(key, _)| *is_key && *key != "<<");
             if key.is_some_and(|(key, _)| !keys.insert(key.to_owned())) {
-                return Err(SyntaxError::new(span.start.line(), "a mapping has this key twice"));
+                return Err(ParseError::new(span.start.line(), "a mapping has this key twice"));
             }
             *is_key = !*is_key;
         }
@@ -113,7 +147,7 @@ fn check_yaml(text: &str) -> Result<(), SyntaxError> {
 }
 
 /// Parses JSON, allowing comments and trailing commas. Returns `None` if `text` is empty or has only comments.
-pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, SyntaxError> {
+pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'_>>, ParseError> {
     check_json_size(text)?;
     let options = ParseOptions {
         allow_comments: true,
@@ -138,16 +172,16 @@ pub(crate) fn parse_json(text: &str) -> Result<Option<jsonc_parser::ast::Value<'
             let hint = hints::pasted_character(text, start..start).or_else(|| hints::foreign_literal(text, start));
             let line = LineIndex::new(text).line_at(start);
             if matches!(error.kind(), ParseErrorKind::NestingDepthExceeded) {
-                return Err(SyntaxError::limit(line, message));
+                return Err(ParseError::limit(line, message));
             }
-            Err(SyntaxError::new(line, hint.unwrap_or(message)).or_wrapper(text))
+            Err(ParseError::new(line, hint.unwrap_or(message)).or_wrapper(text))
         }
     }
 }
 
 /// Enforces the limit on the number of values before the parser builds a tree, which can take 100 times as much memory
 /// as the text.
-fn check_json_size(text: &str) -> Result<(), SyntaxError> {
+fn check_json_size(text: &str) -> Result<(), ParseError> {
     let (mut scanner, mut values) = (Scanner::new(text, &ScannerOptions::default()), 0_usize);
     // Scan errors are left for the parser to report.
     while let Ok(Some(token)) = scanner.scan() {
@@ -166,7 +200,7 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
         }
         if values > limits::MAX_VALUES {
             let line = LineIndex::new(text).line_at(scanner.token_start());
-            return Err(SyntaxError::limit(
+            return Err(ParseError::limit(
                 line,
                 format!("more than {} values", limits::MAX_VALUES),
             ));
@@ -176,12 +210,12 @@ fn check_json_size(text: &str) -> Result<(), SyntaxError> {
 }
 
 /// Returns the events of a YAML stream. The caller must stop at the first error.
-pub(crate) fn yaml_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
+pub(crate) fn yaml_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), ParseError>> {
     parser_events(text).map(move |event| event.map_err(|error| explain_yaml_error(text, error).or_wrapper(text)))
 }
 
 /// Blames an unusual space on or before the line of `error`, if the parser gets further with plain spaces.
-fn explain_yaml_error(text: &str, error: SyntaxError) -> SyntaxError {
+fn explain_yaml_error(text: &str, error: ParseError) -> ParseError {
     let spaces = hints::misplaced_yaml_spaces(text).take_while(|space| space.line <= error.line);
     let cause = spaces.last().filter(|_| {
         let plain = text.replace(hints::is_unusual_space, " ");
@@ -192,31 +226,35 @@ fn explain_yaml_error(text: &str, error: SyntaxError) -> SyntaxError {
     cause.unwrap_or(error)
 }
 
-fn parser_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), SyntaxError>> {
+fn parser_events(text: &str) -> impl Iterator<Item = Result<(Event<'_>, Span), ParseError>> {
     let mut options = granit_parser::Options::default();
     options.set_emit_comments(false);
     let events = Parser::new_from_str_with_options(text, options);
     events.map(|event| {
-        event.map_err(|error| SyntaxError {
+        event.map_err(|error| ParseError {
             is_limit: matches!(error.kind(), ErrorKind::RecursionLimitExceeded),
-            ..SyntaxError::new(error.marker().line(), error.info())
+            ..ParseError::new(error.marker().line(), error.info())
         })
     })
 }
 
-pub(crate) fn parse_toml(text: &str) -> Result<DeTable<'_>, SyntaxError> {
+pub(crate) fn parse_toml(text: &str) -> Result<DeTable<'_>, ParseError> {
     check_toml_size(text)?;
     DeTable::parse(text).map(toml::Spanned::into_inner).map_err(|error| {
         let offset = error.span().map_or(0, |span| span.start);
         let hint = error.span().and_then(|span| hints::pasted_character(text, span));
         let line = LineIndex::new(text).line_at(offset);
-        SyntaxError::new(line, hint.as_deref().unwrap_or(error.message())).or_wrapper(text)
+        // The parser's errors have no kinds.
+        if error.message().contains("recursion") {
+            return ParseError::limit(line, "tables or arrays are nested too deeply");
+        }
+        ParseError::new(line, hint.as_deref().unwrap_or(error.message())).or_wrapper(text)
     })
 }
 
 /// Enforces the limits on tables and tokens before the parser builds a tree, which can take 500 times as much memory as
 /// the text.
-fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
+fn check_toml_size(text: &str) -> Result<(), ParseError> {
     let mut tables = 0;
     for (count, token) in toml_parser::Source::new(text).lex().enumerate() {
         tables += usize::from(matches!(
@@ -231,7 +269,7 @@ fn check_toml_size(text: &str) -> Result<(), SyntaxError> {
             continue;
         };
         let line = LineIndex::new(text).line_at(token.span().start());
-        return Err(SyntaxError::limit(line, message));
+        return Err(ParseError::limit(line, message));
     }
     Ok(())
 }
@@ -251,7 +289,7 @@ mod tests {
             ("app.conf", "{"),
             ("json", "{"),
         ] {
-            assert_eq!(check_syntax(name, text), Ok(()), "{name}");
+            assert_eq!(check_file(name, text), Ok(()), "{name}");
         }
     }
 
@@ -265,7 +303,7 @@ mod tests {
             ("app.json", "", 1),
             ("app.toml", "a = 1\na = 2\n", 2),
         ] {
-            assert_eq!(check_syntax(name, text).expect_err(text).line, line, "{text}");
+            assert_eq!(check_file(name, text).expect_err(text).line, line, "{text}");
         }
     }
 
@@ -283,11 +321,11 @@ mod tests {
             ("a.toml", "a = [", "1,", limits::MAX_TOML_TOKENS / 2, "500000 tokens"),
             ("a.json", "[", "[[]],", limits::MAX_VALUES / 2, "200000 values"),
         ] {
-            let error = check_syntax(name, &(start.to_owned() + &item.repeat(count))).expect_err("too large");
+            let error = check_file(name, &(start.to_owned() + &item.repeat(count))).expect_err("too large");
             assert!(error.is_limit() && error.message.contains(expected), "{error}");
         }
         let text = format!("a = '{0}' # {0}", ".".repeat(limits::MAX_TOML_TABLES + 1));
-        assert_eq!(check_syntax("a.toml", &text), Ok(()));
+        assert_eq!(check_file("a.toml", &text), Ok(()));
     }
 
     #[test]
@@ -299,7 +337,7 @@ mod tests {
             ("a.yaml", "", "- "),
             ("a.toml", "a = ", "["),
         ] {
-            assert!(check_syntax(name, &(start.to_owned() + &level.repeat(100_000))).is_err());
+            assert!(check_file(name, &(start.to_owned() + &level.repeat(100_000))).is_err());
         }
     }
 }

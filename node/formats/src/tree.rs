@@ -6,7 +6,7 @@ use granit_parser::ScalarStyle;
 
 use crate::limits;
 use crate::message::excerpt;
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 
 /// What a value counts as in a budget of bytes, without its text.
 pub(crate) const VALUE_BYTES: usize = 32;
@@ -173,7 +173,7 @@ pub(crate) struct ParseBudget(usize);
 
 impl ParseBudget {
     /// Counts one more value at `depth`, and fails if that exceeds a limit.
-    pub(crate) fn count_value(&mut self, line: usize, depth: usize) -> Result<(), SyntaxError> {
+    pub(crate) fn count_value(&mut self, line: usize, depth: usize) -> Result<(), ParseError> {
         self.0 += 1;
         let message = if depth > limits::MAX_DEPTH {
             format!("nested deeper than {} levels", limits::MAX_DEPTH)
@@ -182,6 +182,6 @@ impl ParseBudget {
         } else {
             return Ok(());
         };
-        Err(SyntaxError::limit(line, message))
+        Err(ParseError::limit(line, message))
     }
 }

@@ -19,7 +19,9 @@ pub enum JsonError {
 
 /// Parses JSON with comments and trailing commas. Returns the value, and warnings about anything that is not kept.
 pub fn parse_json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonError> {
-    let document = json::read(text).and_then(|it| it.ok_or_else(|| SyntaxError::new(1, "there is no JSON value")));
+    let document = json::read(text)
+        .map_err(SyntaxError::from)
+        .and_then(|it| it.ok_or_else(|| SyntaxError::new(1, "there is no JSON value")));
     let mut document = document.map_err(JsonError::Syntax)?;
     let (options, mut report) = (Options::default(), Report::default());
     check_numbers(&document)?;

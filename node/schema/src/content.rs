@@ -140,7 +140,7 @@ pub(super) fn decode(text: &str, is_base64: bool) -> Option<Cow<'_, [u8]>> {
     STANDARD.decode(unwrapped).ok().map(Cow::Owned)
 }
 
-fn parse_within_budget(content_type: ContentType, bytes: &[u8]) -> Result<Content, ContentError> {
+pub(super) fn parse_within_budget(content_type: ContentType, bytes: &[u8]) -> Result<Content, ContentError> {
     charge(STEPS_PER_FILE + STEPS_PER_READ_BYTE * bytes.len() as u64);
     let parsed = stacker::maybe_grow(PARSER_STACK_BYTES, 4 * PARSER_STACK_BYTES, || {
         parse(content_type, bytes)

@@ -4,9 +4,10 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_core::cluster_version::BindingVersion;
+use confman_core::cluster_version::{BindingVersion, Feature};
 use confman_core::digest::Digest;
 use confman_core::schema::{KeyRules, MAX_VIOLATION_TEXT_BYTES, Violation};
+use confman_formats::spring::is_spring_file;
 use jsonschema::ValidationError;
 use jsonschema::error::ValidationErrorKind;
 
@@ -18,6 +19,7 @@ use super::metered::MeteredNode;
 use super::object::{NamespaceDocument, ValueForm};
 use super::portability::{self, Search};
 use super::readings::Reading;
+use super::required_settings::RequiredSettings;
 use super::settings::SettingCheck;
 
 /// The keyword reported when validation exceeds its budget.
@@ -31,6 +33,15 @@ struct Finding {
     /// A digest that is equal for the same violation before and after a change.
     fingerprint: Digest,
     violation: Violation,
+}
+
+impl Finding {
+    fn new(fault: Fault, rules: &KeyRules) -> Self {
+        Self {
+            fingerprint: fault.fingerprint,
+            violation: build_violation(fault, rules),
+        }
+    }
 }
 
 /// The stage at which a validation ran out of budget.
@@ -136,6 +147,7 @@ pub(super) fn describe_unportable(
         validator,
         rules,
         bound_at,
+        applications: &[],
     };
     let search = || -> Option<Fault> {
         let _search = Search::start();
@@ -243,10 +255,7 @@ impl Validation<'_> {
                 let rules = (self.rules)(key);
                 let check = SettingCheck::new(self.schema, self.validator, key, &rules);
                 for fault in check.run(value, self.applications) {
-                    found.push(Finding {
-                        fingerprint: fault.fingerprint,
-                        violation: build_violation(fault, &rules),
-                    });
+                    found.push(Finding::new(fault, &rules));
                 }
             }
             found
@@ -255,6 +264,23 @@ impl Validation<'_> {
             Budget::Quick => budget.run(list_findings),
             Budget::Full => self.schema.run_exclusive(|| budget.run(list_findings)),
         }
+    }
+
+    /// Returns `None` unless `key` is read as a Spring file. This must run within a budget.
+    fn required_settings(&self, object: &NamespaceDocument, key: &str) -> Option<RequiredSettings> {
+        let applications = self.applications.iter().map(String::as_str);
+        if !self.bound_at.has(Feature::SpringSettings) || !is_spring_file(key, applications) {
+            return None;
+        }
+        let summary = self.schema.summary();
+        let mut ids = Vec::new();
+        for file in summary.setting_scope.file_schemas(&summary.key_names, key) {
+            if file.is_for(&summary.key_names, key) {
+                ids.extend(file.roots.iter().map(|(id, _)| id.as_str()));
+            }
+        }
+        let (value, _) = object.get(key)?;
+        RequiredSettings::find(self.validator.content_validator()?, &ids, key, value.root())
     }
 
     /// Returns true if `object`, which is invalid, certainly has a finding that is not among the `existing` ones.
@@ -284,12 +310,24 @@ impl Validation<'_> {
         let list_findings = || {
             budget::start_collecting_errors(max_errors);
             let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
+            let mut required_by_key = BTreeMap::new();
             for reading in readings {
                 for error in errors(self.root(reading)) {
                     let key = reading.key_at(error.instance_path().as_str());
                     let look_up_rules = || key.as_deref().map(self.rules).unwrap_or_default();
                     let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
-                    found.extend(to_findings(object, reading, key.as_deref(), rules, &error));
+                    let mut faults = to_faults(object, reading, key.as_deref(), rules, &error);
+                    if let Some(key) = &key
+                        && faults
+                            .iter()
+                            .any(|fault| fault.line.is_some() && fault.keyword == "required")
+                    {
+                        let find = || self.required_settings(object, key).unwrap_or_default();
+                        let required: &mut RequiredSettings = required_by_key.entry(key.clone()).or_insert_with(find);
+                        faults.retain(|fault| !required.satisfies(fault));
+                        faults.append(&mut required.faults);
+                    }
+                    found.extend(faults.into_iter().map(|fault| Finding::new(fault, rules)));
                 }
             }
             found
@@ -311,30 +349,25 @@ fn too_large_violation(message: &str) -> Violation {
     }
 }
 
-/// Converts one validator error under `key` into findings: one per unexpected property that the error names, or else a
+/// Converts one validator error under `key` into faults: one per unexpected property that the error names, or else a
 /// single one. Returns none if the key's JSON is only a placeholder for a secret, unless the schema forbids the key.
-fn to_findings(
+fn to_faults(
     object: &NamespaceDocument,
     reading: &Reading<'_>,
     key: Option<&str>,
     rules: &KeyRules,
     error: &ValidationError<'_>,
-) -> Vec<Finding> {
+) -> Vec<Fault> {
     if let Some((_, form)) = key.and_then(|key| object.get(key)) {
         let is_about_value = !matches!(error.kind(), ValidationErrorKind::FalseSchema);
         if is_about_value && form.is_placeholder(rules) {
             return Vec::new();
         }
     }
-    let to_finding = |fault: Fault| Finding {
-        fingerprint: fault.fingerprint,
-        violation: build_violation(fault, rules),
-    };
     Fault::from_error(reading.json(), error)
         .into_iter()
         .filter(|fault| key.is_some() || !reading.ignores(fault))
         .map(|fault| reading.locate(fault))
-        .map(to_finding)
         .collect()
 }
 

@@ -34,6 +34,7 @@ mod pinned;
 mod pointer;
 mod portability;
 mod readings;
+mod required_settings;
 mod schema_set;
 mod setting_scope;
 mod settings;

@@ -19,12 +19,16 @@ use super::budget::{charge, check_stack};
 use super::compact::{JsonKind, JsonRef};
 use super::compile::SizedValidator;
 use super::compiled::CompiledSchema;
-use super::confman::{DEPRECATED, ENCRYPTED, IMMUTABLE, SECRET_REF, SENSITIVE};
+use super::confman::{DEPRECATED, SECRET_REF, SENSITIVE};
 use super::content::{PARSER_STACK_BYTES, decode};
 use super::fault::Fault;
 use super::outline::{Expected, Place, Step};
 use super::pointer::join;
 use super::setting_scope::FileSchema;
+
+// A violation of the keywords themselves would forbid an undo or expiry that restores the file.
+const ENCRYPTED_IN_FILE: &str = "x-confman-encrypted-in-file";
+const IMMUTABLE_IN_FILE: &str = "x-confman-immutable-in-file";
 
 const STEPS_PER_SETTING: u64 = 64;
 const STEPS_PER_READ_BYTE: u64 = 8;
@@ -146,11 +150,14 @@ impl<'a> SettingCheck<'a> {
                 "must be a reference to a secret, in a key of its own".to_owned(),
             )
         } else if is_literal && wanted.encrypted && !self.rules.encrypted {
-            (ENCRYPTED, unprotected.to_owned())
+            (ENCRYPTED_IN_FILE, unprotected.to_owned())
         } else if is_literal && wanted.sensitive && !self.rules.is_masked() {
             (SENSITIVE, unprotected.to_owned())
         } else if wanted.immutable && !self.rules.immutable {
-            (IMMUTABLE, "is set once, and only as a key of its own".to_owned())
+            (
+                IMMUTABLE_IN_FILE,
+                "is set once, and only as a key of its own".to_owned(),
+            )
         } else {
             let advice = wanted.deprecated.filter(|_| self.rules.deprecated.is_none())?;
             (DEPRECATED, format!("is deprecated and takes no new values: {advice}"))

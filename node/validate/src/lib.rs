@@ -364,7 +364,7 @@ impl Validator {
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
         let may_read = |path: &NamespacePath| self.host.is_offline() || can_read_namespace(view, actor, path);
         let mut verdict = self.build_verdict(view, namespace, edit, ValidationPurpose::Write, intent, &may_read)?;
-        self.add_warnings(view, namespace, edit, &may_read, &mut verdict)?;
+        self.add_warnings(view, namespace, edit, intent, &may_read, &mut verdict)?;
         Ok(verdict)
     }
 

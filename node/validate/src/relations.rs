@@ -48,6 +48,10 @@ impl<'a> Intent<'a> {
         }
     }
 
+    pub(super) const fn is_ordinary(self) -> bool {
+        matches!(self.delivery, Delivery::Ordinary)
+    }
+
     /// Returns the part of `edit` to apply on top of the stored values. That is nothing for an undo or expiry, which is
     /// validated by leaving the ended change out of the view.
     pub(super) fn unpublished(self, namespace: &'a NamespacePath, edit: &Edit<'a>) -> Unpublished<'a> {

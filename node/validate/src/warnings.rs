@@ -17,6 +17,7 @@ mod unsettled;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use confman_core::cluster_version::Feature;
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect};
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath};
@@ -32,6 +33,7 @@ pub use self::folders::shared_folder_warnings;
 pub use self::rendering::projection_layout;
 pub use self::standby::{standby_warnings_for_final, standby_warnings_for_settings};
 use super::baseline::Baseline;
+use super::relations::Intent;
 use super::verdict::validates_effective_views;
 use super::{Gate, MayRead, ValidationError, Validator};
 
@@ -89,7 +91,7 @@ impl Validator {
                 warnings.extend(unsettled::request_warnings(&mut baseline, request, effect)?);
                 warnings.extend(failures::request_warnings(&mut baseline, request, may_read)?);
                 warnings.extend(folders::request_warnings(&gate, request, may_read)?);
-                warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read)?);
+                warnings.extend(self.blocking_warnings(&mut baseline, &edit, effect, may_read, true)?);
                 self.advisory_warnings(view, request, &edit, effect, may_read, &warnings)
             }
             (Subject::Governance(change), _) if let GovernanceChange::Settings(change) = change.as_ref() => {
@@ -115,6 +117,7 @@ impl Validator {
         view: &V,
         namespace: &NamespacePath,
         edit: &Edit<'_>,
+        intent: Intent<'_>,
         may_read: MayRead<'_>,
         verdict: &mut Option<Verdict>,
     ) -> Result<(), ValidationError<V::Error>> {
@@ -130,7 +133,9 @@ impl Validator {
         let verdict = verdict.get_or_insert_default();
         let gate = Gate::new(view, self);
         let mut baseline = Baseline::new(&gate, effect.own_view().path())?;
-        let mut warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read)?;
+        // A file may have had such text since before this rule, which must not hold up an urgent fix or an activation.
+        let checks_portability = intent.is_ordinary() && view.has(Feature::PortableText)?;
+        let mut warnings = self.blocking_warnings(&mut baseline, edit, &effect, may_read, checks_portability)?;
         if !validates_effective_views(view)? {
             // Before cluster version 3, a deletion is not compared with the inherited value that it reveals.
             let written: BTreeSet<_> = edit.new_values().map(|(key, _)| key).collect();
@@ -156,6 +161,7 @@ impl Validator {
         edit: &Edit<'_>,
         effect: &Effect,
         may_read: MayRead<'_>,
+        checks_portability: bool,
     ) -> Result<Vec<Warning>, V::Error> {
         let (Edit::Values(values), namespace) = (edit, effect.own_view().path()) else {
             return Ok(Vec::new());
@@ -214,6 +220,7 @@ impl Validator {
             warnings.extend(syntax::invalid_syntax_warning(
                 &put,
                 schemas,
+                checks_portability,
                 is_secret || put.is_hidden,
             ));
             puts.push(put);

@@ -8,7 +8,7 @@ use serde_json::{Number, Value as Json};
 
 use crate::limits;
 use crate::read::yaml::{self, Stream};
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 use crate::tree::{Node, Value};
 
 #[derive(Clone, Copy, Debug)]
@@ -97,7 +97,7 @@ impl<'a> Source<'a> {
         Ok(stream)
     }
 
-    fn explain(self, text: &str, error: &SyntaxError) -> ManifestError {
+    fn explain(self, text: &str, error: &ParseError) -> ManifestError {
         if let Some(line) = find_template_action(text, error.line) {
             return self.at_line(line).error(
                 "this looks like a Helm template, which is not rendered; list the chart's values files instead, and \

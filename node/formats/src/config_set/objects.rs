@@ -9,7 +9,7 @@ use serde_json::{Map, Value as Json};
 
 use super::document::{find_template_action, items, resolve_boolean_or_number, text_member};
 use crate::read::{json, yaml};
-use crate::syntax::SyntaxError;
+use crate::syntax::{ParseError, SyntaxError};
 use crate::tree::{Node, Value};
 
 /// An object of a manifest, or an item of a `List`.
@@ -162,7 +162,7 @@ impl Document<'_> {
     }
 }
 
-fn explain(text: &str, error: &SyntaxError) -> SyntaxError {
+fn explain(text: &str, error: &ParseError) -> SyntaxError {
     if let Some(line) = find_template_action(text, error.line) {
         return SyntaxError::new(
             line,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json};
 
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 use crate::tree::{Node, Number, NumberSpelling, VALUE_BYTES, Value};
 
 /// One document of a file.
@@ -50,7 +50,7 @@ impl Document {
     }
 
     /// Converts `tree`, whose depth the reader has limited. If names `may_repeat`, the last value counts.
-    pub(super) fn from_tree(tree: Node, may_repeat: bool, built_bytes: &mut usize) -> Result<Self, SyntaxError> {
+    pub(super) fn from_tree(tree: Node, may_repeat: bool, built_bytes: &mut usize) -> Result<Self, ParseError> {
         *built_bytes += VALUE_BYTES;
         let mut lines = Lines {
             line: tree.line,
@@ -78,7 +78,7 @@ impl Document {
                 for (name, node) in nodes {
                     if !may_repeat && let Some(earlier) = lines.members.get(&name) {
                         let message = format!("line {} has this key too; remove one of them", earlier.line);
-                        return Err(SyntaxError::new(node.line, message));
+                        return Err(ParseError::new(node.line, message));
                     }
                     let member = Self::from_tree(node, may_repeat, built_bytes)?;
                     lines.members.insert(name.clone(), member.lines);

@@ -6,7 +6,7 @@ mod tests;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use granit_parser::ScalarStyle;
+use granit_parser::{ScalarStyle, StrInput, TokenType};
 use jsonc_parser::tokens::Token;
 use jsonc_parser::{Scanner, ScannerOptions};
 use toml_parser::lexer::TokenKind;
@@ -35,7 +35,9 @@ pub fn find_unportable(content_type: ContentType, bytes: &[u8]) -> Option<Syntax
     let (offset, message) = match content_type {
         ContentType::Json => mark.or_else(|| find_in_json(&text)),
         ContentType::Jsonc => find_in_json(&text),
-        ContentType::Yaml => find_yaml_control(&text).or_else(|| find_yaml_tab(&text)),
+        ContentType::Yaml => find_yaml_control(&text)
+            .or_else(|| find_yaml_tab(&text))
+            .or_else(|| find_repeated_anchor(&text)),
         ContentType::Toml => mark.or_else(|| find_newer_toml(&text)),
         ContentType::Properties | ContentType::Dotenv => mark,
         ContentType::Xml => find_wrong_encoding(&text, is_wide).or_else(|| find_undeclared_entity(&text)),
@@ -99,6 +101,28 @@ fn find_yaml_control(text: &str) -> Option<Finding> {
         offset,
         "there is a control character; remove it, or escape it between double quotes",
     ))
+}
+
+/// Finds an anchor that a document defines twice, which YAML allows, but Python's parser does not.
+fn find_repeated_anchor(text: &str) -> Option<Finding> {
+    if !text.contains('&') {
+        return None;
+    }
+    let mut anchors = BTreeSet::new();
+    for token in granit_parser::Scanner::new(StrInput::new(text)) {
+        let (span, kind) = token.ok()?.into_parts();
+        if matches!(kind, TokenType::DocumentStart | TokenType::DocumentEnd) {
+            anchors.clear();
+        } else if let TokenType::Anchor(name) = kind
+            && !anchors.insert(name)
+        {
+            return Some((
+                span.byte_range()?.start,
+                "a document has this anchor twice; rename one of them",
+            ));
+        }
+    }
+    None
 }
 
 /// Finds a tab between tokens, which YAML 1.2 allows, but the parsers of Python and Spring do not.

@@ -9,7 +9,7 @@ use crate::folders;
 use crate::message::{Message, Report, excerpt};
 use crate::options::Options;
 use crate::resolve::deduplicate;
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 use crate::tree::{Members, Node, ParseBudget, Path, Value};
 
 /// Azure's tools write this for "no label".
@@ -192,7 +192,7 @@ fn read_reference(text: &str) -> Option<String> {
 }
 
 /// Gives JSON from inside a string the `line` of its key-value, and counts it towards the limits of the whole file.
-fn place(node: &mut Node, line: usize, depth: usize, budget: &mut ParseBudget) -> Result<(), SyntaxError> {
+fn place(node: &mut Node, line: usize, depth: usize, budget: &mut ParseBudget) -> Result<(), ParseError> {
     node.line = line;
     if let Value::List(items) = &mut node.value {
         for item in items {

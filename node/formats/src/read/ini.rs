@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use super::dotenv::is_enclosed;
 use crate::message::{Message, Report};
 use crate::options::QuoteMode;
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 use crate::tree::{Members, Node, ParseBudget, Value};
 
 /// Parses INI text with LF line endings. Each section becomes an object.
-pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Node, SyntaxError> {
+pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Node, ParseError> {
     let (mut top_level, mut budget) = (Members::new(), ParseBudget::default());
     let mut sections: BTreeMap<&str, (usize, Members)> = BTreeMap::new();
     let mut members = &mut top_level;
@@ -41,7 +41,7 @@ pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -
             value.extend(std::iter::repeat_n('\n', line_breaks));
             value.push_str(content);
         } else if let Some(header) = content.strip_prefix('[') {
-            let name = parse_section_name(header).ok_or_else(|| SyntaxError::new(line, "expected [section]"))?;
+            let name = parse_section_name(header).ok_or_else(|| ParseError::new(line, "expected [section]"))?;
             members = &mut sections.entry(name).or_insert_with(|| (line, Members::new())).1;
             open_indent = None;
         } else {
@@ -72,14 +72,14 @@ fn parse_member<'t>(
     line: usize,
     quotes: Option<QuoteMode>,
     report: &mut Report,
-) -> Result<(&'t str, Value), SyntaxError> {
+) -> Result<(&'t str, Value), ParseError> {
     // Split at whichever of `=` and `: ` comes first, so that both .NET's `Logging:Level=x` and Python's
     // `url: http://host?a=b` work.
     let colon = content.find(": ").into_iter();
     let separator = colon.chain(content.find('=')).min().or_else(|| content.find(':'));
     let Some(separator) = separator else {
         if content.contains(char::is_whitespace) {
-            return Err(SyntaxError::new(line, "expected name = value, [section] or a comment"));
+            return Err(ParseError::new(line, "expected name = value, [section] or a comment"));
         }
         let message = Message::warning("there is no = so the value is null");
         report.add(message.at_line(line).for_key(content));

@@ -4,11 +4,11 @@ use jsonc_parser::ast;
 use jsonc_parser::common::Ranged as _;
 
 use crate::lines::LineIndex;
-use crate::syntax::{self, SyntaxError};
+use crate::syntax::{self, ParseError};
 use crate::tree::{Node, NumberSpelling, ParseBudget, Value};
 
 /// Parses JSON text into a tree. Returns `None` if `text` is empty or has only comments.
-pub(crate) fn read(text: &str) -> Result<Option<Node>, SyntaxError> {
+pub(crate) fn read(text: &str) -> Result<Option<Node>, ParseError> {
     let to_tree = |value| build_node(value, 0, &LineIndex::new(text), &mut ParseBudget::default());
     syntax::parse_json(text)?.map(to_tree).transpose()
 }
@@ -18,7 +18,7 @@ fn build_node(
     depth: usize,
     lines: &LineIndex,
     budget: &mut ParseBudget,
-) -> Result<Node, SyntaxError> {
+) -> Result<Node, ParseError> {
     let line = lines.line_at(value.start());
     budget.count_value(line, depth)?;
     let value = match value {
@@ -27,7 +27,7 @@ fn build_node(
         ast::Value::NumberLit(number) => {
             let digits = number.value.trim_start_matches('-').as_bytes();
             if matches!(digits, [b'0', b'0'..=b'9', ..]) {
-                return Err(SyntaxError::new(line, "a number has a leading zero; quote it"));
+                return Err(ParseError::new(line, "a number has a leading zero; quote it"));
             }
             Value::from_number(number.value, Some(number.value.to_owned()), NumberSpelling::Number)
         }

@@ -5,13 +5,13 @@
 
 use crate::message::{Message, Report};
 use crate::options::QuoteMode;
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 use crate::tree::{Members, Node, ParseBudget, Value};
 
 const BLANK: [char; 3] = [' ', '\t', '\u{c}'];
 
 /// Parses text with LF line endings, and returns its non-empty documents.
-pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Vec<Node>, SyntaxError> {
+pub(crate) fn read(text: &str, quotes: Option<QuoteMode>, report: &mut Report) -> Result<Vec<Node>, ParseError> {
     let (mut documents, mut members, mut budget) = (Vec::new(), Members::new(), ParseBudget::default());
     let mut lines = (1..).zip(text.split('\n'));
     let mut previous = "";
@@ -57,7 +57,7 @@ fn parse_member(
     line: usize,
     quotes: Option<QuoteMode>,
     report: &mut Report,
-) -> Result<(String, Node), SyntaxError> {
+) -> Result<(String, Node), ParseError> {
     let mut is_escaped = false;
     let end = logical_line.find(|character: char| {
         let is_end = !is_escaped && (BLANK.contains(&character) || matches!(character, '=' | ':'));
@@ -69,7 +69,7 @@ fn parse_member(
     let separated = rest.strip_prefix(['=', ':']);
     let written = separated.unwrap_or(rest).trim_start_matches(BLANK);
     let reason = r"\u needs four hex digits of a character; write a backslash as \\";
-    let malformed = || SyntaxError::new(line, reason);
+    let malformed = || ParseError::new(line, reason);
     let (name, _) = unescape(name).ok_or_else(malformed)?;
     let (value, drops_backslash) = unescape(written).ok_or_else(malformed)?;
     let mut warn = |text: &str| report.add(Message::warning(text).at_line(line).for_key(&name));

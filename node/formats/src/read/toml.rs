@@ -4,10 +4,10 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use crate::lines::LineIndex;
-use crate::syntax::{self, SyntaxError};
+use crate::syntax::{self, ParseError};
 use crate::tree::{Node, NumberSpelling, ParseBudget, Value};
 
-pub(crate) fn read(text: &str) -> Result<Node, SyntaxError> {
+pub(crate) fn read(text: &str) -> Result<Node, ParseError> {
     let mut reader = Reader {
         text,
         lines: LineIndex::new(text),
@@ -23,7 +23,7 @@ struct Reader<'t> {
 }
 
 impl Reader<'_> {
-    fn read_table(&mut self, table: &DeTable<'_>, depth: usize) -> Result<Value, SyntaxError> {
+    fn read_table(&mut self, table: &DeTable<'_>, depth: usize) -> Result<Value, ParseError> {
         let mut members: Vec<_> = table.iter().collect();
         members.sort_by_key(|(name, _)| name.span().start);
         let members = members.into_iter().map(|(name, value)| {
@@ -33,7 +33,7 @@ impl Reader<'_> {
         members.collect::<Result<_, _>>().map(Value::Map)
     }
 
-    fn read_node(&mut self, line: usize, value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Node, SyntaxError> {
+    fn read_node(&mut self, line: usize, value: &Spanned<DeValue<'_>>, depth: usize) -> Result<Node, ParseError> {
         self.budget.count_value(line, depth)?;
         let written = self.text.get(value.span()).unwrap_or_default();
         let value = match value.get_ref() {

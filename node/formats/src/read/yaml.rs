@@ -6,17 +6,17 @@ use granit_parser::{Event, ScalarStyle, Span, Tag};
 
 use crate::limits;
 use crate::message::excerpt;
-use crate::syntax::{self, SyntaxError};
+use crate::syntax::{self, ParseError};
 use crate::tree::{Members, Node, NumberSpelling, ParseBudget, VALUE_BYTES, Value};
 
 /// Parses a YAML stream, and returns its non-empty documents.
-pub(crate) fn read(text: &str) -> Result<Vec<Node>, SyntaxError> {
+pub(crate) fn read(text: &str) -> Result<Vec<Node>, ParseError> {
     read_non_empty(text, Dialect::Core, &mut 0)
 }
 
 /// Like [`read`], but accepts an application's own tags, such as `!Ref`, whose scalars are text. Counts what anchors and
 /// aliases copy in `copied_bytes`, also on failure.
-pub(crate) fn read_any_tags(text: &str, copied_bytes: &mut usize) -> Result<Vec<Node>, SyntaxError> {
+pub(crate) fn read_any_tags(text: &str, copied_bytes: &mut usize) -> Result<Vec<Node>, ParseError> {
     read_non_empty(text, Dialect::AnyTags, copied_bytes)
 }
 
@@ -27,7 +27,7 @@ enum Dialect {
     Go,
 }
 
-fn read_non_empty(text: &str, dialect: Dialect, copied_bytes: &mut usize) -> Result<Vec<Node>, SyntaxError> {
+fn read_non_empty(text: &str, dialect: Dialect, copied_bytes: &mut usize) -> Result<Vec<Node>, ParseError> {
     let mut documents = read_stream(text, dialect, copied_bytes)?.documents;
     documents.retain(|document| document.value != Value::Null);
     Ok(documents)
@@ -42,11 +42,11 @@ pub(crate) struct Stream {
 
 /// Like [`read`], for a caller that must agree with Go's parser. Leaves folded and unquoted scalars other than null as
 /// [`Value::Styled`], and refuses the tags and merge keys that Go reads differently.
-pub(crate) fn read_like_go(text: &str) -> Result<Stream, SyntaxError> {
+pub(crate) fn read_like_go(text: &str) -> Result<Stream, ParseError> {
     read_stream(text, Dialect::Go, &mut 0)
 }
 
-fn read_stream(text: &str, dialect: Dialect, copied_bytes: &mut usize) -> Result<Stream, SyntaxError> {
+fn read_stream(text: &str, dialect: Dialect, copied_bytes: &mut usize) -> Result<Stream, ParseError> {
     let mut reader = Reader {
         dialect,
         source: text,
@@ -81,17 +81,17 @@ struct Reader<'t, E> {
     unquoted_keys: BTreeSet<(usize, String)>,
 }
 
-impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E> {
+impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, ParseError>>> Reader<'t, E> {
     /// Returns the event that starts the next node of the current collection, or `None` at the collection's end.
-    fn next_in_collection(&mut self) -> Result<Option<SpannedEvent<'t>>, SyntaxError> {
+    fn next_in_collection(&mut self) -> Result<Option<SpannedEvent<'t>>, ParseError> {
         Ok(self.events.next().transpose()?.filter(|(event, _)| event.is_node()))
     }
 
-    fn read_node(&mut self, (event, span): SpannedEvent<'t>, depth: usize) -> Result<Node, SyntaxError> {
+    fn read_node(&mut self, (event, span): SpannedEvent<'t>, depth: usize) -> Result<Node, ParseError> {
         let line = span.start.line();
         self.budget.count_value(line, depth)?;
         if self.dialect == Dialect::Go && event.tag().is_some_and(|tag| tag.core_suffix() != Some("str")) {
-            return Err(SyntaxError::new(line, "no tag but !!str is supported; remove it"));
+            return Err(ParseError::new(line, "no tag but !!str is supported; remove it"));
         }
         let is_text = event
             .tag()
@@ -109,7 +109,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
                 resolve_plain_scalar(text)
             }
         } else if let Some(anchor) = event.alias_id() {
-            let recursive = || SyntaxError::new(line, "an alias is inside its own anchor");
+            let recursive = || ParseError::new(line, "an alias is inside its own anchor");
             let node = self.anchors.get(&anchor).ok_or_else(recursive)?;
             count_copy(node, line, depth, self.copied_bytes)?;
             node.value.clone()
@@ -135,13 +135,13 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
     }
 
     /// The parser adds a line break to a block that ends the source without one. Go does not.
-    fn end_block_like_go<'b>(&self, block: &'b str, span: Span) -> Result<&'b str, SyntaxError> {
+    fn end_block_like_go<'b>(&self, block: &'b str, span: Span) -> Result<&'b str, ParseError> {
         let is_at_end = span.end.byte_offset() == Some(self.source.len());
         if !is_at_end || self.source.ends_with('\n') {
             return Ok(block);
         }
         if self.source.trim_end_matches([' ', '\t']).ends_with('\n') {
-            return Err(SyntaxError::new(
+            return Err(ParseError::new(
                 span.end.line(),
                 "the last line has only white space; remove it",
             ));
@@ -149,7 +149,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
         Ok(block.strip_suffix('\n').unwrap_or(block))
     }
 
-    fn read_members(&mut self, depth: usize) -> Result<Members, SyntaxError> {
+    fn read_members(&mut self, depth: usize) -> Result<Members, ParseError> {
         let (mut members, mut merged) = (Members::new(), Members::new());
         while let Some(event) = self.next_in_collection()? {
             let is_merge = event.0.scalar() == Some(("<<", ScalarStyle::Plain));
@@ -158,17 +158,17 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
             let is_unquoted = self.dialect == Dialect::Go && !matches!(name, Value::Text(_));
             let name = written.or_else(|| name.scalar_text().map(str::to_owned));
             let reason = "a key is a mapping or a list; if this is a {{ template }}, quote it";
-            let name = name.ok_or_else(|| SyntaxError::new(line, reason))?;
+            let name = name.ok_or_else(|| ParseError::new(line, reason))?;
             if is_unquoted {
                 self.unquoted_keys.insert((line, name.clone()));
             }
             let value = self
                 .next_in_collection()?
-                .ok_or_else(|| SyntaxError::new(line, "a key has no value"))?;
+                .ok_or_else(|| ParseError::new(line, "a key has no value"))?;
             let Node { value, text_line, .. } = self.read_node(value, depth)?;
             // Some of Go's parsers let a merge key override what precedes it, and take a quoted `<<` for one.
             if self.dialect == Dialect::Go && name == "<<" && !(is_merge && members.is_empty() && merged.is_empty()) {
-                return Err(SyntaxError::new(
+                return Err(ParseError::new(
                     line,
                     "<< must be unquoted, and the first key of its mapping",
                 ));
@@ -189,7 +189,7 @@ impl<'t, E: Iterator<Item = Result<SpannedEvent<'t>, SyntaxError>>> Reader<'t, E
 
 /// Appends the members of `value`, the operand of a `<<` merge key, to `merged`. For a repeated name, the caller keeps
 /// the first.
-fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Result<(), SyntaxError> {
+fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Result<(), ParseError> {
     let sources = if let Value::List(items) = value {
         items
     } else {
@@ -197,7 +197,7 @@ fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Re
     };
     for source in sources {
         let Value::Map(members) = source.value else {
-            return Err(SyntaxError::new(line, "<< needs a mapping or a list of mappings"));
+            return Err(ParseError::new(line, "<< needs a mapping or a list of mappings"));
         };
         merged.extend(members);
     }
@@ -205,7 +205,7 @@ fn collect_merged_members(value: Value, line: usize, merged: &mut Members) -> Re
 }
 
 /// Charges a copy of `node` against the alias and depth limits, before the copy is made.
-fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), SyntaxError> {
+fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Result<(), ParseError> {
     ParseBudget::default().count_value(line, depth)?;
     *copied += VALUE_BYTES + node.value.scalar_text().map_or(0, str::len);
     if *copied > limits::MAX_ALIAS_BYTES {
@@ -213,7 +213,7 @@ fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Res
             "anchors and aliases expand to more than {} bytes",
             limits::MAX_ALIAS_BYTES
         );
-        return Err(SyntaxError::limit(line, message));
+        return Err(ParseError::limit(line, message));
     }
     if let Value::List(items) = &node.value {
         for item in items {
@@ -230,12 +230,12 @@ fn count_copy(node: &Node, line: usize, depth: usize, copied: &mut usize) -> Res
 
 /// Returns `true` if the tag forces its scalar to be a string. A tag that JSON cannot express is an error, unless
 /// the dialect accepts any.
-fn is_string_tag(tag: &Tag, line: usize, dialect: Dialect) -> Result<bool, SyntaxError> {
+fn is_string_tag(tag: &Tag, line: usize, dialect: Dialect) -> Result<bool, ParseError> {
     match (tag.core_suffix(), tag.original().as_str()) {
         (Some("str"), _) | (_, "!" | "!!timestamp") => Ok(true),
         (Some(_), _) => Ok(false),
         (None, _) if dialect == Dialect::AnyTags => Ok(true),
-        (None, other) => Err(SyntaxError::new(
+        (None, other) => Err(ParseError::new(
             line,
             format!("the tag {} would be lost", excerpt(other)),
         )),

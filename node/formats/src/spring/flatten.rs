@@ -10,7 +10,7 @@ use serde_json::Value as Json;
 use super::property_name;
 use crate::documents::ON_PROFILE_PROPERTY;
 use crate::read;
-use crate::syntax::SyntaxError;
+use crate::syntax::ParseError;
 use crate::tree::{Node, Number, Value};
 use crate::write::to_flat_text;
 
@@ -23,8 +23,8 @@ pub(super) enum FlattenError {
     TooLarge,
 }
 
-impl From<SyntaxError> for FlattenError {
-    fn from(error: SyntaxError) -> Self {
+impl From<ParseError> for FlattenError {
+    fn from(error: ParseError) -> Self {
         Self::MalformedLine(error.line)
     }
 }

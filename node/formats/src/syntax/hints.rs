@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use super::SyntaxError;
+use super::ParseError;
 
 /// Returns `true` for a character that looks like a space, or like nothing, but separates no tokens.
 pub(super) fn is_unusual_space(character: char) -> bool {
@@ -45,7 +45,7 @@ pub(super) fn foreign_literal(text: &str, offset: usize) -> Option<String> {
 }
 
 /// Finds the lines of YAML that have an unusual space in their indentation, or around a name or value.
-pub(crate) fn misplaced_yaml_spaces(text: &str) -> impl Iterator<Item = SyntaxError> {
+pub(crate) fn misplaced_yaml_spaces(text: &str) -> impl Iterator<Item = ParseError> {
     (1..).zip(text.lines()).filter_map(|(number, line)| {
         let line = Some(line.trim_start_matches([' ', '-'])).filter(|line| !line.starts_with('#'))?;
         let parts = line.split(" #").next()?.splitn(2, ':').map(str::trim_ascii);
@@ -53,6 +53,6 @@ pub(crate) fn misplaced_yaml_spaces(text: &str) -> impl Iterator<Item = SyntaxEr
             .flat_map(|part| [part.chars().next(), part.chars().next_back()])
             .flatten();
         let space = ends.find(|character| is_unusual_space(*character))?;
-        Some(SyntaxError::new(number, describe_character(space)?))
+        Some(ParseError::new(number, describe_character(space)?))
     })
 }

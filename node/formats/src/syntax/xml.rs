@@ -7,7 +7,7 @@ pub(crate) mod markup;
 
 use roxmltree::{Document, Error, ParsingOptions};
 
-use super::SyntaxError;
+use super::ParseError;
 use crate::limits;
 use crate::lines::LineIndex;
 use crate::message::excerpt;
@@ -37,7 +37,7 @@ pub(crate) fn declared_encoding(bytes: &[u8]) -> Option<&str> {
     rest.split(['"', '\'']).nth(1)
 }
 
-pub(crate) fn check(text: &str) -> Result<(), SyntaxError> {
+pub(crate) fn check(text: &str) -> Result<(), ParseError> {
     check_attribute_counts(text)?;
     let has_dtd = text.contains("<!DOCTYPE");
     let mut masked = text.replace(':', MASKED_COLON);
@@ -96,13 +96,13 @@ fn mask_references(text: &str, marker: char, replacement: char) -> String {
     masked
 }
 
-fn check_attribute_counts(text: &str) -> Result<(), SyntaxError> {
+fn check_attribute_counts(text: &str) -> Result<(), ParseError> {
     let mut offset = 0;
     // No tag contains a `<`, even between quotes.
     for tag in text.split_inclusive('<') {
         if !tag.starts_with(['!', '?']) && count_attributes(tag) > limits::MAX_XML_ATTRIBUTES {
             let message = format!("an element has more than {} attributes", limits::MAX_XML_ATTRIBUTES);
-            return Err(SyntaxError::limit(LineIndex::new(text).line_at(offset), message));
+            return Err(ParseError::limit(LineIndex::new(text).line_at(offset), message));
         }
         offset += tag.len();
     }
@@ -127,7 +127,7 @@ fn count_attributes(tag: &str) -> usize {
     count
 }
 
-fn explain(error: &Error, text: &str) -> SyntaxError {
+fn explain(error: &Error, text: &str) -> ParseError {
     let position = error.pos();
     // The parser gives these errors no position.
     let line = if matches!(error, Error::UnclosedRootNode | Error::UnexpectedEndOfStream) {
@@ -137,19 +137,19 @@ fn explain(error: &Error, text: &str) -> SyntaxError {
     };
     if matches!(error, Error::NodesLimitReached) {
         let message = format!("more than {} elements, texts and comments", limits::MAX_VALUES);
-        return SyntaxError::limit(line, message);
+        return ParseError::limit(line, message);
     }
     let message = if matches!(error, Error::MalformedEntityReference(_)) {
         "a & starts no valid reference; write it as &amp;".to_owned()
     } else {
         error.to_string().replace(&format!(" at {position}"), "")
     };
-    SyntaxError::new(line, excerpt(&message.replace(MASKED_COLON, ":")))
+    ParseError::new(line, excerpt(&message.replace(MASKED_COLON, ":")))
 }
 
 #[cfg(test)]
 mod tests {
-    use crate::{check_syntax, limits};
+    use crate::{check_file, limits};
 
     #[test]
     fn well_formed_xml_passes_without_its_dtd() {
@@ -162,7 +162,7 @@ mod tests {
             "<!DOCTYPE a PUBLIC '-//Hibernate//EN'\n'absent.dtd'><a>&nbsp;&#65;</a>",
             "<!DOCTYPE a [<!ENTITY b SYSTEM 'absent.xml'><!ENTITY % c SYSTEM 'absent.dtd'>%c;]><a>&b;</a>",
         ] {
-            assert_eq!(check_syntax("a.xml", text), Ok(()), "{text}");
+            assert_eq!(check_file("a.xml", text), Ok(()), "{text}");
         }
     }
 
@@ -178,23 +178,23 @@ mod tests {
             ("<!DOCTYPE a SYSTEM 'a.dtd'>\n<a>db?a=1&b=2;</a>", 2, "&amp;"),
             ("<!DOCTYPE a>\n<a>&b&c;</a>", 2, "&amp;"),
         ] {
-            let error = check_syntax("logback.XML", text).expect_err(text);
+            let error = check_file("logback.XML", text).expect_err(text);
             assert!(error.line == line && error.message.contains(cause), "{text}: {error}");
         }
     }
 
     #[test]
     fn config_file_is_checked_only_if_it_is_xml() {
-        assert!(check_syntax("Web.config", "\u{feff}\n<configuration>").is_err());
-        assert_eq!(check_syntax("sys.config", "[{kernel, []}]."), Ok(()));
-        assert_eq!(check_syntax("site.config", "<VirtualHost *:80>"), Ok(()));
+        assert!(check_file("Web.config", "\u{feff}\n<configuration>").is_err());
+        assert_eq!(check_file("sys.config", "[{kernel, []}]."), Ok(()));
+        assert_eq!(check_file("site.config", "<VirtualHost *:80>"), Ok(()));
     }
 
     #[test]
     fn entities_are_not_expanded() {
         // The parser would report a loop if it expanded this entity.
         let text = "<!DOCTYPE a [<!ENTITY é:b-1 '&é:b-1;'>]><a c='&é:b-1;'>&é:b-1;</a>";
-        assert_eq!(check_syntax("a.xml", text), Ok(()));
+        assert_eq!(check_file("a.xml", text), Ok(()));
     }
 
     #[test]
@@ -202,7 +202,7 @@ mod tests {
         let deep = "<a>".repeat(limits::MAX_VALUES);
         let wide = format!("<a{}/>", " b='>'".repeat(limits::MAX_XML_ATTRIBUTES + 1));
         for (text, cause) in [(deep, "200000 elements"), (wide, "256 attributes")] {
-            let error = check_syntax("a.xml", &text).expect_err(cause);
+            let error = check_file("a.xml", &text).expect_err(cause);
             assert!(error.is_limit() && error.message.contains(cause), "{error}");
         }
     }

@@ -15,9 +15,12 @@ const STEPS_PER_LEVEL: u64 = 64;
 /// Returns the faults of `text` at `place`, once it is converted to the expected type as Spring would.
 pub(super) fn find_faults(validator: &Validator<MeteredJson>, place: &Place, text: &str) -> Vec<Fault> {
     charge(STEPS_PER_LEVEL * place.steps.len() as u64 + text.len() as u64);
-    if place.expected != Expected::Text
-        && let Some(converted) = convert(text)
-    {
+    let conversions = if place.expected == Expected::Text {
+        [None, None]
+    } else {
+        [to_number(text), to_boolean(text)]
+    };
+    for converted in conversions.into_iter().flatten() {
         let faults = validate(validator, place, converted);
         // The outline cannot tell which of several patterns applies, so text may be expected after all.
         if faults.iter().all(|fault| fault.keyword != "type") {
@@ -27,7 +30,7 @@ pub(super) fn find_faults(validator: &Validator<MeteredJson>, place: &Place, tex
     validate(validator, place, Value::from(text))
 }
 
-fn convert(text: &str) -> Option<Value> {
+fn to_number(text: &str) -> Option<Value> {
     let text = text.trim().to_ascii_lowercase();
     if let Some(digits) = text.strip_prefix("0x") {
         return i64::from_str_radix(digits, 16).ok().map(Value::from);
@@ -35,10 +38,14 @@ fn convert(text: &str) -> Option<Value> {
     if let Ok(integer) = text.parse::<i64>() {
         return Some(Value::from(integer));
     }
-    match text.as_str() {
-        "true" | "yes" | "on" => Some(Value::Bool(true)),
-        "false" | "no" | "off" => Some(Value::Bool(false)),
-        other => Number::from_f64(other.parse().ok()?).map(Value::Number),
+    Number::from_f64(text.parse().ok()?).map(Value::Number)
+}
+
+fn to_boolean(text: &str) -> Option<Value> {
+    match text.trim().to_ascii_lowercase().as_str() {
+        "true" | "yes" | "on" | "1" => Some(Value::Bool(true)),
+        "false" | "no" | "off" | "0" => Some(Value::Bool(false)),
+        _ => None,
     }
 }
 

@@ -72,6 +72,7 @@ fn constraints_of_keys_apply_inside_files() {
     let schema = json!({
         "properties": {
             "db.max-pool": {"maximum": 50},
+            "debug": {"type": "boolean"},
             "pin": {"type": "string", "maxLength": 2},
             "mq": {"anyOf": [queue, {"type": "null"}]},
             "ports": {"type": "array", "items": {"maximum": 9}},
@@ -86,6 +87,8 @@ fn constraints_of_keys_apply_inside_files() {
             ("application.yml", "db: {maxPool: 50}\npin: 12\nmq.size: 9", ""),
             ("application.yml", "tls: {'on': true, port: 443}", ""),
             ("application.yml", "db: {maxPool: 999}", "maximum"),
+            ("application.properties", "debug=1", ""),
+            ("application.properties", "debug=2", "type"),
             ("application.yml", "pin: 123", "maxLength"),
             ("application.yml", "mq.size: 10", "anyOf"),
             ("application.yml", "ports: [1, 10]", "maximum"),
@@ -123,15 +126,19 @@ fn file_cannot_evade_the_marks_of_a_setting() {
     assert_keywords(
         &schemas,
         &[
-            ("application.yml", "db: {password: hunter2}", "x-confman-encrypted"),
+            (
+                "application.yml",
+                "db: {password: hunter2}",
+                "x-confman-encrypted-in-file",
+            ),
             (
                 "application.properties",
                 "DB.Password=${A:hunter2}",
-                "x-confman-encrypted",
+                "x-confman-encrypted-in-file",
             ),
             ("application.yml", "db.password: ${DB_PASSWORD}", ""),
             ("application-vault.yml", "db: {password: hunter2}", ""),
-            ("application.yml", "id: 2", "x-confman-immutable"),
+            ("application.yml", "id: 2", "x-confman-immutable-in-file"),
         ],
     );
 }
@@ -146,4 +153,23 @@ fn old_binding_accepts_the_setting_and_warns() {
     let warned: Vec<_> = warnings.iter().map(|warning| warning.key.as_str()).collect();
     assert_eq!(warned, ["application.yml", "server.port"]);
     assert!(bind_at(6, &schema).old_binding_warnings(&keys).is_empty());
+}
+
+#[test]
+fn any_spelling_satisfies_required_in_a_spring_file() {
+    let content = json!({"required": ["db"], "properties": {"db": {"required": ["url", "max-pool"]}}});
+    let file = json!({"contentMediaType": "application/yaml", "contentSchema": content});
+    let schema = json!({"properties": {"application.yml": file, "other.yml": file}});
+    let dotted = "db.url: a\ndb.maxPool: 5";
+    assert_keywords(
+        &bind_at(6, &schema),
+        &[
+            ("application.yml", dotted, ""),
+            ("application.yml", "db: {url: a}\ndb.max-pool: 5", ""),
+            ("application.yml", "db.url: a", "required"),
+            ("application.yml", "dbs.url: a", "required"),
+            ("other.yml", dotted, "required"),
+        ],
+    );
+    assert_keywords(&bind_at(5, &schema), &[("application.yml", dotted, "required")]);
 }

@@ -121,7 +121,7 @@ impl Validator {
         let own = view.namespaces().get(namespace);
         depends_on_history
             || type_change_warning(change.key, old, ComparedValue { value, origin: None }, false).is_some()
-            || invalid_syntax_warning(&put, None, false).is_some()
+            || invalid_syntax_warning(&put, None, true, false).is_some()
             || invalid_reference_warning(change.key, value).is_some()
             || !own.is_some_and(|own| can_render_value(own, &put))
             || !self

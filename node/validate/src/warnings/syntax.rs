@@ -3,7 +3,7 @@
 use confman_core::value::ValueType;
 use confman_core::warning::Warning;
 use confman_formats::content::{ContentType, find_unportable};
-use confman_formats::{check_syntax, decode};
+use confman_formats::{check_file, decode};
 use confman_schema::SchemaSet;
 
 use super::WrittenValue;
@@ -21,14 +21,17 @@ struct Problem {
 pub(super) fn invalid_syntax_warning(
     put: &WrittenValue<'_>,
     schemas: Option<&SchemaSet>,
+    checks_portability: bool,
     is_secret: bool,
 ) -> Option<Warning> {
     let is_file = [ValueType::String, ValueType::Json, ValueType::Binary].contains(&put.value.value_type());
     if !is_file || put.value.is_encrypted() {
         return None;
     }
+    let schemas = schemas.filter(|_| checks_portability);
     let Problem { summary, detail } =
-        check_by_extension(put.key.as_str(), put.value.canonical_bytes()).or_else(|| check_by_schema(put, schemas?))?;
+        check_by_extension(put.key.as_str(), put.value.canonical_bytes(), checks_portability)
+            .or_else(|| check_by_schema(put, schemas?))?;
     let message = if is_secret {
         summary
     } else {
@@ -43,15 +46,16 @@ fn check_by_schema(put: &WrittenValue<'_>, schemas: &SchemaSet) -> Option<Proble
     Some(Problem { summary, detail })
 }
 
-fn check_by_extension(name: &str, bytes: &[u8]) -> Option<Problem> {
+fn check_by_extension(name: &str, bytes: &[u8], checks_portability: bool) -> Option<Problem> {
     let (_, extension) = name.rsplit_once('.')?;
     // A file that was saved as UTF-16 is a binary value.
     let text = decode(bytes, None).ok().map(|decoded| decoded.text);
     let content_type = ContentType::from_file(name, text.as_deref().unwrap_or_default())?;
     large_work::run(bytes.len(), || {
-        let (summary, error) = match text.as_deref().and_then(|text| check_syntax(name, text).err()) {
+        let (summary, error) = match text.as_deref().and_then(|text| check_file(name, text).err()) {
             Some(error) if error.is_limit() => ("the value exceeds a limit of the syntax check".to_owned(), error),
             Some(error) => (format!("the value is not valid {}", format_name(extension)), error),
+            None if !checks_portability => return None,
             None => (UNPORTABLE.to_owned(), find_unportable(content_type, bytes)?),
         };
         let detail = error.to_string();

@@ -1,7 +1,7 @@
 //! Tests which text counts as refused by common parsers.
 
 use super::find_unportable;
-use crate::check_syntax;
+use crate::check_file;
 use crate::content::ContentType::{Dotenv, Json, Jsonc, Properties, Toml, Xml, Yaml};
 
 #[test]
@@ -16,6 +16,7 @@ fn text_that_common_parsers_refuse_has_line_and_cause() {
         (Yaml, "pool: 5\n\t\nlevel: info\n", 2, "tab"),
         (Yaml, "é: 'é'\r\n\t# note\r\n", 2, "tab"),
         (Yaml, "a: 1\n# \u{92}\n", 2, "control"),
+        (Yaml, "a: &x 1\nb: &x 2\n", 2, "anchor"),
         (Toml, "a = {b = 1, }", 1, "comma"),
         (Toml, "a = {\nb = 1}", 1, "line break"),
         (Toml, "a = \"\\e\"", 1, "escapes"),
@@ -37,6 +38,7 @@ fn ordinary_text_is_portable() {
         (Json, "{\"//\": 1, \"//\": 2}"),
         (Jsonc, "\u{feff}// note\r\n{/* a */}"),
         (Yaml, "\u{feff}é: 'b\tc' # d\te\nf:\n#\tg\nh: 1\t# i\n"),
+        (Yaml, "a: &x 1\nb: '&x'\n---\na: &x 2\n"),
         (Yaml, "make: |\n  all:\n  \ttrue\n  \t\nb: \"c\n \td\"\n"),
         (
             Toml,
@@ -56,8 +58,12 @@ fn ordinary_text_is_portable() {
 
 #[test]
 fn limit_is_not_called_a_syntax_error() {
+    let arrays = format!("a = {}{}", "[".repeat(200), "]".repeat(200));
+    for text in [arrays, format!("{}a = 1", "a.".repeat(200))] {
+        assert!(check_file("a.toml", &text).expect_err("too deep").is_limit());
+    }
     for name in ["a.json", "a.yaml"] {
-        assert!(check_syntax(name, &"[".repeat(100_000)).expect_err(name).is_limit());
-        assert!(!check_syntax(name, "[").expect_err(name).is_limit());
+        assert!(check_file(name, &"[".repeat(100_000)).expect_err(name).is_limit());
+        assert!(!check_file(name, "[").expect_err(name).is_limit());
     }
 }

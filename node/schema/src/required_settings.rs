@@ -1,0 +1,137 @@
+//! Lets a setting in any spelling satisfy `required` in the `contentSchema` of a Spring file.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_core::digest::Digest;
+use confman_formats::content::{ContentType, Document};
+use jsonschema::Validator;
+use jsonschema::error::ValidationErrorKind;
+use serde_json::{Map, Value};
+
+use super::budget::{charge, check_stack};
+use super::compact::{CompactJson, JsonRef};
+use super::content::{decode, parse_within_budget};
+use super::fault::Fault;
+use super::key_names::unified_name;
+use super::metered::{MeteredJson, MeteredNode};
+use super::pointer::join;
+
+const STEPS_PER_VALUE: usize = 64;
+
+/// Corrects what the ordinary validation reports as missing from one file.
+#[derive(Default)]
+pub(super) struct RequiredSettings {
+    /// The line, pointer and message of each fault about a member that is there in another spelling.
+    satisfied: BTreeSet<(Option<usize>, String, String)>,
+    /// What those members lack in turn.
+    pub(super) faults: Vec<Fault>,
+}
+
+impl RequiredSettings {
+    /// Checks the file `key` against the schemas that `index` has under `ids`. This must run within a budget.
+    pub(super) fn find(index: &Validator<MeteredJson>, ids: &[&str], key: &str, value: JsonRef<'_>) -> Option<Self> {
+        let bytes = decode(value.as_str()?, value.is_binary())?;
+        let content = parse_within_budget(ContentType::from_file(key, "")?, &bytes).ok()?;
+        let mut found = Self::default();
+        for document in content.documents() {
+            for id in ids {
+                found.check_document(index, id, key, document);
+            }
+        }
+        Some(found)
+    }
+
+    pub(super) fn satisfies(&self, fault: &Fault) -> bool {
+        self.satisfied
+            .contains(&(fault.line, fault.pointer.clone(), fault.message.clone()))
+    }
+
+    /// Adds the required members that `document` spells differently to a copy, one level in each round.
+    fn check_document(&mut self, index: &Validator<MeteredJson>, id: &str, key: &str, document: &Document) {
+        let mut scalars = Scalars::default();
+        scalars.add("", document.value());
+        let mut copy = Value::Object(Map::from_iter([(id.to_owned(), document.value().clone())]));
+        let mut seen = BTreeSet::new();
+        for round in 0..confman_formats::limits::MAX_DEPTH {
+            charge(scalars.steps);
+            let mut missing = find_missing(index, &copy);
+            missing.retain(|(_, fault)| seen.insert(fault.fingerprint));
+            if missing.is_empty() {
+                return;
+            }
+            for (name, mut fault) in missing {
+                let parent = copy.pointer_mut(&fault.pointer).and_then(Value::as_object_mut);
+                let inside = fault.pointer.get(1 + id.len()..).unwrap_or_default().to_owned();
+                fault.line = Some(document.line(&inside));
+                fault.pointer = format!("{}{inside}", join("", key));
+                if let Some((parent, member)) = parent.zip(scalars.stand_in(&inside, &name)) {
+                    parent.insert(name, member);
+                    self.satisfied.insert((fault.line, fault.pointer, fault.message));
+                } else if round > 0 {
+                    fault.fingerprint = Digest::of_canonical(&(key, fault.fingerprint));
+                    self.faults.push(fault);
+                }
+            }
+        }
+    }
+}
+
+/// Returns the name and fault of each required member that `value` lacks.
+fn find_missing(index: &Validator<MeteredJson>, value: &Value) -> Vec<(String, Fault)> {
+    let json = CompactJson::from(value);
+    let mut missing = Vec::new();
+    for error in index.iter_errors(MeteredNode::at_content_depth(json.root(), Some(1))) {
+        if let ValidationErrorKind::Required { property } = error.kind() {
+            let name = property.as_str().map(str::to_owned);
+            missing.extend(name.zip(Fault::from_error(json.root(), &error).pop()));
+        }
+    }
+    missing
+}
+
+/// The scalars of a document.
+#[derive(Default)]
+struct Scalars<'d> {
+    by_unified_name: BTreeMap<String, &'d Value>,
+    /// The cost of copying the document.
+    steps: u64,
+}
+
+impl<'d> Scalars<'d> {
+    fn add(&mut self, name: &str, value: &'d Value) {
+        check_stack();
+        let steps = (STEPS_PER_VALUE + name.len() + value.as_str().map_or(0, str::len)) as u64;
+        charge(steps);
+        self.steps += steps;
+        match value {
+            Value::Object(members) => {
+                for (member, inner) in members {
+                    self.add(&format!("{name}{}", unified_name(member)), inner);
+                }
+            }
+            Value::Array(items) => {
+                for (index, item) in items.iter().enumerate() {
+                    self.add(&format!("{name}{index}\n"), item);
+                }
+            }
+            Value::Null => {}
+            Value::Bool(_) | Value::Number(_) | Value::String(_) => {
+                self.by_unified_name.insert(name.to_owned(), value);
+            }
+        }
+    }
+
+    /// Returns the scalar that is `member` of the object at `pointer`, or an empty object if there are scalars below it.
+    fn stand_in(&self, pointer: &str, member: &str) -> Option<Value> {
+        let mut wanted = String::new();
+        for token in join(pointer, member).split('/').skip(1) {
+            wanted.push_str(&unified_name(&token.replace("~1", "/").replace("~0", "~")));
+        }
+        let (name, &value) = self.by_unified_name.range(wanted.clone()..).next()?;
+        if *name == wanted {
+            charge(value.as_str().map_or(0, str::len) as u64);
+            return Some(value.clone());
+        }
+        name.starts_with(&wanted).then(|| Value::Object(Map::new()))
+    }
+}
