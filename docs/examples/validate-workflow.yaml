@@ -21,6 +21,7 @@ jobs:
           mkdir bin
           tar -xzf plugin.tar.gz -C bin
           echo "$PWD/bin" >> "$GITHUB_PATH"
+      # If config/ lacks a parent ConfigNamespace, add its file with both -f and --base.
       - name: Validate
         shell: bash # Sets pipefail.
         env:

@@ -50,8 +50,8 @@ pub(crate) struct Validate {
     /// Exit with 7 if the manifests are valid and change something.
     #[arg(long, requires = "base")]
     exit_code: bool,
-    /// Fail on input that is not checked, such as an unrendered kustomization, empty input, or values whose namespace or
-    /// schema is missing. Use it in CI.
+    /// Fail on input that is not checked, such as an unrendered kustomization, empty input, or a missing namespace,
+    /// parent namespace or schema. Use it in CI.
     #[arg(long)]
     strict: bool,
 }

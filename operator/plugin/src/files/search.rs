@@ -35,11 +35,8 @@ impl Listing {
         for entry in sorted_entries(directory).map_err(|error| read_error(directory, &error))? {
             let path = entry.path();
             if is_hidden(&path) {
-                if has_manifest_name(&path)
-                    && path.is_file()
-                    && File::open(&path).and_then(mentions_our_api).unwrap_or(false)
-                {
-                    self.skip(path, "a hidden file is not read; rename it");
+                if !path.ends_with(".git") && has_unread_manifest(&path, all_paths) {
+                    self.skip(path, "a hidden file or directory is not read, and this one has Confman manifests; add it with -f, or move it");
                 }
             } else if path.is_dir() {
                 if !path.is_symlink() {
@@ -78,6 +75,21 @@ impl Listing {
     }
 }
 
+/// Returns whether there is a Confman manifest at or below `path` that no search of `all_paths` reaches.
+fn has_unread_manifest(path: &Path, all_paths: &[PathBuf]) -> bool {
+    if path.is_dir() {
+        let entries = sorted_entries(path).unwrap_or_default();
+        return entries.iter().map(DirEntry::path).any(|below| {
+            let may_loop = below.is_symlink() && below.is_dir();
+            !may_loop && has_unread_manifest(&below, all_paths)
+        });
+    }
+    has_manifest_name(path)
+        && path.is_file()
+        && File::open(path).and_then(mentions_our_api).unwrap_or(false)
+        && !all_paths.iter().any(|root| is_searched_from(root, path))
+}
+
 fn sorted_entries(directory: &Path) -> io::Result<Vec<DirEntry>> {
     let mut entries = directory.read_dir()?.collect::<io::Result<Vec<_>>>()?;
     entries.sort_by_key(DirEntry::file_name);
@@ -94,9 +106,9 @@ fn has_manifest_name(path: &Path) -> bool {
     matches!(extension.to_str(), Some("yaml" | "yml" | "json")) || path.ends_with("Kustomization")
 }
 
-/// Returns whether a search of `root` reaches the directory that `link` points to.
-fn is_searched_from(root: &Path, link: &Path) -> bool {
-    let (Ok(root), Ok(target)) = (root.canonicalize(), link.canonicalize()) else {
+/// Returns whether a search of `root` reaches `path`, or its target if it is a link.
+fn is_searched_from(root: &Path, path: &Path) -> bool {
+    let (Ok(root), Ok(target)) = (root.canonicalize(), path.canonicalize()) else {
         return false;
     };
     target

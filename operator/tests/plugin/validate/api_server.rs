@@ -88,6 +88,31 @@ fn refusals_of_kubernetes_have_their_line_and_remedy() {
 }
 
 #[test]
+fn metadata_of_logins_and_referenced_config_maps_is_checked() {
+    let checkout = Checkout::new();
+    let spec = json!({"projections": [{"configMapName": "web", "format": "keys"}]});
+    checkout.write("c.yaml", super::namespace("/shop", spec));
+    let map = json!({"apiVersion": "v1", "kind": "ConfigMap"});
+    let spec = json!({"clusterRef": {"name": "demo"}, "publicKey": "A".repeat(44)});
+    let login = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfmanLogin", "spec": spec});
+    for (template, name, label, code) in [
+        (&map, "web", json!("a"), 0),
+        (&map, "web", json!("a b"), 3),
+        (&map, "web", json!(1), 3),
+        (&map, "unrelated", json!("a b"), 0),
+        (&login, "ada", json!("a"), 0),
+        (&login, "ada", json!("a b"), 3),
+    ] {
+        let mut labelled = template.clone();
+        labelled["metadata"] = json!({"name": name, "labels": {"team": label}});
+        checkout.write("o.json", labelled.to_string());
+        let screen = checkout.check("-f c.yaml -f o.json", code, &[]);
+        assert_eq!(screen.contains("metadata.labels.team"), code == 3, "{screen}");
+        checkout.check("-f c.yaml -f o.json --base o.json", 0, &[]);
+    }
+}
+
+#[test]
 fn retyped_values_and_keys_get_a_warning() {
     let checkout = Checkout::new();
     let values = [

@@ -31,10 +31,7 @@ fn strict_passes_without_what_only_the_cluster_has() {
         "schema": {"inline": r#"{"required": ["password"]}"#},
         "projections": [{"configMapName": "web", "format": "keys"}],
     });
-    checkout.write(
-        "c/shop.yaml",
-        namespace("/teams/shop", spec) + &set("shop", &["port: 80"]),
-    );
+    checkout.write("c/shop.yaml", namespace("/shop", spec) + &set("shop", &["port: 80"]));
     checkout.write(
         "c/map.yaml",
         "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: web}\ndata: {a: b}\n",
@@ -45,11 +42,7 @@ fn strict_passes_without_what_only_the_cluster_has() {
         "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\n",
     );
     checkout.write("c/empty.yaml", "");
-    let named = [
-        "/teams is not in the input",
-        "example.com/v1",
-        "content of ConfigMap web",
-    ];
+    let named = ["no valid ConfmanCluster", "example.com/v1", "content of ConfigMap web"];
     checkout.check("--strict -f c -f c/shop.yaml --base -", 0, &named);
 }
 
@@ -76,6 +69,43 @@ fn each_skipped_file_and_object_is_named() {
         assert_skips(&checkout, "-f c", &[part]);
         checkout.check("--strict -f c/shop.yaml --base c", 0, &[]);
     }
+}
+
+#[test]
+fn strict_needs_every_parent_namespace() {
+    let checkout = Checkout::new();
+    checkout.write(
+        "c.yaml",
+        namespace("/teams/shop", json!({})) + &set("shop", &["port: 99999"]),
+    );
+    assert_skips(&checkout, "-f c.yaml", &["/teams is not in the input", "a stub"]);
+    checkout.write("stdin", namespace("/teams", json!({})));
+    checkout.check("--strict -f c.yaml -f -", 0, &[]);
+    checkout.write("stdin", namespace("/teams", json!({"schema": {"inline": SCHEMA}})));
+    checkout.check("--strict -f c.yaml -f -", 3, &["is greater than 65535"]);
+}
+
+#[test]
+fn strict_fails_on_a_namespace_that_is_invalid_in_the_base_too() {
+    let checkout = Checkout::new();
+    checkout.write("base.yaml", namespace("/shop", json!({"workflow": 1})));
+    checkout.write("c.yaml", set("shop", &["port: 99999"]));
+    assert_skips(
+        &checkout,
+        "-f base.yaml -f c.yaml --base base.yaml",
+        &["its spec is invalid"],
+    );
+}
+
+#[test]
+fn hidden_manifests_are_named_until_they_are_given() {
+    let checkout = valid_checkout();
+    checkout.write("c/.github/ci.yaml", "on: push");
+    symlink(".", checkout.0.path().join("c/.github/loop")).expect("a link can be made");
+    checkout.write("c/.deploy/eu/a.yaml", namespace("/shop/eu", json!({})));
+    checkout.write("c/.us.yaml", namespace("/shop/us", json!({})));
+    assert_skips(&checkout, "-f c", &["c/.deploy:1:", "c/.us.yaml:1:"]);
+    checkout.check("--strict -f c -f c/.deploy/eu -f c/.us.yaml", 0, &["4 objects"]);
 }
 
 #[test]

@@ -11,20 +11,30 @@ use confman_schema::{CompiledSchema, NamespaceDocument, SchemaSet, SchemaValue, 
 use confman_translate::{self as translate, config_set};
 use confman_validate::offline::ClusterSettings;
 use serde::de::DeserializeOwned;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::finding::{Finding, Severity};
 use super::manifest::{Content, Kind, Manifest, Namespace};
 use crate::failure::{Failure, FailureKind};
 
-const fn crd_schema(kind: Kind) -> &'static str {
-    match kind {
+const LOGIN_SCHEMA: &str = include_str!("../../../../../crds/schemas/confman.io/confmanlogin_v1alpha1.json");
+
+fn json_schema(kind: Kind) -> String {
+    let text = match kind {
         Kind::ConfmanCluster => include_str!("../../../../../crds/schemas/confman.io/confmancluster_v1alpha1.json"),
         Kind::ConfigNamespace => include_str!("../../../../../crds/schemas/confman.io/confignamespace_v1alpha1.json"),
         Kind::ConfigSet => include_str!("../../../../../crds/schemas/confman.io/configset_v1alpha1.json"),
         Kind::PublishRequest => include_str!("../../../../../crds/schemas/confman.io/publishrequest_v1alpha1.json"),
-        Kind::ConfigMap => "{}",
-    }
+        Kind::ConfmanLogin => LOGIN_SCHEMA,
+        Kind::ConfigMap => return metadata_schema(),
+    };
+    text.to_owned()
+}
+
+/// Returns a schema that checks only `metadata`, which has the same fields in every kind.
+fn metadata_schema() -> String {
+    let login: Value = serde_json::from_str(LOGIN_SCHEMA).unwrap_or_default();
+    json!({"properties": {"metadata": login["properties"]["metadata"]}}).to_string()
 }
 
 /// Compiles the schema of each kind on first use.
@@ -55,7 +65,7 @@ impl Admission {
         let schema = match self.schemas.entry(kind) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
-                let compiled = CompiledSchema::compile(crd_schema(kind)).map_err(|error| {
+                let compiled = CompiledSchema::compile(&json_schema(kind)).map_err(|error| {
                     FailureKind::Runtime.with_message(format!("cannot use the schema of {kind}: {error}"))
                 })?;
                 new.insert(SchemaSet::new(vec![Arc::new(compiled)]))
@@ -107,7 +117,7 @@ impl Conversion<'_> {
             Kind::ConfigNamespace => self.namespace(),
             Kind::ConfigSet => self.config_set(),
             Kind::PublishRequest => self.request(),
-            Kind::ConfigMap => None,
+            Kind::ConfmanLogin | Kind::ConfigMap => None,
         }
     }
 

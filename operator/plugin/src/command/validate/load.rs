@@ -1,7 +1,7 @@
 //! Reads the Confman objects and `ConfigMap`s of some files. Unlike `diff -f`, it does not run kubectl, which reads the
 //! kubeconfig, gives no lines and takes a process for each file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use confman_formats::config_set::objects::{Object, split_documents};
@@ -26,8 +26,16 @@ pub(super) fn read(paths: &[PathBuf], default_namespace: &str) -> Result<Revisio
         loader.add_path(path, paths)?;
     }
     let mut admission = Admission::default();
+    let mut referenced = BTreeSet::<ObjectId>::new();
     for manifest in loader.revision.manifests.values_mut() {
         admission.admit(manifest)?;
+        referenced.extend(manifest.schema_config_map());
+        referenced.extend(manifest.projected_config_maps());
+    }
+    for id in &referenced {
+        if let Some(map) = loader.revision.config_maps.get_mut(id) {
+            admission.admit(map)?;
+        }
     }
     Ok(loader.revision)
 }
@@ -116,8 +124,8 @@ impl Loader<'_> {
         let is_ours = api_version.starts_with("confman");
         match kind.parse::<Kind>() {
             Ok(Kind::ConfigMap) if api_version == "v1" => {
-                let id = self.id_of(Kind::ConfigMap, &object);
-                self.revision.config_maps.insert(id, object);
+                let map = self.new_manifest(file, Kind::ConfigMap, object);
+                self.revision.config_maps.insert(map.id.clone(), map);
                 self.objects += 1;
             }
             // Another API group may use the same kind. Without any group, `apiVersion` is missing or wrong.
@@ -125,7 +133,7 @@ impl Loader<'_> {
                 self.add_manifest(file, kind, object);
                 self.objects += 1;
             }
-            Ok(_) | Err(_) if is_ours && kind != "ConfmanLogin" => {
+            Ok(_) | Err(_) if is_ours => {
                 let message = "kind: it must be ConfigSet, ConfigNamespace, PublishRequest or ConfmanCluster";
                 self.add_error(file, object.line("/kind", None), message.to_owned());
             }
@@ -133,14 +141,18 @@ impl Loader<'_> {
         }
     }
 
-    fn add_manifest(&mut self, file: &str, kind: Kind, object: Object) {
-        let manifest = Manifest {
+    fn new_manifest(&self, file: &str, kind: Kind, object: Object) -> Manifest {
+        Manifest {
             id: self.id_of(kind, &object),
             file: file.to_owned(),
             object,
             content: Content::Invalid,
             findings: Vec::new(),
-        };
+        }
+    }
+
+    fn add_manifest(&mut self, file: &str, kind: Kind, object: Object) {
+        let manifest = self.new_manifest(file, kind, object);
         let problem = if manifest.id.name.is_empty() {
             "metadata.name is missing, or is not text".to_owned()
         } else if let Some(first) = self.revision.manifests.get(&manifest.id) {

@@ -21,6 +21,7 @@ pub(super) enum Kind {
     ConfigNamespace,
     ConfigSet,
     PublishRequest,
+    ConfmanLogin,
     ConfigMap,
 }
 
@@ -47,7 +48,7 @@ impl ObjectId {
 #[derive(Default)]
 pub(super) struct Revision {
     pub(super) manifests: BTreeMap<ObjectId, Manifest>,
-    pub(super) config_maps: BTreeMap<ObjectId, Object>,
+    pub(super) config_maps: BTreeMap<ObjectId, Manifest>,
     /// The findings about documents that are not among `manifests`.
     pub(super) findings: Vec<Finding>,
     /// The given paths that led to no object and no finding.
@@ -64,6 +65,7 @@ pub(super) struct Manifest {
 }
 
 pub(super) enum Content {
+    /// There is nothing to simulate, because of an error or the kind of the object.
     Invalid,
     Cluster(Box<ClusterSettings>),
     Namespace(Box<Namespace>),
@@ -91,6 +93,18 @@ impl Manifest {
     pub(super) fn namespace_ref(&self) -> Option<ObjectId> {
         let name = self.spec()["namespaceRef"]["name"].as_str()?;
         Some(self.id.sibling(Kind::ConfigNamespace, name))
+    }
+
+    /// Returns the `ConfigMap`s that this object projects values to.
+    pub(super) fn projected_config_maps(&self) -> Vec<ObjectId> {
+        let projections = self.spec()["projections"].as_array().into_iter().flatten();
+        let names = projections.filter_map(|projection| projection["configMapName"].as_str());
+        names.map(|name| self.id.sibling(Kind::ConfigMap, name)).collect()
+    }
+
+    pub(super) fn schema_config_map(&self) -> Option<ObjectId> {
+        let name = self.spec()["schema"]["configMapRef"]["name"].as_str()?;
+        Some(self.id.sibling(Kind::ConfigMap, name))
     }
 
     /// Returns the stored names of the keys that this object changes.

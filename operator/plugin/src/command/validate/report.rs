@@ -11,7 +11,7 @@ use crate::output::Format;
 use crate::output::table::{DIM, ERROR, WARNING};
 
 const NOT_CHECKED: &str = "Only a cluster can check keys published outside these manifests, final keys that --final \
-                           does not name, open requests, roles, Secrets and the CEL rules of the CRDs.";
+                           does not name, open requests, roles, Secrets, and the rules of / if the input lacks it.";
 /// With the plans' own budget, these limits are meant to keep a comment within the 65536 characters that GitHub takes.
 const MAX_MARKDOWN_FINDING_CHARS: usize = 8_000;
 const MAX_MARKDOWN_PLANS: usize = 25;

@@ -85,7 +85,7 @@ fn from_config_map(
             format!("the schema is not checked, because the input has no readable ConfigMap {name}; {advice}");
         return Err(manifest.at(Severity::Skipped, "/spec/schema/configMapRef", message));
     };
-    let Some(text) = map.json["data"][&reference.key].as_str() else {
+    let Some(text) = map.object.json["data"][&reference.key].as_str() else {
         let message = format!("ConfigMap {name} has no entry {}", reference.key);
         return Err(manifest.at(Severity::Error, "/spec/schema/configMapRef/key", message));
     };

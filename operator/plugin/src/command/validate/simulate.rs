@@ -14,7 +14,7 @@ use self::group::group_by_cluster;
 use self::state::Simulation;
 use super::finding::{Finding, Results, Severity};
 use super::input::Input;
-use super::manifest::{Kind, Manifest};
+use super::manifest::{Content, Kind, Manifest};
 use super::references;
 use crate::failure::Failure;
 
@@ -42,6 +42,9 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         check_object(input, manifest, &mut results.findings);
         name_adopted_config_maps(input, manifest, &mut results.findings);
     }
+    for (id, map) in &input.head.config_maps {
+        report_own_findings(input.base.config_maps.get(id), map, &mut results.findings);
+    }
     let groups = group_by_cluster(input);
     // A manifest with errors may be the one that lists a final key.
     if results.count(Severity::Error) == 0 {
@@ -66,9 +69,9 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
 
 /// An adopted `ConfigMap` may stay in the repository, where its content looks like the values that pods get.
 fn name_adopted_config_maps(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>) {
-    let projections = manifest.spec()["projections"].as_array().into_iter().flatten();
-    for name in projections.filter_map(|projection| projection["configMapName"].as_str()) {
-        let map = input.head.config_maps.get(&manifest.id.sibling(Kind::ConfigMap, name));
+    for id in manifest.projected_config_maps() {
+        let name = &id.name;
+        let map = input.head.config_maps.get(&id).map(|map| &map.object);
         if map.is_some_and(|map| map.json["data"].is_object() || map.json["binaryData"].is_object()) {
             let message = format!(
                 "the content of ConfigMap {name} is not checked, because published values replace it; edit them in a ConfigSet"
@@ -78,9 +81,8 @@ fn name_adopted_config_maps(input: &Input, manifest: &Manifest, findings: &mut V
     }
 }
 
-/// Reports what needs no cluster: the object's own findings, its immutable fields and its reference to a namespace.
-fn check_object(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>) {
-    let before = input.before(manifest);
+/// The errors of an object that is the same in the base count as warnings.
+fn report_own_findings(before: Option<&Manifest>, manifest: &Manifest, findings: &mut Vec<Finding>) {
     let is_untouched = before.is_some_and(|before| before.object.json == manifest.object.json);
     for finding in &manifest.findings {
         let mut finding = finding.clone();
@@ -90,6 +92,16 @@ fn check_object(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>)
         }
         findings.push(finding);
     }
+    if is_untouched && manifest.id.kind == Kind::ConfigNamespace && matches!(manifest.content, Content::Invalid) {
+        let message = "its values are not checked, because its spec is invalid; correct it";
+        findings.push(manifest.at(Severity::Skipped, "/spec", message));
+    }
+}
+
+/// Reports what needs no cluster: the object's own findings, its immutable fields and its reference to a namespace.
+fn check_object(input: &Input, manifest: &Manifest, findings: &mut Vec<Finding>) {
+    let before = input.before(manifest);
+    report_own_findings(before, manifest, findings);
     if let Some(pointer) = input.changed_immutable_field(manifest) {
         let field = pointer.trim_start_matches('/').replace('/', ".");
         findings.push(manifest.at(

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PublishRequest};
+use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, ConfmanLogin, PublishRequest};
 use kube::CustomResourceExt;
 use serde_json::{Value, json};
 
@@ -16,11 +16,13 @@ fn schema_of(kind: Kind) -> &'static Value {
     static NAMESPACE: LazyLock<Value> = LazyLock::new(derive_schema::<ConfigNamespace>);
     static SET: LazyLock<Value> = LazyLock::new(derive_schema::<ConfigSet>);
     static REQUEST: LazyLock<Value> = LazyLock::new(derive_schema::<PublishRequest>);
+    static LOGIN: LazyLock<Value> = LazyLock::new(derive_schema::<ConfmanLogin>);
     match kind {
         Kind::ConfmanCluster => &CLUSTER,
         Kind::ConfigNamespace => &NAMESPACE,
         Kind::ConfigSet => &SET,
         Kind::PublishRequest => &REQUEST,
+        Kind::ConfmanLogin => &LOGIN,
         Kind::ConfigMap => &Value::Null,
     }
 }
@@ -186,6 +188,7 @@ mod tests {
             Kind::ConfigNamespace,
             Kind::ConfigSet,
             Kind::PublishRequest,
+            Kind::ConfmanLogin,
         ];
         let mut pending = kinds.map(schema_of).to_vec();
         let mut count = 0;

@@ -69,9 +69,11 @@ impl<'a> Simulation<'a> {
             mentioned.insert(path.as_str());
             for ancestor in path.self_and_ancestor_strs() {
                 if mentioned.insert(ancestor) {
-                    let message =
-                        format!("{ancestor} is not in the input; if it exists, its schema, rules and values apply too");
-                    self.report(declared.manifest.at(Severity::Unknown, "/spec/path", message));
+                    let message = format!(
+                        "{ancestor} is not in the input; if it exists, its schema, rules and values apply too; \
+                         add its ConfigNamespace with -f, or if it has none, a stub with only clusterRef and path"
+                    );
+                    self.report(declared.manifest.at(Severity::Skipped, "/spec/path", message));
                 }
             }
             self.declare_and_report(declared);
