@@ -1,5 +1,7 @@
-//! Renders the changes in a request as text, in lines that begin with `-`, `+` or a space like a unified diff. The
+//! Renders the changes in a request as a unified diff, which has line numbers if a value is text of several lines. The
 //! operator writes a truncated form to `status.diff`; the plugin shows the full form.
+
+use std::ops::Range;
 
 use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
 use confman_api::ids::RequestId;
@@ -7,7 +9,7 @@ use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use serde_json::Value;
 use serde_json::value::RawValue;
-use similar::{ChangeTag, TextDiff};
+use similar::{ChangeTag, DiffTag, TextDiff};
 
 pub use crate::compat::changes::*;
 use crate::text::{escape_unprintable, truncate};
@@ -20,6 +22,7 @@ const TRUNCATION_PREFIX: &str = " (cut here: ";
 const TYPE_CHANGE_PREFIX: &str = "(the type changes from ";
 /// Start of the note that replaces a secret value.
 const SECRET_PREFIX: &str = "a secret value, which is not shown: ";
+const HUNK_PREFIX: &str = "@@ -";
 const MAX_LINE_BYTES: usize = 2 * 1024;
 const CONTEXT_LINES: usize = 3;
 /// Above this many differing lines, no line diff is computed: all old lines are removed and all new ones added.
@@ -43,6 +46,20 @@ pub fn is_truncated(text: &str) -> bool {
         .is_some_and(|line| line.starts_with(TRUNCATION_PREFIX))
 }
 
+/// Returns whether the rendered diff `new` may hide a value that `old` showed. Releases before 0.6 wrote no line numbers,
+/// and gaining them hides nothing.
+pub fn may_hide_more(old: &str, new: &str) -> bool {
+    let has_numbers = |text: &str| text.lines().any(|line| line.starts_with(HUNK_PREFIX));
+    let shows_everything = !new.contains(SECRET_PREFIX) && !is_truncated(new);
+    let has_gained_numbers = shows_everything && has_numbers(new) && !has_numbers(old);
+    old != new && !has_gained_numbers
+}
+
+/// Returns whether `value` is text with a line break, whose diff has line numbers.
+pub fn is_file(value: &ConfigValue) -> bool {
+    value.json_string().is_some_and(|text| text.contains('\n'))
+}
+
 /// Renders the diff between two values, without a size limit. `None` stands for no value.
 pub fn render_between(before: Option<&ConfigValue>, after: Option<&ConfigValue>) -> String {
     let mut writer = DiffWriter::new(usize::MAX, usize::MAX);
@@ -60,7 +77,17 @@ pub fn render_full(diff: &DiffView) -> String {
 
 /// Inverts the rendered diff `text`: returns the diff that would undo it.
 pub fn invert(text: &str) -> String {
-    let lines: Vec<_> = text.lines().collect();
+    let mut lines: Vec<String> = Vec::new();
+    for line in text.lines() {
+        // The note about a missing newline moves with its line.
+        if line.starts_with('\\')
+            && let Some(previous) = lines.last_mut()
+        {
+            previous.extend(["\n", line]);
+        } else {
+            lines.push(line.to_owned());
+        }
+    }
     let is_change = |line: &str| line.starts_with(['-', '+']);
     let mut inverse = Vec::new();
     for run in lines.chunk_by(|one, next| is_change(one) && is_change(next)) {
@@ -74,8 +101,14 @@ pub fn invert(text: &str) -> String {
     inverse.join("\n")
 }
 
-/// Reverses the notes that have a direction: type changes, and added or removed secrets.
+/// Reverses the notes that have a direction: line numbers, type changes, and added or removed secrets.
 fn invert_note(line: &str) -> String {
+    let ranges = line
+        .strip_prefix(HUNK_PREFIX)
+        .and_then(|rest| rest.strip_suffix(" @@")?.split_once(" +"));
+    if let Some((old, new)) = ranges {
+        return format!("{HUNK_PREFIX}{new} +{old} @@");
+    }
     let note = line.trim_start();
     let types = note
         .strip_prefix(TYPE_CHANGE_PREFIX)
@@ -118,7 +151,9 @@ fn write_entry(entry: &DiffEntryView, writer: &mut DiffWriter) {
 
 struct DiffSide {
     value_type: ValueType,
+    /// Each line with its line break, which only the last line of a file can lack.
     lines: Vec<String>,
+    is_file: bool,
 }
 
 impl DiffSide {
@@ -133,7 +168,8 @@ impl DiffSide {
     fn from_binary(BinaryView { size, digest }: BinaryView) -> Self {
         Self {
             value_type: ValueType::Binary,
-            lines: vec![format!("{size} bytes, {digest}")],
+            lines: vec![format!("{size} bytes, {digest}\n")],
+            is_file: false,
         }
     }
 
@@ -149,9 +185,14 @@ impl DiffSide {
             Value::Array(_) | Value::Object(_) => ValueType::Json,
         };
         let text = value.as_str().filter(|text| text.contains('\n'));
-        let text = text.map_or_else(|| format!("{value:#}"), str::to_owned);
-        let lines = text.split('\n').map(str::to_owned).collect();
-        Self { value_type, lines }
+        let is_file = text.is_some();
+        let text = text.map_or_else(|| format!("{value:#}\n"), str::to_owned);
+        let lines = text.split_inclusive('\n').map(str::to_owned).collect();
+        Self {
+            value_type,
+            lines,
+            is_file,
+        }
     }
 }
 
@@ -167,13 +208,14 @@ fn write_value_diff(before: Option<DiffSide>, after: Option<DiffSide>, writer: &
             writer.push_line(' ', "(the type changes, and what it says does not)");
         }
     }
+    let has_numbers = before.iter().chain(&after).any(|side| side.is_file);
     let lines = |side: Option<DiffSide>| side.map(|side| side.lines).unwrap_or_default();
-    write_line_diff(&lines(before), &lines(after), writer);
+    write_line_diff(&lines(before), &lines(after), has_numbers, writer);
 }
 
 /// Writes a line diff. The common prefix and suffix are skipped first, so a small change is found in a text of any
 /// length.
-fn write_line_diff(before: &[String], after: &[String], writer: &mut DiffWriter) {
+fn write_line_diff(before: &[String], after: &[String], has_numbers: bool, writer: &mut DiffWriter) {
     let same = |(first, second): &(&String, &String)| first == second;
     let front = before.iter().zip(after).take_while(same).count();
     let front = front.saturating_sub(CONTEXT_LINES);
@@ -182,18 +224,28 @@ fn write_line_diff(before: &[String], after: &[String], writer: &mut DiffWriter)
     let back = back.saturating_sub(CONTEXT_LINES);
     let (before, after) = (&before[..before.len() - back], &after[..after.len() - back]);
     if before.len().max(after.len()) > MAX_COMPARED_LINES {
+        if has_numbers {
+            writer.push_hunk_header(front, [0..before.len(), 0..after.len()]);
+        }
         for line in before {
-            writer.push_line('-', line);
+            writer.push_content('-', line);
         }
         for line in after {
-            writer.push_line('+', line);
+            writer.push_content('+', line);
         }
         return;
     }
     let [before, after] = [before, after].map(|lines| lines.iter().map(String::as_str).collect::<Vec<_>>());
     let diff = TextDiff::from_slices(&before, &after);
     for (index, group) in diff.grouped_ops(CONTEXT_LINES).iter().enumerate() {
-        if index > 0 {
+        if has_numbers {
+            let old_count = group.iter().map(|operation| operation.old_range().len()).sum::<usize>();
+            let new_count = group.iter().map(|operation| operation.new_range().len()).sum::<usize>();
+            // A hunk begins with context, unless it is at the start of the text.
+            let context = group.first().filter(|operation| operation.tag() == DiffTag::Equal);
+            let (old, new) = context.map_or((0, 0), |equal| (equal.old_range().start, equal.new_range().start));
+            writer.push_hunk_header(front, [old..old + old_count, new..new + new_count]);
+        } else if index > 0 {
             writer.push_line(' ', "...");
         }
         for change in group.iter().flat_map(|operation| diff.iter_changes(operation)) {
@@ -202,7 +254,7 @@ fn write_line_diff(before: &[String], after: &[String], writer: &mut DiffWriter)
                 ChangeTag::Delete => '-',
                 ChangeTag::Insert => '+',
             };
-            writer.push_line(sign, change.value());
+            writer.push_content(sign, change.value());
         }
     }
 }
@@ -224,6 +276,23 @@ impl DiffWriter {
             max_line_bytes,
             is_full: false,
             is_truncated: false,
+        }
+    }
+
+    /// Writes the old and new line numbers as Git does. The ranges count from the first line after the `skipped` ones.
+    fn push_hunk_header(&mut self, skipped: usize, ranges: [Range<usize>; 2]) {
+        let [old, new] = ranges.map(|range| match (skipped + range.start, range.len()) {
+            (start, 0) => format!("{start},0"),
+            (start, 1) => (start + 1).to_string(),
+            (start, count) => format!("{},{count}", start + 1),
+        });
+        self.push_line('@', &format!("@ -{old} +{new} @@"));
+    }
+
+    fn push_content(&mut self, sign: char, line: &str) {
+        self.push_line(sign, line.strip_suffix('\n').unwrap_or(line));
+        if !line.ends_with('\n') {
+            self.push_line('\\', " No newline at end of file");
         }
     }
 
@@ -292,17 +361,28 @@ mod tests {
     }
 
     #[test]
+    fn file_has_line_numbers_and_shows_missing_newline() {
+        let text = render_replacement("a\nb", "a\nb\nc\n");
+        assert_eq!(text, "@@ -1,2 +1,3 @@\n a\n-b\n\\ No newline at end of file\n+b\n+c");
+        assert_eq!(invert(&text), render_replacement("a\nb\nc\n", "a\nb"));
+        let added = render_entries(&json!([{"op": "add", "path": "", "value": "a\n"}]));
+        assert_eq!(added, "@@ -0,0 +1 @@\n+a");
+        assert!(!may_hide_more("+a\n+", &added));
+        assert!(may_hide_more("+a\n+", &format!("{added}\n {SECRET_PREFIX}add")));
+    }
+
+    #[test]
     fn small_change_in_long_text_is_found() {
         let before: Vec<_> = (0..5_000).map(|line| format!("line {line}")).collect();
         let mut after = before.clone();
         after[2_500] = "changed".to_owned();
         let text = render_replacement(&before.join("\n"), &after.join("\n"));
-        let expected = " line 2497\n line 2498\n line 2499\n-line 2500\n+changed\n line 2501\n line 2502\n line 2503";
+        let expected = "@@ -2498,7 +2498,7 @@\n line 2497\n line 2498\n line 2499\n-line 2500\n+changed\n line 2501\n line 2502\n line 2503";
         assert_eq!(text, expected);
         after[1_500] = "this too".to_owned();
         let text = render_replacement(&before.join("\n"), &after.join("\n"));
         assert!(text.contains("-line 1500\n+this too\n"), "{text}");
-        assert!(text.contains("\n ...\n"), "{text}");
+        assert!(text.contains("\n@@ -2498,7 +2498,7 @@\n"), "{text}");
     }
 
     #[test]
@@ -322,7 +402,7 @@ mod tests {
         }
         let value = |text: &str| ConfigValue::from_text(text).expect("a value");
         let whole = render_between(Some(&value("old")), Some(&value(&lines)));
-        assert!(whole.lines().count() == 9_001 && !is_truncated(&whole));
+        assert!(whole.lines().count() == 9_003 && !is_truncated(&whole));
     }
 
     #[test]
@@ -340,8 +420,8 @@ mod tests {
 
     #[test]
     fn control_characters_in_values_are_escaped() {
-        let text = render_replacement("a\nb", "a\u{1b}[2K\rb\n\u{202e}c");
-        assert_eq!(text, "-a\n-b\n+a\\u{1b}[2K\\rb\n+\\u{202e}c");
+        let text = render_replacement("a\nb\n", "a\u{1b}[2K\rb\n\u{202e}c\n");
+        assert_eq!(text, "@@ -1,2 +1,2 @@\n-a\n-b\n+a\\u{1b}[2K\\rb\n+\\u{202e}c");
     }
 
     #[test]

@@ -9,6 +9,7 @@ use confman_api::history::VersionView;
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::listing::Page;
 use confman_api::principal::Principal;
+use confman_translate::changes::render_between;
 use serde_json::json;
 
 use super::key_path::{self, KeyFlag, Purpose};
@@ -16,11 +17,12 @@ use crate::backend::Backend;
 use crate::candidates;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
-use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::client::nodes::{NodeConnection, collect_pages, parse_value};
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::output::table::{Cell, ERROR, SUCCESS, Table};
 use crate::output::write;
+use crate::request::colorize_diff;
 use crate::text::{comma_separated, excerpt};
 
 /// Arguments of `history`.
@@ -31,15 +33,19 @@ pub(crate) struct History {
     key: String,
     #[command(flatten)]
     key_flag: KeyFlag,
+    /// Also show the diff of each version, as `git log --patch` does.
+    #[arg(long)]
+    patch: bool,
 }
 
 pub(crate) async fn run(options: &Options, args: &History) -> Result<(), Failure> {
     let text = args.key_flag.to_path(&args.key);
-    let print = async |backend: &Backend, path: &str| Box::pin(print_versions(options, backend, path)).await;
+    let print =
+        async |backend: &Backend, path: &str| Box::pin(print_versions(options, backend, path, args.patch)).await;
     Box::pin(key_path::run(options, &text, Purpose::ReadHistory, print)).await
 }
 
-async fn print_versions(options: &Options, backend: &Backend, path: &str) -> Result<(), Failure> {
+async fn print_versions(options: &Options, backend: &Backend, path: &str, has_diffs: bool) -> Result<(), Failure> {
     let (nodes, location) = backend.connect(Some(path)).await?;
     let key = location.require_key()?;
     let versions = collect_pages(async |paging| {
@@ -76,7 +82,36 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str) -> Res
     let links = find_pull_requests(&nodes, &location.namespace).await;
     let links =
         links.map_err(|error| nodes.to_failure(&format!("read the pull requests of {}", location.path()), &error))?;
-    write(&format_table(&versions, &requesters, &links, output.is_wide()))
+    write(&format_table(&versions, &requesters, &links, output.is_wide()))?;
+    if has_diffs {
+        for version in &versions {
+            let diff = render_diff(version, &versions);
+            let diff = diff
+                .as_deref()
+                .unwrap_or(" not shown: a value is secret, erased or no longer retained");
+            write(&colorize_diff(&format!("\n@ version {}\n{diff}", version.version)))?;
+        }
+    }
+    Ok(())
+}
+
+/// Renders what `version` changed, if its value and the previous one are known.
+fn render_diff(version: &VersionView, versions: &[VersionView]) -> Option<String> {
+    let value_of = |side: &VersionView| {
+        if side.deleted {
+            return Some(None);
+        }
+        parse_value(side.value.as_ref()?.get(), side.value_type?).ok().map(Some)
+    };
+    let before = match version.version {
+        1 => None,
+        number => value_of(versions.iter().find(|earlier| earlier.version + 1 == number)?)?,
+    };
+    let after = value_of(version)?;
+    if before == after {
+        return Some(" nothing changes".to_owned());
+    }
+    Some(render_between(before.as_ref(), after.as_ref()))
 }
 
 /// Looks up in the audit log the links to each request's pull requests, oldest first.

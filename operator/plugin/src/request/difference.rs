@@ -8,6 +8,7 @@ use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::publish_request::{GovernanceChange, ImpactView, KeyChange, PublishRequestView};
 use confman_api::safeguards::SAFEGUARDS_LABEL;
+use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
 use confman_translate::{changes, inheritance};
@@ -26,7 +27,7 @@ use crate::text::{sanitize, shown_path};
 /// The diff of a publish request, as text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct RequestDiff {
-    /// Lines that begin with `-`, `+` or a space. Secrets are masked by the cluster.
+    /// A unified diff. Secrets are masked by the cluster.
     pub(crate) text: String,
     /// One line for each key whose old or new effective value is inherited, and for each unsettled change of a key.
     pub(crate) effective: Vec<String>,
@@ -206,6 +207,13 @@ pub(crate) fn format_unified(diff: &DiffView) -> String {
         if !pointer.is_empty() {
             // Writing to a string does not fail.
             let _ = writeln!(text, "@ {pointer}");
+        }
+        let [old, new] =
+            [&entry.before, &entry.after].map(|side| ConfigValue::from_json_text(side.as_ref()?.get()).ok());
+        let has_binary = entry.before_binary.or(entry.after_binary).is_some();
+        if !has_binary && old.iter().chain(&new).any(changes::is_file) {
+            text += &changes::render_between(old.as_ref(), new.as_ref());
+            continue;
         }
         let before = format_side(entry.before.as_deref(), entry.before_binary);
         let after = format_side(entry.after.as_deref(), entry.after_binary);

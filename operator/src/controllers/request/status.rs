@@ -177,7 +177,8 @@ fn copy_from_view(request: &PublishRequestView, status: &mut PublishRequestStatu
     if !request.state.is_final() {
         status.warnings = to_status_warnings(&request.warnings);
     } else if has_erased_value(request)
-        || (decided_diff.is_some() && decided_diff != status.diff.clone().map(show_keys))
+        || decided_diff
+            .is_some_and(|old| changes::may_hide_more(&old, &show_keys(status.diff.clone().unwrap_or_default())))
     {
         // The stored warnings may quote a value that the diff now hides.
         status.warnings.clear();
