@@ -12,6 +12,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::diff::present;
+use crate::merge::ConflictedFile;
 use crate::terms::with_terms;
 
 with_terms! {
@@ -27,10 +28,13 @@ with_terms! {
         /// 1 to 2000 changes, each of a different key.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub changes: Option<Vec<KeyChangeBody>>,
-        /// ID of a published request to revert. Rejected if one of its keys has changed since.
+        /// ID of a published request to revert. Later edits are kept; if they conflict, the problem lists `conflicts`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>)]
         pub reverts: Option<RequestId>,
+        /// With `reverts`: the `conflicts` of an earlier attempt, each with the text to publish.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        pub resolved: Vec<ConflictedFile>,
         /// Restores the values that the namespace had at this time, and deletes the keys added since.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schema(value_type = Option<String>, format = DateTime)]
@@ -63,6 +67,7 @@ impl ChangeSetBody {
             namespace,
             changes: None,
             reverts: None,
+            resolved: Vec::new(),
             restore_to: None,
             expected_revision: None,
             reason: None,

@@ -1,4 +1,4 @@
-//! Request and response types of `/api/v1/merge`.
+//! Request and response types of `/api/v1/merge`, and the conflicts of a revert.
 
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
@@ -68,4 +68,27 @@ pub struct MergeView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub request: Option<RequestId>,
+}
+
+/// A file in which later edits conflict with a revert.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct ConflictedFile {
+    /// The key of the file.
+    #[schema(value_type = String, example = "nginx.conf")]
+    pub key: ConfigKey,
+    /// The version that the key must still have when the resolved text is submitted.
+    pub expected_version: u64,
+    /// The whole file. In a problem it has conflict markers: `ours` is the current text, and `theirs` the reverted one.
+    pub text: String,
+}
+
+/// The line that begins a conflict in merged text.
+pub const CONFLICT_START: &str = "<<<<<<< ours";
+/// The line that ends a conflict in merged text.
+pub const CONFLICT_END: &str = ">>>>>>> theirs";
+
+/// Returns whether `text` has a conflict that nobody has resolved.
+pub fn has_conflict_markers(text: &str) -> bool {
+    text.lines().any(|line| line == CONFLICT_START || line == CONFLICT_END)
 }

@@ -7,6 +7,7 @@ use confman_core::warning::Warning;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::merge::ConflictedFile;
 use crate::publish_request::WarningSchema;
 
 /// Media type of a problem.
@@ -214,6 +215,9 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
+    /// The files that keep a revert from being merged. Send them back as `resolved`, without the conflict markers.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub conflicts: Vec<ConflictedFile>,
     /// Seconds to wait before retrying; also sent in the `Retry-After` header.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_after: Option<u64>,
@@ -237,6 +241,7 @@ impl Problem {
             limit: None,
             violations: Vec::new(),
             warnings: Vec::new(),
+            conflicts: Vec::new(),
             retry_after: None,
             rejection: None,
         }

@@ -37,7 +37,7 @@ use crate::erasure::{CopyView, ErasureBody, ErasureSearchBody, ErasureSearchView
 use crate::history::{FailureView, VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
-use crate::merge::{MergeBody, MergeOutcome, MergeView};
+use crate::merge::{ConflictedFile, MergeBody, MergeOutcome, MergeView};
 use crate::namespaces::settings::{
     ApproverRuleSchema, ChannelsSchema, FreezeSchema, GovernanceSchema, HistoryRetentionSchema,
     NamespaceSettingsSchema, PullRequestSourceSchema, RolesSchema, SchemaBindingSchema, SchemaReferenceSchema,
@@ -245,6 +245,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<MergeBody>()
         .schema_from::<MergeOutcome>()
         .schema_from::<MergeView>()
+        .schema_from::<ConflictedFile>()
         .schema_from::<RevisionsView>()
         .schema_from::<RevisionView>()
         .schema_from::<RevisionDiffView>()

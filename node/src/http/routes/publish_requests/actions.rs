@@ -297,7 +297,7 @@ impl ActionFinder {
         if !(has_channel && self.may(view, Action::Submit, path)) {
             return Ok(None);
         }
-        let changes = plan_revert(&self.gate(view), request, path)?.unwrap_or_default();
+        let changes = plan_revert(&self.gate(view), request, path, &[])?.unwrap_or_default();
         let Some(mut spec) = RequestSpec::from_changes(path.to_string(), changes) else {
             return Ok(None);
         };

@@ -34,10 +34,15 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let (submission, is_change_set) = parse_body(&body::to_utf8(ctx.headers(), bytes.clone())?)?;
     let terms = submission.terms();
     let incoming = write::begin_with_bytes(app, ctx, bytes, Action::Submit, &submission.namespace).await?;
+    if submission.reverts.is_none() && !submission.resolved.is_empty() {
+        return Err(invalid_changes("give resolved only together with reverts").field("resolved"));
+    }
     let mut expected_revision = submission.expected_revision;
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
         (Some(changes), None, None) => resolve_changes(app, &submission.namespace, changes, is_change_set).await?,
-        (None, Some(id), None) => revert::changes_to_revert(app, ctx, &submission.namespace, id).await?,
+        (None, Some(id), None) => {
+            revert::changes_to_revert(app, ctx, &submission.namespace, id, submission.resolved).await?
+        }
         (None, None, Some(time)) => {
             let restore = restore::plan_restore(app, &submission.namespace, time).await?;
             expected_revision = expected_revision.or(restore.revision);

@@ -1,6 +1,7 @@
 //! Computes the changes that revert a published request: today's values without that request, and without the failed
 //! changes that it had replaced.
 
+use confman_api::merge::{ConflictedFile, has_conflict_markers};
 use confman_api::problem::{Problem, ProblemType};
 use confman_core::access::Action;
 use confman_core::cluster_version::Feature;
@@ -15,9 +16,10 @@ use confman_store::{ReadError, SnapshotView};
 
 use crate::auth::access::{inheritance_layers, is_allowed};
 use crate::http::App;
+use crate::http::extract::body::invalid_value_problem;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::released_clients::drops_planned_values;
-use crate::merge::merge_inverse;
+use crate::merge::{merge, merge_inverse};
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
 
@@ -27,6 +29,7 @@ pub(super) async fn changes_to_revert(
     ctx: &RequestContext,
     namespace: &NamespacePath,
     id: &RequestId,
+    resolved: Vec<ConflictedFile>,
 ) -> Result<Vec<KeyChange>, Problem> {
     app.read_barrier().await?;
     let caller = ctx.authenticated()?;
@@ -39,13 +42,17 @@ pub(super) async fn changes_to_revert(
     let request = request.filter(|request| is_reachable(&request.namespace));
     let request =
         request.ok_or_else(|| Problem::from_rejection(Rejection::RequestNotFound { request_id: id.clone() }))?;
-    let conflict = |detail: String| Problem::new(ProblemType::Conflict, detail).field("reverts");
     if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
         return Err(conflict(format!("publish request {id} has not published any value")));
     }
     let namespace = namespace.clone();
-    let plan = app.read_values(move |gate| plan_revert(gate, &request, &namespace));
-    let changes = plan.await?.map_err(conflict)?;
+    let resolved = resolved.into_iter().map(|file| resolved_change(&request, file));
+    let resolved = resolved.collect::<Result<Vec<_>, _>>()?;
+    let plan = app.read_values(move |gate| {
+        let plan = plan_revert(gate, &request, &namespace, &resolved)?;
+        Ok(plan.map_err(|refusal| refusal.into_problem(&request.id)))
+    });
+    let changes = plan.await??;
     // Without its value, a `Put` would publish the key's draft.
     if let Some(merged) = changes.iter().find(|change| change.operation == Operation::Put)
         && drops_planned_values(ctx.headers())
@@ -60,13 +67,101 @@ pub(super) async fn changes_to_revert(
     Ok(changes)
 }
 
-/// The changes that revert a request, or else why there are none.
-type RevertPlan = Result<Vec<KeyChange>, String>;
+fn conflict(detail: String) -> Problem {
+    Problem::new(ProblemType::Conflict, detail).field("reverts")
+}
 
+fn resolved_change(request: &PublishRequest, file: ConflictedFile) -> Result<KeyChange, Problem> {
+    let key = file.key;
+    if !request.effective_changes().any(|change| *change.key == key) {
+        return Err(conflict(format!(
+            "publish request {} did not change {key}; leave it out",
+            request.id
+        ))
+        .field("resolved"));
+    }
+    if has_conflict_markers(&file.text) {
+        return Err(conflict(format!("{key} still has conflict markers; remove them")).field("resolved"));
+    }
+    let value = ConfigValue::from_text(&file.text).map_err(|error| invalid_value_problem(&error).field("resolved"))?;
+    Ok(put(key, value, file.expected_version))
+}
+
+fn put(key: ConfigKey, value: ConfigValue, expected_version: u64) -> KeyChange {
+    KeyChange {
+        key,
+        operation: Operation::Put,
+        value: Some(value),
+        expected_version: Some(expected_version),
+        to_version: None,
+        draft: None,
+    }
+}
+
+/// The changes that revert a request, or else why there are none.
+type RevertPlan = Result<Vec<KeyChange>, Refusal>;
+
+pub(super) enum Refusal {
+    Explained(String),
+    Conflicts(Vec<EditedFile>),
+}
+
+impl Refusal {
+    fn into_problem(self, id: &RequestId) -> Problem {
+        let files = match self {
+            Self::Explained(detail) => return conflict(detail),
+            Self::Conflicts(files) => files,
+        };
+        let mut conflicts = Vec::new();
+        for file in files {
+            let merged = merge(Some(&file.after), &file.current, &file.before);
+            if merged.as_ref().is_some_and(|merged| merged.value == file.current) {
+                continue;
+            }
+            let Some(text) = merged.and_then(|merged| merged.value.json_string().map(String::from)) else {
+                return conflict(describe_unmergeable(&file.key, id));
+            };
+            conflicts.push(ConflictedFile {
+                key: file.key,
+                expected_version: file.last_version,
+                text,
+            });
+        }
+        if conflicts.is_empty() {
+            return conflict(format!("the lines of publish request {id} have been reverted already"));
+        }
+        let keys: Vec<_> = conflicts.iter().map(|file| file.key.as_str()).collect();
+        let detail = format!(
+            "later changes of {} conflict with reverting publish request {id}; to choose the lines, run `revert` with --resolve",
+            keys.join(", ")
+        );
+        Problem {
+            conflicts,
+            ..conflict(detail)
+        }
+    }
+}
+
+fn describe_unmergeable(key: &ConfigKey, id: &RequestId) -> String {
+    format!("later changes of {key} conflict with reverting publish request {id}; submit the values that you want")
+}
+
+/// A file that is no secret, as it was before and after the request, and as it is now. Its conflicts are marked only for
+/// a response that shows them.
+pub(super) struct EditedFile {
+    key: ConfigKey,
+    last_version: u64,
+    before: ConfigValue,
+    after: ConfigValue,
+    current: ConfigValue,
+}
+
+/// The changes in `resolved` are taken as they are.
 pub(super) fn plan_revert(
     gate: &Gate<'_, '_>,
     request: &PublishRequest,
     namespace: &NamespacePath,
+    resolved: &[KeyChange],
 ) -> Result<RevertPlan, ReadError> {
     let view = gate.view;
     if !view.has(Feature::UnsettledChanges)? && *namespace == request.namespace {
@@ -79,28 +174,32 @@ pub(super) fn plan_revert(
         request,
         namespace,
     };
-    let mut changes = Vec::new();
+    let (mut changes, mut conflicts, mut overwritten) = (resolved.to_vec(), Vec::new(), Vec::new());
     for change in request.effective_changes() {
+        if resolved.iter().any(|given| given.key == *change.key) {
+            continue;
+        }
         match planner.revert_key(&change)? {
             Reverted::To(target) => changes.push(planner.change_to(change.key, target)?),
             Reverted::NothingLeft => {}
-            Reverted::Conflict => {
-                return Ok(Err(format!(
-                    "later changes of {} conflict with reverting publish request {}; submit the values that you want",
-                    change.key, request.id
-                )));
-            }
+            Reverted::Overwritten(file) => overwritten.push(*file),
+            Reverted::Conflict(file) => conflicts.push(*file),
+            Reverted::Unmergeable => return Ok(Err(Refusal::Explained(describe_unmergeable(change.key, &request.id)))),
         }
     }
-    if !changes.is_empty() {
+    if !conflicts.is_empty() {
+        Ok(Err(Refusal::Conflicts(conflicts)))
+    } else if !changes.is_empty() {
         Ok(Ok(changes))
-    } else if *namespace == request.namespace {
-        plan_exact_inverse(view, request)
-    } else {
-        Ok(Err(format!(
+    } else if *namespace != request.namespace {
+        Ok(Err(Refusal::Explained(format!(
             "{namespace} has no copy of publish request {}, and secrets are not compared; revert it in {}",
             request.id, request.namespace
-        )))
+        ))))
+    } else if overwritten.is_empty() {
+        plan_exact_inverse(view, request)
+    } else {
+        Ok(Err(Refusal::Conflicts(overwritten)))
     }
 }
 
@@ -118,10 +217,10 @@ fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Resu
         // The state machine treats every deleted key as version 0. It would miss a key that was recreated and deleted
         // again, so check that here.
         if is_deleted && let Some(later) = superseding_version(view, &request.namespace, key, published)? {
-            return Ok(Err(format!(
+            return Ok(Err(Refusal::Explained(format!(
                 "{key} has changed since publish request {}, to version {later}; submit the values that you want",
                 request.id
-            )));
+            ))));
         }
         let target = history.last_good_at(&request.namespace, key, change.base_version)?;
         let expected = if is_deleted && !can_expect_deletions {
@@ -167,7 +266,11 @@ enum Reverted {
     To(Target),
     /// Later changes have replaced all that the request did to the key.
     NothingLeft,
-    Conflict,
+    /// Like `NothingLeft`, in a file. It counts as a conflict if there is nothing else to revert.
+    Overwritten(Box<EditedFile>),
+    Conflict(Box<EditedFile>),
+    /// A conflict that cannot be shown line by line.
+    Unmergeable,
 }
 
 struct Planner<'a, 'g, 'v> {
@@ -193,6 +296,11 @@ impl Planner<'_, '_, '_> {
         });
         match newest.map(|(layer, _)| self.revert_in(layer, change)).transpose()? {
             None | Some(Reverted::NothingLeft) => self.revert_in(&stack.settled, change),
+            Some(overwritten @ Reverted::Overwritten(_)) => {
+                let settled = self.revert_in(&stack.settled, change)?;
+                let is_gone = matches!(settled, Reverted::NothingLeft | Reverted::Overwritten(_));
+                Ok(if is_gone { overwritten } else { settled })
+            }
             Some(reverted) => Ok(reverted),
         }
     }
@@ -213,19 +321,62 @@ impl Planner<'_, '_, '_> {
         let current = self.gate.view.version(self.namespace, key, layer.number)?;
         let replaced = replaced_version(self.gate.view, &mut self.history, self.request, change)?;
         if change.is_masked() || self.gate.has_secrets(current.iter().chain(&replaced)) {
-            return Ok(Reverted::Conflict);
+            return Ok(Reverted::Unmergeable);
         }
         let before = replaced.and_then(|version| version.value);
         let Some((current, after)) = current.and_then(|version| version.value).zip(change.value) else {
             return Ok(Reverted::NothingLeft);
         };
-        if ValueChange::between(before.as_ref(), Some(after)).carried_by(Some(&current)) == Carried::Nothing {
-            return Ok(Reverted::NothingLeft);
+        let lines = ValueChange::between(before.as_ref(), Some(after));
+        if lines.carried_by(Some(&current)) == Carried::Nothing {
+            // A request that only moved lines has none of its own to be recognised by.
+            if lines.carried_by(Some(after)) == Carried::Nothing
+                && let Some(merged) = before.as_ref().and_then(|before| merge(Some(after), &current, before))
+                && merged.conflicts.is_empty()
+                && merged.value != current
+            {
+                return Ok(Reverted::To(Target::Merged(merged.value)));
+            }
+            let file = self.edited_file(key, before, after, current)?;
+            return Ok(file.map_or(Reverted::NothingLeft, Reverted::Overwritten));
         }
         let merged = before
-            .and_then(|before| merge_inverse(&before, after, &current))
-            .filter(|merged| *merged != current);
-        Ok(merged.map_or(Reverted::Conflict, |value| Reverted::To(Target::Merged(value))))
+            .as_ref()
+            .and_then(|before| merge_inverse(before, after, &current));
+        if let Some(value) = merged.filter(|merged| *merged != current) {
+            return Ok(Reverted::To(Target::Merged(value)));
+        }
+        let file = self.edited_file(key, before, after, current)?;
+        Ok(file.map_or(Reverted::Unmergeable, Reverted::Conflict))
+    }
+
+    /// Returns `None` unless all three values are text of several lines that may be shown.
+    fn edited_file(
+        &self,
+        key: &ConfigKey,
+        before: Option<ConfigValue>,
+        after: &ConfigValue,
+        current: ConfigValue,
+    ) -> Result<Option<Box<EditedFile>>, ReadError> {
+        let Some(before) = before else {
+            return Ok(None);
+        };
+        let is_file = |value: &ConfigValue| value.json_string().is_some_and(|text| text.contains('\n'));
+        if ![&before, after, &current].into_iter().all(is_file) || self.gate.is_secret_key(self.namespace, key) {
+            return Ok(None);
+        }
+        Ok(Some(Box::new(EditedFile {
+            key: key.clone(),
+            last_version: self.last_version(key)?,
+            before,
+            after: after.clone(),
+            current,
+        })))
+    }
+
+    fn last_version(&self, key: &ConfigKey) -> Result<u64, ReadError> {
+        let entry = self.gate.view.entry(self.namespace, key)?;
+        Ok(entry.map_or(0, |entry| entry.last_version))
     }
 
     /// If the key has had only the request's value from its publication up to `layer`, returns the layer beneath.
@@ -253,21 +404,10 @@ impl Planner<'_, '_, '_> {
         {
             target = Target::Merged(value);
         }
-        let last = self
-            .gate
-            .view
-            .entry(self.namespace, key)?
-            .map_or(0, |entry| entry.last_version);
+        let last = self.last_version(key)?;
         Ok(match target {
             Target::Earlier(layer) => KeyChange::for_restore(key.clone(), layer.number, last),
-            Target::Merged(value) => KeyChange {
-                key: key.clone(),
-                operation: Operation::Put,
-                value: Some(value),
-                expected_version: Some(last),
-                to_version: None,
-                draft: None,
-            },
+            Target::Merged(value) => put(key.clone(), value, last),
         })
     }
 
