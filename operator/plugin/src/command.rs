@@ -79,7 +79,7 @@ pub(crate) enum Command {
     Import(import::Import),
     /// Write the keys of a namespace as a file or a directory.
     Export(export::Export),
-    /// Edit the values of a namespace in your editor, and submit the changes as one request.
+    /// Edit a file, a key or a namespace in your editor, and submit the changes as one request.
     Edit(edit::Edit),
     /// Copy values from one namespace or context to another, as one request.
     Promote(promote::Promote),

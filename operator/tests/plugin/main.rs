@@ -32,4 +32,5 @@ mod tutorial;
 mod ui;
 mod undo;
 mod validate;
+mod whole_files;
 mod without_kubernetes;

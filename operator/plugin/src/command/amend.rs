@@ -7,14 +7,16 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::ids::ConfigKey;
 use confman_api::internal::Operation;
+use confman_api::merge::has_conflict_markers;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::to_json;
 
 use super::comment::connect_to_request;
-use super::edit::{open_editor, parse_changes, write_temp_file};
+use super::edit::{is_blank, parse_changes};
 use super::ui::kubernetes::build_object;
 use crate::backend::{Backend, Target, http_api, kubernetes};
+use crate::change::editor::Editor;
 use crate::change::merge;
 use crate::change::terms::TermOptions;
 use crate::change::value::infer_value;
@@ -132,12 +134,11 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
             args.name
         )));
     }
-    let file = has_editor
-        .then(|| write_temp_file(&render_document(&changes, &conflicts)?))
-        .transpose()?;
+    let mut editor = Editor::default();
     let submitted = Box::pin(async {
-        if let Some(file) = &file {
-            edit(file, &live, &mut changes)?;
+        if has_editor {
+            let text = editor.edit_text("values.yaml", &render_document(&changes, &conflicts)?)?;
+            apply_document(&text, &live, &mut changes)?;
         }
         let body = ChangeSetBody {
             changes: Some(to_bodies(&live, changes).await?),
@@ -157,17 +158,7 @@ pub(crate) async fn run(options: &Options, args: &Amend) -> Result<(), Failure> 
         kubernetes::submit(connection, object, args.wait).await
     });
     let result = submitted.await;
-    match (result, file) {
-        (Err(failure), Some(file)) => {
-            let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());
-            Err(failure.kind.with_message(message))
-        }
-        (result, file) => {
-            // A leftover file in the temporary directory is harmless.
-            let _ = file.map(std::fs::remove_file);
-            result
-        }
-    }
+    editor.finish(result)
 }
 
 /// Returns the changes of `request`, with those of the command line.
@@ -254,25 +245,20 @@ fn render_document(changes: &Changes, conflicts: &str) -> Result<String, Failure
     Ok(format!("# {}\n{yaml}", notes.join("\n# ")))
 }
 
-/// Opens `file` in the editor, and applies what was saved to `changes`.
-fn edit(file: &Path, live: &EffectiveView, changes: &mut Changes) -> Result<(), Failure> {
+/// Applies what was saved in the editor to `changes`.
+fn apply_document(text: &str, live: &EffectiveView, changes: &mut Changes) -> Result<(), Failure> {
     let usage = |message: String| FailureKind::Usage.with_message(message);
-    open_editor(file)?;
-    let text = std::fs::read_to_string(file).map_err(|error| usage(error.to_string()))?;
-    if text.lines().all(|line| line.trim().is_empty() || line.starts_with('#')) {
+    if is_blank(text) {
         return Err(usage("the file has no values, so nothing was submitted".to_owned()));
     }
     let before = editable_values(changes).map(|(key, value)| (key.clone(), value.clone()));
-    let edited = parse_changes(&before.collect(), &text, &BTreeSet::new()).map_err(usage)?;
+    let edited = parse_changes(&before.collect(), text, &BTreeSet::new()).map_err(usage)?;
     for (key, value) in edited {
         changes.remove(&key);
         changes.extend(value.map(|value| (key.clone(), Change::put(live.own_version(&key), value))));
     }
-    let has_marker = |text: &str| {
-        text.lines()
-            .any(|line| line == "<<<<<<< ours" || line == ">>>>>>> theirs")
-    };
-    let marked = editable_values(changes).find(|(_, value)| value.json_string().is_some_and(|text| has_marker(&text)));
+    let marked =
+        editable_values(changes).find(|(_, value)| value.json_string().is_some_and(|text| has_conflict_markers(&text)));
     marked.map_or(Ok(()), |(key, _)| {
         Err(usage(format!("{} still has conflict markers", key.shown())))
     })

@@ -1,30 +1,34 @@
-//! `edit`: opens a namespace's own values in an editor, and submits the changes as one request.
+//! `edit`: opens one key or a namespace's own values in an editor, and submits the changes as one request.
+
+mod key;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::ConfigKey;
 use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::find_wrapper;
-use serde_json::value::RawValue;
+use serde_json::value::{RawValue, to_raw_value};
 
 use super::submit::ChangeSetArgs;
 use crate::backend::{Backend, Target};
+use crate::candidates;
+use crate::change::editor::Editor;
 use crate::change::merge;
 use crate::change::proposal::Proposal;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{print_notice, warnings};
 
 /// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Edit {
-    /// Name of the `ConfigNamespace`, or the path of a namespace.
-    #[arg(value_name = "NAMESPACE")]
+    /// A key to open as a file, or a namespace to open as YAML.
+    #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     name: String,
     /// Instead of opening an editor, delete all nested keys in this folder, including sensitive and binary ones.
     #[arg(long, value_name = "FOLDER")]
@@ -35,9 +39,21 @@ pub(crate) struct Edit {
 
 type Values = BTreeMap<ConfigKey, ConfigValue>;
 
-/// Opens the namespace's own values in an editor and submits the changes. Keeps the edited file if that fails.
 pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
-    let backend = Backend::select(options, Target::Location(&args.name)).await?;
+    let (backend, location) = if args.name.contains('/') && args.delete_folder.is_none() {
+        Box::pin(key::find(options, &args.name)).await?
+    } else {
+        (Backend::select(options, Target::Location(&args.name)).await?, None)
+    };
+    let mut editor = Editor::default();
+    let result = match location {
+        Some(location) => Box::pin(key::edit(options, &backend, &location, &args.change_set, &mut editor)).await,
+        None => Box::pin(edit_namespace(options, &backend, args, &mut editor)).await,
+    };
+    editor.finish(result)
+}
+
+async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, editor: &mut Editor) -> Result<(), Failure> {
     let view = backend.read_to_change(&args.name, args.change_set.wait).await?;
     view.print_temporary_keys();
     warnings::print_all(&warnings::from_failures(view.own_values()));
@@ -55,42 +71,49 @@ pub(crate) async fn run(options: &Options, args: &Edit) -> Result<(), Failure> {
             before.insert(value.key.clone(), parse_value(value.value.get(), value.value_type)?);
         }
     }
-    let file = write_temp_file(&render_document(&view, &hidden_keys)?)?;
-    let submitted = async {
-        open_editor(&file)?;
-        let text =
-            std::fs::read_to_string(&file).map_err(|error| FailureKind::Usage.with_message(error.to_string()))?;
-        let mut changes =
-            parse_changes(&before, &text, &hidden_keys).map_err(|error| FailureKind::Usage.with_message(error))?;
-        if changes.is_empty() {
-            print_notice("nothing was changed");
-            return Ok(());
-        }
-        let live = backend.read(&args.name).await?;
-        for (key, value) in &mut changes {
-            let base = view.own_value(key).map_or(0, |edited| edited.version);
-            if let Some(conflict) = merge::onto_live(&live, key, base, value).await? {
-                let message = format!("{}This conflicts with your edit; edit again", conflict.description);
-                return Err(FailureKind::Rejected.with_message(message));
-            }
-        }
-        let request_args = args.change_set.to_request_args(None);
-        backend
-            .submit(
-                options,
-                &Proposal::Values(&live, &changes),
-                &request_args,
-                args.change_set.wait,
-            )
-            .await
-    };
-    if let Err(failure) = submitted.await {
-        let message = format!("{}\nYour edit is kept in {}", failure.message, file.display());
-        return Err(failure.kind.with_message(message));
+    let text = editor.edit_text("values.yaml", &render_document(&view, &hidden_keys)?)?;
+    if is_blank(&text) && view.own_values().next().is_some() {
+        print_notice(&format!(
+            "nothing was changed, because an empty file cancels. To delete every key:\n  {KUBECTL_CONFMAN} delete {} --all",
+            shell_quote(&args.name)
+        ));
+        return Ok(());
     }
-    // A leftover file in the temporary directory is harmless.
-    let _ = std::fs::remove_file(file);
-    Ok(())
+    let mut changes =
+        parse_changes(&before, &text, &hidden_keys).map_err(|error| FailureKind::Usage.with_message(error))?;
+    if changes.is_empty() {
+        print_notice("nothing was changed");
+        return Ok(());
+    }
+    let live = backend.read(&args.name).await?;
+    for (key, value) in &mut changes {
+        let base = view.own_value(key).map_or(0, |edited| edited.version);
+        if let Some(conflict) = merge::onto_live(&live, key, base, value).await? {
+            let message = format!("{}This conflicts with your edit; edit again", conflict.description);
+            return Err(FailureKind::Rejected.with_message(message));
+        }
+    }
+    let request_args = args.change_set.to_request_args(None);
+    backend
+        .submit(
+            options,
+            &Proposal::Values(&live, &changes),
+            &request_args,
+            args.change_set.wait,
+        )
+        .await
+}
+
+/// Returns whether a YAML document has nothing but comments.
+pub(super) fn is_blank(text: &str) -> bool {
+    text.lines().all(|line| line.trim().is_empty() || line.starts_with('#'))
+}
+
+/// If all lines of `value` end with CRLF, which a YAML block cannot hold, returns its text with LF instead.
+fn without_crlf(value: &ConfigValue) -> Option<String> {
+    let text = value.json_string()?;
+    let plain = text.replace('\r', "");
+    (plain.contains('\n') && plain.replace('\n', "\r\n") == *text).then_some(plain)
 }
 
 fn folder_deletions(view: &EffectiveView, folder: &str) -> Result<BTreeMap<ConfigKey, Option<ConfigValue>>, Failure> {
@@ -107,10 +130,16 @@ fn folder_deletions(view: &EffectiveView, folder: &str) -> Result<BTreeMap<Confi
 }
 
 fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> Result<String, Failure> {
-    let shown = view.own_values().filter(|value| !hidden_keys.contains(&value.key));
-    let shown: BTreeMap<_, &RawValue> = shown.map(|value| (value.key.shown(), &*value.value)).collect();
+    let mut shown = BTreeMap::new();
+    for own in view.own_values().filter(|value| !hidden_keys.contains(&value.key)) {
+        let plain = without_crlf(&parse_value(own.value.get(), own.value_type)?);
+        let json = plain.and_then(|text| to_raw_value(&text).ok());
+        shown.insert(own.key.shown(), json.unwrap_or_else(|| own.value.clone()));
+    }
     let json = serde_json::to_string(&shown).ok().filter(|_| !shown.is_empty());
-    let yaml = json.map_or(Some(String::new()), |json| confman_api::yaml::from_json(&json));
+    let yaml = json.map_or(Some(String::new()), |json| {
+        confman_api::yaml::from_json_with_block_scalars(&json)
+    });
     let yaml = yaml.ok_or_else(|| FailureKind::Runtime.with_message("the values are nested too deeply for YAML"))?;
     let failed = warnings::from_failures(view.own_values());
     let notes: Vec<_> = hidden_keys
@@ -123,41 +152,6 @@ fn render_document(view: &EffectiveView, hidden_keys: &BTreeSet<ConfigKey>) -> R
         view.path,
         notes.concat()
     ))
-}
-
-/// Writes `text` to a new temporary file that only the current user can read, and returns its path.
-pub(super) fn write_temp_file(text: &str) -> Result<PathBuf, Failure> {
-    let file = tempfile::Builder::new()
-        .prefix("confman-edit-")
-        .suffix(".yaml")
-        .tempfile();
-    let path = file.and_then(|file| Ok(file.into_temp_path().keep()?));
-    let written = path.and_then(|path| std::fs::write(&path, text).map(|()| path));
-    written.map_err(|error| FailureKind::Runtime.with_message(format!("cannot write a temporary file: {error}")))
-}
-
-/// Opens `file` in `KUBE_EDITOR` or `EDITOR` and waits for it to exit. As in kubectl, the editor command may have
-/// arguments, such as `code --wait`.
-pub(super) fn open_editor(file: &Path) -> Result<(), Failure> {
-    let named = ["KUBE_EDITOR", "EDITOR"]
-        .into_iter()
-        .filter_map(|name| std::env::var(name).ok());
-    let editor = named.into_iter().find(|editor| !editor.trim().is_empty());
-    let status = if cfg!(windows) {
-        let mut words = editor.as_deref().unwrap_or("notepad").split_whitespace();
-        Command::new(words.next().unwrap_or_default())
-            .args(words)
-            .arg(file)
-            .status()
-    } else {
-        let line = format!("{} \"$1\"", editor.as_deref().unwrap_or("vi"));
-        Command::new("sh").args(["-c", &line, "sh"]).arg(file).status()
-    };
-    match status {
-        Ok(status) if status.success() => Ok(()),
-        Ok(status) => Err(FailureKind::Usage.with_message(format!("the editor exited with {status}"))),
-        Err(error) => Err(FailureKind::Usage.with_message(format!("cannot start the editor: {error}; set EDITOR"))),
-    }
 }
 
 fn is_json_compatible(value: &serde_yaml::Value) -> bool {
@@ -212,6 +206,12 @@ pub(super) fn parse_changes(
         if old.is_some_and(|old| old.value_type() == ValueType::SecretRef) {
             new =
                 ConfigValue::from_reference(&new.json_string().unwrap_or_default()).map_err(|error| invalid(&error))?;
+        }
+        if old.and_then(without_crlf).is_some() {
+            let plain = new.json_string().filter(|text| !text.contains('\r')).map(String::from);
+            if let Some(text) = plain {
+                new = ConfigValue::from_text(&text.replace('\n', "\r\n")).map_err(|error| invalid(&error))?;
+            }
         }
         if old == Some(&new) {
             changes.remove(&key);

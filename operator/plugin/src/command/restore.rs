@@ -1,5 +1,7 @@
 //! `revert` and `restore`: submit the change set that undoes a request, or that returns a namespace to an earlier time.
 
+mod conflicts;
+
 use confman_api::change_set::ChangeSetBody;
 use confman_api::ids::{NamespacePath, RequestId, Timestamp};
 use confman_api::internal::Rejection;
@@ -7,6 +9,7 @@ use kube::ResourceExt as _;
 
 use super::submit::ChangeSetArgs;
 use crate::backend::{Backend, Target, find_request_by_id, http_api, parse_namespace};
+use crate::change::editor::Editor;
 use crate::change::proposal::Proposal;
 use crate::change::terms::parse_past_time;
 use crate::client::connection::Options;
@@ -22,6 +25,9 @@ pub(crate) struct Revert {
     /// Revert it in this descendant, which has copied its values or lines. Default: the request's own namespace.
     #[arg(long = "in", value_name = "PATH")]
     descendant: Option<String>,
+    /// If later edits of a file conflict, open it in your editor with conflict markers.
+    #[arg(long)]
+    resolve: bool,
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
@@ -51,24 +57,33 @@ pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failu
     let action = format!("revert {}", args.request);
     let mut body = ChangeSetBody::new(location.namespace.clone());
     body.reverts = Some(id.clone());
-    let submission = Box::pin(plan_and_submit(
-        options,
-        &backend,
-        &location,
-        &body,
-        &action,
-        &args.change_set,
-    ));
+    let mut editor = Editor::default();
+    let submission = Box::pin(async {
+        if args.resolve {
+            let nodes = backend.nodes(Some(&location)).await?;
+            body.resolved = Box::pin(conflicts::resolve(&nodes, &body, &mut editor)).await?;
+        }
+        Box::pin(plan_and_submit(
+            options,
+            &backend,
+            &location,
+            &body,
+            &action,
+            &args.change_set,
+        ))
+        .await
+    });
     let submitted = match kubernetes_namespace(&backend).filter(|name| Some(name) != selected.as_ref()) {
         Some(other) => with_namespace(other, submission).await,
         None => submission.await,
     };
     // The nodes' messages name the request by its ID, so substitute the name that the user gave.
-    submitted.map_err(|failure| {
+    let result = submitted.map_err(|failure| {
         failure
             .kind
             .with_message(failure.message.replace(id.as_str(), &args.request))
-    })
+    });
+    editor.finish(result)
 }
 
 /// Returns the ID and the namespace of a request.
@@ -167,6 +182,9 @@ async fn plan_and_submit(
         let Rejection::VersionMismatch { key, .. } = rejection else {
             return None;
         };
+        if !body.resolved.is_empty() {
+            return Some("It has changed while you resolved the conflict; run the command again".to_owned());
+        }
         let key = match &location.object {
             Some((name, _)) => key_arguments(name, key),
             None => key_arguments(body.namespace.as_str(), key),
@@ -176,7 +194,9 @@ async fn plan_and_submit(
         ))
     };
     let plan = nodes.client.plan_change_set(body).await;
-    let plan = plan.map_err(|error| nodes.to_failure_with(action, &error, advise))?;
+    let plan = plan
+        .inspect_err(conflicts::print)
+        .map_err(|error| nodes.to_failure_with(action, &error, advise))?;
     let request_args = args.to_request_args(Some(action));
     backend
         .submit(options, &Proposal::Planned(location, &plan), &request_args, args.wait)

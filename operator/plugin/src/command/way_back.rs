@@ -84,7 +84,10 @@ fn advise(options: &Options, name: &str, request: &PublishRequestView, will_prom
         }
         Some(_) => format!("The ways back, quickest first:\n{}", listed.trim_end()),
         None => {
-            format!("`{KUBECTL_CONFMAN} history KEY` shows the versions that an editor can request with `rollback`")
+            format!(
+                "`{KUBECTL_CONFMAN} history KEY` shows the versions that an editor can request with `rollback`. \
+                 In a file, `revert` keeps later edits and shows those that conflict"
+            )
         }
     };
     if will_prompt

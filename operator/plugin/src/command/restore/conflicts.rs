@@ -1,0 +1,54 @@
+//! Shows the lines that keep a revert from being merged, and lets the user choose between them.
+
+use confman_api::change_set::ChangeSetBody;
+use confman_api::client::ClientError;
+use confman_api::merge::{CONFLICT_END, CONFLICT_START, ConflictedFile};
+
+use crate::change::editor::Editor;
+use crate::client::nodes::NodeConnection;
+use crate::failure::{Failure, FailureKind};
+use crate::output::print_notice;
+use crate::text::sanitize_diff;
+
+fn files_of(error: &ClientError) -> &[ConflictedFile] {
+    error.problem().map_or(&[], |problem| problem.conflicts.as_slice())
+}
+
+/// Prints the conflicts in `error`, if it has any, with the line numbers that an editor would show.
+pub(super) fn print(error: &ClientError) {
+    for file in files_of(error) {
+        let mut shown = vec![format!(
+            "CONFLICT in {}: ours is the current text, theirs is the reverted one",
+            file.key.shown()
+        )];
+        let mut is_inside = false;
+        for (index, line) in file.text.lines().enumerate() {
+            is_inside |= line == CONFLICT_START;
+            if is_inside {
+                shown.push(format!("{:>5}  {line}", index + 1));
+            }
+            is_inside &= line != CONFLICT_END;
+        }
+        print_notice(&sanitize_diff(&shown.join("\n")));
+    }
+}
+
+/// Opens each conflicting file of the revert in `body`, and returns what was saved. Other errors are left to the submission.
+pub(super) async fn resolve(
+    nodes: &NodeConnection,
+    body: &ChangeSetBody,
+    editor: &mut Editor,
+) -> Result<Vec<ConflictedFile>, Failure> {
+    let Err(error) = nodes.client.plan_change_set(body).await else {
+        return Ok(Vec::new());
+    };
+    print(&error);
+    let mut files = files_of(&error).to_vec();
+    for file in &mut files {
+        file.text = editor.edit_text(file.key.as_str(), &file.text)?;
+        if file.text.trim().is_empty() {
+            return Err(FailureKind::Usage.with_message("the file is empty, so nothing was submitted"));
+        }
+    }
+    Ok(files)
+}
