@@ -1,5 +1,7 @@
 //! The three-way merge of values: text by line, and JSON objects by member.
 
+mod neighbours;
+
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -39,6 +41,24 @@ pub(crate) fn merge(base: Option<&ConfigValue>, ours: &ConfigValue, theirs: &Con
     } else {
         None
     }
+}
+
+/// Makes the change from `before` to `after` in `current`. Like [`merge`], but neighbouring lines do not conflict.
+pub(crate) fn merge_change(before: Option<&ConfigValue>, after: &ConfigValue, current: &ConfigValue) -> Option<Merged> {
+    let merged = merge(before, after, current)?;
+    if merged.conflicts.is_empty() {
+        return Some(merged);
+    }
+    let sides = [before?, after, current];
+    let resolved = large_work::run_on(sides, || {
+        let [base, ours, theirs] = sides.map(ConfigValue::json_string);
+        let (base, ours, theirs) = (base?, ours?, theirs?);
+        ConfigValue::from_text(&neighbours::merge(&base, &ours, &theirs)?).ok()
+    });
+    Some(resolved.map_or(merged, |value| Merged {
+        value,
+        conflicts: Vec::new(),
+    }))
 }
 
 /// Takes the change from `before` to `after` out of `current`. Lines and members that have been changed again since stay

@@ -59,6 +59,7 @@ pub mod openapi;
 pub mod parse;
 pub mod problem;
 pub mod projection;
+pub mod promotion;
 pub mod publish_request;
 pub mod readers;
 pub mod reading;

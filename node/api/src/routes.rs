@@ -365,6 +365,12 @@ routes! {
         success: Success::Json("the revisions", &["RevisionsView"]);
     Merge: Public Post "/api/v1/merge", Known, "Merges an edit of an earlier version with the live one, and stores nothing",
         NONE, body: BodyKind::Json(&["MergeBody"]), success: Success::Json("the result, or the conflicts", &["MergeView"]);
+    PromotionSource: Public Post "/api/v1/promotion/source", Known,
+        "Reads how far values or a request got, and what the request changed", NONE,
+        body: BodyKind::Json(&["PromotionSourceBody"]), success: Success::Json("what there is to promote", &["PromotionSourceView"]);
+    PromotionPlan: Public Post "/api/v1/promotion/plan", Known,
+        "Merges a request's edits with another namespace's values, and stores nothing", NONE,
+        body: BodyKind::Json(&["PromotionPlanBody"]), success: Success::Json("the changes and conflicts", &["PromotionPlanView"]);
     ActivityRoot: Public Get "/api/v1/activity", Known, "Lists the published changes of all namespaces, newest first",
         parameters::ACTIVITY_PARAMS, headers: LISTING_HEADERS, success: Success::Listing("a page of changes", &["ActivityPage"]);
     Activity: Public Get "/api/v1/activity/{*path}", Known, "Lists the published changes of a subtree, newest first",

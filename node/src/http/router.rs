@@ -38,8 +38,8 @@ use super::response::reply;
 use super::routes::{
     activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
     encryption_keys, erasures, health, history, identity, internal, keys, merge, namespaces, now, parse, poll,
-    projection, publications, publish_requests, readers, reset_time, rollback, rollouts, schemas, search, spring,
-    stamp_keys, unversioned, watch, whoami,
+    projection, promotion, publications, publish_requests, readers, reset_time, rollback, rollouts, schemas, search,
+    spring, stamp_keys, unversioned, watch, whoami,
 };
 use super::{App, SharedApp};
 use crate::auth::notes;
@@ -261,6 +261,7 @@ fn acquire_slot(app: &App, route: &Route, head: &Parts) -> Result<Option<Request
 }
 
 /// Boxes each handler by itself. One future for all routes would have the size of the largest, and copying it is slow.
+#[expect(clippy::too_many_lines, reason = "one line for each route")]
 fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<'a, Result<Response<Body>, Problem>> {
     match ctx.route.id {
         RouteId::ListRoot | RouteId::ReadConfig => config::read(app, ctx).boxed(),
@@ -289,6 +290,8 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::ListComments => comments::list(app, ctx).boxed(),
         RouteId::ListRevisions => publish_requests::revisions::read(app, ctx).boxed(),
         RouteId::Merge => merge::merge(app, ctx, body).boxed(),
+        RouteId::PromotionSource => promotion::source::read(app, ctx, body).boxed(),
+        RouteId::PromotionPlan => promotion::plan::read(app, ctx, body).boxed(),
         RouteId::History => history::read(app, ctx).boxed(),
         RouteId::DraftsRoot | RouteId::ReadDraft => drafts::read(app, ctx).boxed(),
         RouteId::WriteDraft => drafts::write(app, ctx, body).boxed(),

@@ -31,6 +31,7 @@ pub mod parse;
 pub mod poll;
 mod preview;
 pub mod projection;
+pub(super) mod promotion;
 pub(super) mod publications;
 pub mod publish_requests;
 pub(super) mod readers;

@@ -117,6 +117,8 @@ fn example_body(route: &Route) -> &'static str {
         RouteId::SearchErasable => r#"{"namespace":"/apps","text":"hunter2"}"#,
         RouteId::Erase => r#"{"namespace":"/apps","targets":[{"kind":"event","id":"evt_1_0"}]}"#,
         RouteId::Merge => r#"{"namespace":"/apps","key":"colour","baseVersion":1}"#,
+        RouteId::PromotionSource => r#"{"namespace":"/apps","keys":["colour"]}"#,
+        RouteId::PromotionPlan => r#"{"namespace":"/apps","edits":[]}"#,
         RouteId::Reencrypt => r#"{"namespace":"/apps"}"#,
         RouteId::ActivateStandby => r#"{"for":"1m"}"#,
         RouteId::DismissApproval => r#"{"approver":"user:bob"}"#,
@@ -168,6 +170,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::SearchErasable
         | RouteId::Reencrypt
         | RouteId::Merge
+        | RouteId::PromotionPlan
         | RouteId::DecideRollout
         | RouteId::IssueKey => 403,
         // The viewer has no role on the root, drafts need an editor, keys need an admin, and no schema or rollout exists.
@@ -230,6 +233,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::Readers
         | RouteId::ListComments
         | RouteId::ListRevisions
+        | RouteId::PromotionSource
         | RouteId::Activity
         | RouteId::ActivityRoot
         | RouteId::Now

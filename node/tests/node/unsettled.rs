@@ -10,6 +10,7 @@ mod failures;
 mod histories;
 mod moves;
 mod older_tools;
+mod promotion;
 mod reviews;
 mod served;
 mod shields;

@@ -172,6 +172,14 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::ListComments => drop(client.list_comments(&request, &first_page).await),
         RouteId::ListRevisions => drop(client.list_revisions(&request).await),
         RouteId::Merge => drop(client.merge(&merge_body()).await),
+        RouteId::PromotionSource => {
+            let body = serde_json::from_str(r#"{"namespace":"/a"}"#).expect("a body");
+            drop(client.promotion_source(&body).await);
+        }
+        RouteId::PromotionPlan => {
+            let body = serde_json::from_str(r#"{"namespace":"/a","edits":[]}"#).expect("a body");
+            drop(client.promotion_plan(&body).await);
+        }
         RouteId::ReadersRoot => drop(client.readers(&root, ReaderScope::Namespace).await),
         RouteId::Readers => drop(client.readers(&namespace, ReaderScope::Namespace).await),
         RouteId::RolloutRoot => drop(client.rollout(&root).await),

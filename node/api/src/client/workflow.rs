@@ -12,6 +12,7 @@ use crate::comment::{CommentBody, CommentView};
 use crate::listing::{Page, Paging};
 use crate::merge::{MergeBody, MergeView};
 use crate::parse::ParsedView;
+use crate::promotion::{PromotionPlanBody, PromotionPlanView, PromotionSourceBody, PromotionSourceView};
 use crate::publish_request::{DecisionBody, DismissalBody, OpenRequestBody, PublishRequestView};
 use crate::revision::RevisionsView;
 use crate::temporary::ActivationBody;
@@ -143,6 +144,18 @@ impl Client {
     /// Merges an edit of an earlier version with the live one. Stores nothing.
     pub async fn merge(&self, body: &MergeBody) -> Result<MergeView, ClientError> {
         let request = self.json_request(Method::POST, "/api/v1/merge".to_owned(), body)?;
+        self.send_write(&request).await
+    }
+
+    /// Reads how far values or a request got, and what the request changed.
+    pub async fn promotion_source(&self, body: &PromotionSourceBody) -> Result<PromotionSourceView, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/promotion/source".to_owned(), body)?;
+        self.send_write(&request).await
+    }
+
+    /// Merges a request's edits with another namespace's values. Stores nothing.
+    pub async fn promotion_plan(&self, body: &PromotionPlanBody) -> Result<PromotionPlanView, ClientError> {
+        let request = self.json_request(Method::POST, "/api/v1/promotion/plan".to_owned(), body)?;
         self.send_write(&request).await
     }
 

@@ -49,6 +49,10 @@ use crate::namespaces::{
 };
 use crate::parse::{ParseMessageView, ParseOptionView, ParsedView};
 use crate::problem::Problem;
+use crate::promotion::{
+    KeyProgressView, PromotedChangeView, PromotedEdit, PromotedValue, PromotionConflictView, PromotionPlanBody,
+    PromotionPlanView, PromotionSourceBody, PromotionSourceView,
+};
 use crate::publish_request::{ConflictView, UnsettledView};
 use crate::publish_request::{
     DecisionBody, DismissalBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem,
@@ -246,6 +250,15 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<MergeOutcome>()
         .schema_from::<MergeView>()
         .schema_from::<ConflictedFile>()
+        .schema_from::<KeyProgressView>()
+        .schema_from::<PromotedChangeView>()
+        .schema_from::<PromotedEdit>()
+        .schema_from::<PromotedValue>()
+        .schema_from::<PromotionConflictView>()
+        .schema_from::<PromotionPlanBody>()
+        .schema_from::<PromotionPlanView>()
+        .schema_from::<PromotionSourceBody>()
+        .schema_from::<PromotionSourceView>()
         .schema_from::<RevisionsView>()
         .schema_from::<RevisionView>()
         .schema_from::<RevisionDiffView>()

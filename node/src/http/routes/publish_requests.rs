@@ -12,7 +12,7 @@ mod impact;
 pub mod list;
 pub mod open;
 mod restore;
-mod revert;
+pub(super) mod revert;
 mod review;
 pub(in crate::http) mod revisions;
 mod settings;

@@ -124,6 +124,8 @@ fn read_as(schema: &str, json: &Value) -> Result<Value, String> {
         "LeaderView" => read::<crate::cluster::LeaderView>(json),
         "MembershipView" => read::<crate::cluster::MembershipView>(json),
         "MergeView" => read::<crate::merge::MergeView>(json),
+        "PromotionPlanView" => read::<crate::promotion::PromotionPlanView>(json),
+        "PromotionSourceView" => read::<crate::promotion::PromotionSourceView>(json),
         "NamespacePage" => read::<Page<crate::namespaces::NamespaceView>>(json),
         "NamespaceView" => read::<crate::namespaces::NamespaceView>(json),
         "NamespaceWrittenView" => read::<crate::namespaces::NamespaceWrittenView>(json),

@@ -234,7 +234,7 @@ fn plan_exact_inverse(view: &SnapshotView<'_>, request: &PublishRequest) -> Resu
 }
 
 /// Loads the permanent version, own or inherited, that `change` of the published `request` replaced.
-pub(super) fn replaced_version<'v>(
+pub(in crate::http::routes) fn replaced_version<'v>(
     view: &SnapshotView<'v>,
     history: &mut History<'_, SnapshotView<'v>>,
     request: &PublishRequest,

@@ -1,0 +1,203 @@
+//! Reads what there is to promote, and how far it got at its source.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use axum::body::Body;
+use confman_api::delivery::{DeliveryState, DeliveryView};
+use confman_api::problem::{Problem, ProblemType};
+use confman_api::promotion::{KeyProgressView, PromotedEdit, PromotedValue, PromotionSourceBody, PromotionSourceView};
+use confman_core::access::Action;
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, RequestId};
+use confman_core::publish_request::{PublishRequest, RequestState, RequestedChange};
+use confman_core::state::StateView as _;
+use confman_core::unsettled::History;
+use confman_store::{ReadError, SnapshotView};
+use http::Response;
+
+use crate::auth::access::inheritance_layers;
+use crate::auth::caller::AuthenticatedCaller;
+use crate::http::App;
+use crate::http::extract::body;
+use crate::http::extract::context::RequestContext;
+use crate::http::response::reply;
+use crate::http::routes::page_history::PageHistory;
+use crate::http::routes::publish_requests::revert::replaced_version;
+use crate::http::routes::write::authorize_read;
+use crate::http::routes::{delivery, failures};
+use crate::http::served::Served;
+use crate::validate::Gate;
+
+/// What there is to promote, or else why there is nothing.
+type Source = Result<PromotionSourceView, String>;
+
+pub(crate) async fn read(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let query: PromotionSourceBody = body::read_request(ctx, body).await?;
+    authorize_read(app, ctx, Action::ReadPublished, &query.namespace).await?;
+    app.read_barrier().await?;
+    let caller = ctx.authenticated()?.clone();
+    let source = app.read_values(move |gate| match &query.request {
+        Some(id) => of_request(gate, &caller, &query, id),
+        None => of_values(gate.view, &caller, &query).map(Ok),
+    });
+    let source = source
+        .await?
+        .map_err(|detail| Problem::new(ProblemType::Conflict, detail).field("request"))?;
+    let mut response = reply::json(&source)?;
+    reply::set_no_store(&mut response);
+    Ok(response)
+}
+
+fn of_values(
+    view: &SnapshotView<'_>,
+    caller: &AuthenticatedCaller,
+    query: &PromotionSourceBody,
+) -> Result<PromotionSourceView, ReadError> {
+    let layers = inheritance_layers(view.namespaces(), &query.namespace);
+    let permanent = Served::permanent().held_values(view)?;
+    let mut page = PageHistory::new(view);
+    let mut progress = Vec::new();
+    for key in query.keys.iter().collect::<BTreeSet<_>>() {
+        if let Some(version) = view.with_held_values(permanent.clone(), || view.effective_version(&layers, key))?
+            && let Some(delivery) = delivery_of(&mut page, caller, &version)?
+        {
+            progress.push(KeyProgressView {
+                key: key.clone(),
+                delivery,
+            });
+        }
+    }
+    Ok(PromotionSourceView {
+        summary: summarize(&progress),
+        progress,
+        edits: Vec::new(),
+    })
+}
+
+fn delivery_of(
+    page: &mut PageHistory<'_, '_>,
+    caller: &AuthenticatedCaller,
+    version: &Version,
+) -> Result<Option<DeliveryView>, ReadError> {
+    if failures::find(page.view, caller, version)?.is_some() {
+        return Ok(Some(delivery::plain(DeliveryState::Failed)));
+    }
+    let (owner, key) = (&version.namespace, &version.key);
+    // After an undo or expiry, the change that first wrote the value counts.
+    let layer = page.history.at(owner, key, version.number)?;
+    delivery::of_change(
+        page,
+        caller,
+        owner,
+        layer.index,
+        &[(key, layer.original)],
+        &BTreeSet::new(),
+    )
+}
+
+fn of_request(
+    gate: &Gate<'_, '_>,
+    caller: &AuthenticatedCaller,
+    query: &PromotionSourceBody,
+    id: &RequestId,
+) -> Result<Source, ReadError> {
+    let namespace = &query.namespace;
+    let Some(request) = gate.view.request(id)?.filter(|request| request.namespace == *namespace) else {
+        return Ok(Err(format!(
+            "{namespace} has no publish request {id}; promote from the request's own namespace"
+        )));
+    };
+    let delivery = delivery::of_request(&mut PageHistory::new(gate.view), caller, &request)?;
+    if let Some(why) = refusal(&request, delivery.as_ref()) {
+        return Ok(Err(format!("publish request {id} {why}")));
+    }
+    let changed: BTreeSet<&ConfigKey> = request.effective_changes().map(|change| change.key).collect();
+    if let Some(key) = query.keys.iter().find(|key| !changed.contains(key)) {
+        return Ok(Err(format!(
+            "publish request {id} did not change {key}; leave that key out"
+        )));
+    }
+    let mut source = PromotionSourceView::default();
+    for change in request.effective_changes() {
+        let key = change.key;
+        if !query.keys.is_empty() && !query.keys.contains(key) {
+            continue;
+        }
+        let Some(edit) = edit_of(gate, &request, &change)? else {
+            return Ok(Err(format!(
+                "what publish request {id} did to {key} is no longer stored; promote the key's current value"
+            )));
+        };
+        source.edits.push(edit);
+        if let Some(delivery) = delivery.clone() {
+            source.progress.push(KeyProgressView {
+                key: key.clone(),
+                delivery,
+            });
+        }
+    }
+    source.summary = summarize(&source.progress);
+    Ok(Ok(source))
+}
+
+/// Says why `request` must not be promoted. One that was only replaced can be, so that several can follow in order.
+fn refusal(request: &PublishRequest, delivery: Option<&DeliveryView>) -> Option<&'static str> {
+    if request.state != RequestState::Published || request.inverse_changes().next().is_none() {
+        Some("has not published any value; choose one that has")
+    } else if request.terms.expires_after.is_some() || request.activates().is_some() {
+        Some("is a temporary change; submit one with its own expiry in the target")
+    } else if request.undone.is_some() {
+        Some("was undone; resubmit it, and promote the new request")
+    } else if delivery.is_some_and(|delivery| delivery.state == DeliveryState::Failed) {
+        Some("has failed or was aborted in a rollout; retry or fix it first")
+    } else {
+        None
+    }
+}
+
+/// Returns `None` if retention or an erasure has removed one of the two values.
+fn edit_of(
+    gate: &Gate<'_, '_>,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<Option<PromotedEdit>, ReadError> {
+    let (namespace, key) = (&request.namespace, change.key);
+    let mut history = History::new(gate.view);
+    let replaced = replaced_version(gate.view, &mut history, request, change)?;
+    let own = history.permanent_at(namespace, key, change.base_version)?;
+    let was_inherited = request
+        .inheritance
+        .as_ref()
+        .is_some_and(|recorded| recorded.inherited.contains_key(key));
+    let before = replaced.as_ref().and_then(|version| version.value.as_ref());
+    let is_dropped = replaced.is_none() && (own.is_lost || own.digest.is_some() || was_inherited);
+    if is_dropped
+        || before
+            .into_iter()
+            .chain(change.value)
+            .any(|value| value.is_erased() || value.is_expired())
+    {
+        return Ok(None);
+    }
+    let sensitive = change.is_masked() || gate.is_secret_key(namespace, key) || gate.has_secrets(&replaced);
+    Ok(Some(PromotedEdit {
+        key: key.clone(),
+        before: before.filter(|_| !sensitive).map(PromotedValue::new),
+        after: change.value.filter(|_| !sensitive).map(PromotedValue::new),
+        sensitive,
+    }))
+}
+
+/// Counts the keys in each state, as in `delivered (2 keys), rolling out (1 key)`.
+fn summarize(progress: &[KeyProgressView]) -> String {
+    let mut counts = BTreeMap::<String, usize>::new();
+    for item in progress {
+        *counts.entry(delivery::plain(item.delivery.state).message).or_default() += 1;
+    }
+    let mut parts = Vec::new();
+    for (state, count) in counts {
+        let noun = if count == 1 { "key" } else { "keys" };
+        parts.push(format!("{state} ({count} {noun})"));
+    }
+    parts.join(", ")
+}
