@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 
 use crate::cluster::Cluster;
+use crate::failures::publish;
 use crate::port_forward::start_proxy;
 use crate::reviews::assert_shows;
 
@@ -118,6 +119,10 @@ async fn values_are_compared_and_promoted_between_contexts() {
         assert_eq!((&json["same"], code == Some(0)), (&json!(is_same), is_same), "{json}");
         assert_eq!((&json["items"], &json["notCompared"]), (&json!([]), &json!(["token"])));
     }
+    let source_terminal = staging.terminal();
+    let raise = publish(&source_terminal, "submit payments/limit 3000");
+    let output = run(&format!("promote {pair} --request {raise}"));
+    assert_shows(&output, 0, &["-2000", "+3000", "0 of 1 approvals"]);
     let completed = terminal.capture("exec -a kubectl_complete-confman kubectl-confman compare a --contexts prod,st");
     assert_shows(&completed, 0, &["prod,staging"]);
 }

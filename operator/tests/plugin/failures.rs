@@ -10,7 +10,7 @@ use crate::terminal::Terminal;
 
 const FAILED: &str = "failed or was aborted in the rollout of /teams/payments";
 
-fn check(terminal: &Terminal, arguments: &str, parts: &[&str]) -> String {
+pub(crate) fn check(terminal: &Terminal, arguments: &str, parts: &[&str]) -> String {
     let output = terminal.capture(&format!("TMPDIR=. KUBE_EDITOR=cat kubectl confman {arguments}"));
     assert_shows(&output, 0, parts);
     output.0
@@ -23,14 +23,14 @@ fn submit(terminal: &Terminal, arguments: &str) -> String {
     object["metadata"]["name"].as_str().expect("a name").to_owned()
 }
 
-fn publish(terminal: &Terminal, arguments: &str) -> String {
+pub(crate) fn publish(terminal: &Terminal, arguments: &str) -> String {
     let name = submit(terminal, arguments);
     let approved = terminal.capture_confirmed(&format!("kubectl confman approve {name} --context bob"));
     assert_shows(&approved, 0, &[]);
     name
 }
 
-async fn add_namespace(cluster: &Cluster, terminal: &Terminal, name: &str, path: &str) {
+pub(crate) async fn add_namespace(cluster: &Cluster, terminal: &Terminal, name: &str, path: &str) {
     let mut spec = World::payments_spec();
     spec["path"] = json!(path);
     let created = cluster.world.create("platform", "confignamespaces", name, spec);

@@ -21,6 +21,7 @@ mod onboarding;
 mod other_namespaces;
 mod permanent_values;
 mod port_forward;
+mod promotion;
 mod proxies;
 mod released;
 mod review_rules;

@@ -20,11 +20,12 @@ use crate::contexts::ContextPair;
 use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::request::outcome::parse_duration;
+use crate::text::sanitize;
 
 /// Arguments of `compare`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Compare {
-    /// The first namespace, whose values are shown with -.
+    /// The first namespace, whose values are shown with -. For the signs of `promote`, name its target first.
     a: String,
     /// The second namespace, whose values are shown with +. Default between contexts: the same as the first.
     #[arg(required_unless_present_any = ["from_context", "to_context", "contexts"])]
@@ -73,6 +74,7 @@ async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure>
         warn_if_same_namespace(&[(&a, &first), (&b, &second)]);
     }
     let (mut report, mut subject) = (Report::new(has_contexts), format!("{a} and {b}"));
+    let legend = format!("- is {a}, + is {b}. To see what promoting would change, use `promote --dry-run`.");
     report.data = report.add_pair([a, b], [&first, &second])?;
     let mut unread = None;
     if args.recursive {
@@ -80,6 +82,9 @@ async fn compare_two(options: &Options, args: &Compare) -> Result<bool, Failure>
         subject.push_str(", and the namespaces that you may read below them,");
     }
     options.output.print(&report.data, || report.render(&subject))?;
+    if report.has_differences() && !options.output.is_machine_readable() {
+        print_notice(&sanitize(&legend));
+    }
     if !args.recursive && !options.output.is_machine_readable() {
         // The comparison itself has succeeded, so a failure here only costs the note.
         let has_children = async |view: &EffectiveView| Descendants::find(view).await.is_ok_and(|it| !it.is_empty());

@@ -1,34 +1,50 @@
-//! `promote`: copies values from one namespace to another, in the same context or in two, as one request.
+//! `promote`: takes values, or one request's change, from one namespace to another, in the same context or in two.
 
-use std::collections::BTreeMap;
+mod request;
+mod selection;
+mod values;
+
+use std::io::{self, IsTerminal as _};
 
 use confman_api::ids::ConfigKey;
+use confman_translate::changes::render_between;
+use serde_json::Value;
 
-use super::key_path::spelling_hint;
+use self::selection::{Selection, Sides};
 use super::submit::ChangeSetArgs;
 use crate::change::proposal::Proposal;
+use crate::change::sensitive::SensitiveKeys;
+use crate::change::value::RequestArgs;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
-use crate::contexts::{Context, ContextPair, name_context};
+use crate::contexts::{Context, ContextPair};
 use crate::failure::{Failure, FailureKind};
-use crate::output::{print_notice, warnings};
-use crate::text::{excerpt, sanitize, shown_keys, shown_path};
-
-/// How much of the reason the names of failed keys may take.
-const MAX_FAILED_KEYS_CHARS: usize = 200;
+use crate::output::{confirm, print_notice, warnings};
+use crate::request::colorize_diff;
+use crate::text::sanitize;
 
 /// Arguments of `promote`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Promote {
     /// The namespace to copy from.
     from: String,
-    /// The namespace to copy to. Nothing is deleted there. Default between contexts: the same as FROM.
+    /// The namespace to copy to. Default between contexts: the same as FROM.
     #[arg(required_unless_present_any = ["from_context", "to_context"])]
     to: Option<String>,
     /// The keys to copy, which follow TO. Default: all of FROM's own keys, without inherited and failed ones.
     #[arg(value_parser = ConfigKey::parse_typed)]
     keys: Vec<ConfigKey>,
+    /// Carry only what this published request of FROM changed, merged by line. Without it, whole values are copied,
+    /// and nothing is deleted.
+    #[arg(long, value_name = "NAME")]
+    request: Option<String>,
+    /// Show the diff, and submit nothing. Exits as the submission would.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not prompt. There is no prompt without a terminal either, or with -o json or yaml.
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     contexts: ContextPair,
     #[command(flatten)]
@@ -36,105 +52,117 @@ pub(crate) struct Promote {
 }
 
 pub(crate) async fn run(options: &Options, args: &Promote) -> Result<(), Failure> {
+    let sides = Box::pin(read_sides(options, args)).await?;
+    let selection = match &args.request {
+        Some(name) => Box::pin(request::select(&sides, name, &args.keys)).await?,
+        None => Box::pin(values::select(&sides, &args.keys, &args.change_set)).await?,
+    };
+    let (context, to, wait) = (&sides.to_context, &sides.to, args.change_set.wait);
+    let target = sanitize(&context.label(to));
+    if selection.changes.is_empty() {
+        print_notice(&format!("nothing to promote to {target}"));
+        if args.dry_run {
+            options.output.print(&Value::Null, String::new)?;
+        }
+        return Ok(());
+    }
+    let mut request_args = args.change_set.to_request_args(None);
+    let given = request_args.reason.take();
+    request_args.reason = Some(Box::pin(full_reason(args, &sides, &selection, given)).await?);
+    let preview = Box::pin(render_preview(&sides, &selection, &request_args)).await?;
+    let proposal = Proposal::Values(to, &selection.changes);
+    if args.dry_run {
+        options.output.print_aside(&preview)?;
+        let plan = context
+            .run(context.backend.dry_run(&to.nodes, &proposal, &request_args, wait))
+            .await?;
+        if let Some(plan) = &plan {
+            warnings::print_all(&warnings::from_response(&plan.warnings));
+        }
+        print_notice("This was a dry run; nothing was submitted");
+        return options.output.print(&plan, String::new);
+    }
+    // Scripts read the new request from standard output.
+    print_notice(preview.trim_end());
+    let is_interactive =
+        io::stdin().is_terminal() && io::stderr().is_terminal() && !options.output.is_machine_readable();
+    if is_interactive && !args.yes && !confirm(&format!("Submit this change to {target}?"), "Add --yes")? {
+        return Err(FailureKind::Rejected.with_message("nothing was submitted"));
+    }
+    context
+        .run(context.backend.submit(options, &proposal, &request_args, wait))
+        .await
+}
+
+async fn read_sides(options: &Options, args: &Promote) -> Result<Sides, Failure> {
     let to_name = args.to.as_ref().unwrap_or(&args.from);
     let [from_context, to_context] = args.contexts.open(options, &args.from, to_name).await?;
     let from = from_context.read(&args.from).await?;
     let to = to_context.read(to_name).await?;
     let crosses_clusters = args.contexts.is_given() && !from.is_in_cluster_of(&to);
-    let named = |key: &ConfigKey| {
-        let missing = || {
-            FailureKind::NotFound.with_message(format!(
-                "{} has no value{}",
-                shown_path(&from.path, key),
-                spelling_hint(&from, key)
-            ))
-        };
-        from.values
-            .get(key)
-            .ok_or_else(|| name_context(from_context.name.as_deref(), missing()))
-    };
-    let mut values = args.keys.iter().map(named).collect::<Result<Vec<_>, _>>()?;
-    if values.is_empty() {
-        values.extend(from.own_values());
-    }
-    let only_there = to
-        .own_values()
-        .map(|live| &live.key)
-        .filter(|key| !from.values.contains_key(*key));
-    let message = format!(
-        "the list is longer in {}, and promote deletes nothing; use `edit` to remove",
-        to.path
-    );
-    warnings::print_mixed_lists(values.iter().map(|source| &source.key), only_there, &message);
-    let mut changes = BTreeMap::new();
-    let mut failed = Vec::new();
-    for source in values {
-        let (key, target) = (&source.key, to.values.get(&source.key));
-        let value = Some(parse_value(source.value.get(), source.value_type)?);
-        let current = target.map(|it| parse_value(it.value.get(), it.value_type));
-        let is_sensitive = source.sensitive || target.is_some_and(|target| target.sensitive);
-        let may_skip = target.is_some_and(|live| args.change_set.may_skip(live));
-        if may_skip && !(is_sensitive && crosses_clusters) && value == current.transpose()? {
-            continue;
-        }
-        if is_sensitive {
-            let why = if crosses_clusters {
-                "is neither compared nor copied between clusters"
-            } else if to_context.backend.kubernetes().is_some() {
-                "a request object would show it"
-            } else {
-                "is not copied"
-            };
-            let why = format!("{} is sensitive, and {why}; use `submit --draft`", key.shown());
-            if !args.keys.is_empty() {
-                return Err(FailureKind::Rejected.with_message(why));
-            }
-            print_notice(&format!("skipped: {why}"));
-            continue;
-        }
-        if source.failure.is_some() {
-            failed.push(key);
-            if args.keys.is_empty() {
-                print_notice(&sanitize(&format!(
-                    "skipped: {} has a failed value; undo or fix it in {}, or name the key to copy it anyway",
-                    key.shown(),
-                    from.path
-                )));
-                continue;
-            }
-        }
-        changes.insert(key.clone(), value);
-    }
-    if changes.is_empty() {
-        print_notice(&sanitize(&format!("nothing to promote to {}", to_context.label(&to))));
-        return Ok(());
-    }
-    let mut request_args = args.change_set.to_request_args(None);
-    let reason = match (request_args.reason.take(), args.contexts.is_given()) {
-        (Some(given), true) => format!(
-            "{given}; promoted from {}",
-            describe_source(&from_context, &from).await?
-        ),
-        (None, true) => format!("promote from {}", describe_source(&from_context, &from).await?),
-        (Some(given), false) => given,
-        (None, false) => format!("promote from {}", from.path),
-    };
-    request_args.reason = Some(name_failures(reason, &failed, !args.keys.is_empty()));
-    let proposal = Proposal::Values(&to, &changes);
-    let submitted = to_context
-        .backend
-        .submit(options, &proposal, &request_args, args.change_set.wait);
-    to_context.run(submitted).await
+    Ok(Sides {
+        from_context,
+        from,
+        to_context,
+        to,
+        crosses_clusters,
+    })
 }
 
-/// Tells the reviewers about the `failed` keys. That goes first, because lists show only the start of a reason.
-fn name_failures(reason: String, failed: &[&ConfigKey], are_copied: bool) -> String {
-    if failed.is_empty() {
-        return reason;
+/// Shows how the target would change, and how far each value got at the source.
+async fn render_preview(sides: &Sides, selection: &Selection, args: &RequestArgs) -> Result<String, Failure> {
+    let (source, target) = (sides.from_context.label(&sides.from), sides.to_context.label(&sides.to));
+    let sensitive = SensitiveKeys::find(&sides.to, &selection.changes, args).await?;
+    let mut parts = vec![format!("--- {target}, now\n+++ {target}, after the promotion\n")];
+    for (key, after) in &selection.changes {
+        let progress = selection.source.progress.iter().find(|item| item.key == *key);
+        let progress = progress.map_or("delivery unknown", |item| item.delivery.message.as_str());
+        // The cause of a failure or wait must not pass for lines of the diff.
+        parts.push(format!(
+            "@ {} (in {source}: {})\n",
+            key.shown(),
+            progress.replace('\n', " ")
+        ));
+        if sensitive.marked.contains(key) {
+            parts.push(" a sensitive value, which is not shown\n".to_owned());
+            continue;
+        }
+        let before = sides
+            .to
+            .values
+            .get(key)
+            .map(|live| parse_value(live.value.get(), live.value_type));
+        parts.push(render_between(before.transpose()?.as_ref(), after.as_ref()));
     }
-    let verb = if are_copied { "copies" } else { "leaves out" };
-    let keys = excerpt(&shown_keys(failed.iter().copied()), MAX_FAILED_KEYS_CHARS);
-    format!("{verb} values that failed or were aborted in a rollout ({keys}); {reason}")
+    Ok(colorize_diff(&parts.concat()))
+}
+
+/// Tells the reviewers where the change comes from. A caveat goes first, because lists show only the start of a reason.
+async fn full_reason(
+    args: &Promote,
+    sides: &Sides,
+    selection: &Selection,
+    given: Option<String>,
+) -> Result<String, Failure> {
+    let source = if args.contexts.is_given() {
+        describe_source(&sides.from_context, &sides.from).await?
+    } else {
+        sides.from.path.to_string()
+    };
+    let origin = match &args.request {
+        Some(name) if args.keys.is_empty() => format!("{name} from {source}"),
+        Some(name) => format!("some keys of {name} from {source}"),
+        None => format!("from {source}"),
+    };
+    let mut parts: Vec<String> = selection.caveat.iter().cloned().collect();
+    parts.push(match given {
+        Some(given) => format!("{given}; promoted {origin}"),
+        None => format!("promote {origin}"),
+    });
+    if !selection.source.summary.is_empty() {
+        parts.push(format!("at the source: {}", selection.source.summary));
+    }
+    Ok(parts.join("; "))
 }
 
 /// Says where the values come from. It includes the cluster's ID, because a context's name is only the caller's own.

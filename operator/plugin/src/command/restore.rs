@@ -87,7 +87,7 @@ pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failu
 }
 
 /// Returns the ID and the namespace of a request.
-async fn locate_request(backend: &Backend, name: &str) -> Result<(RequestId, ConfigLocation), Failure> {
+pub(super) async fn locate_request(backend: &Backend, name: &str) -> Result<(RequestId, ConfigLocation), Failure> {
     match backend {
         Backend::Direct(nodes) => {
             let request = http_api::get_request(nodes, name).await?;

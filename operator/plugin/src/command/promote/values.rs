@@ -1,0 +1,110 @@
+//! Selects the whole values that `promote` copies.
+
+use std::collections::BTreeMap;
+
+use confman_api::ids::ConfigKey;
+use confman_api::promotion::PromotionSourceBody;
+
+use super::selection::{Selection, Sides, caveat};
+use crate::client::nodes::parse_value;
+use crate::command::key_path::spelling_hint;
+use crate::command::submit::ChangeSetArgs;
+use crate::contexts::name_context;
+use crate::failure::{Failure, FailureKind};
+use crate::output::{print_notice, warnings};
+use crate::text::{sanitize, shown_path};
+
+pub(super) async fn select(
+    sides: &Sides,
+    keys: &[ConfigKey],
+    change_set: &ChangeSetArgs,
+) -> Result<Selection, Failure> {
+    let Sides {
+        from_context,
+        from,
+        to_context,
+        to,
+        ..
+    } = sides;
+    let crosses_clusters = sides.crosses_clusters;
+    let named = |key: &ConfigKey| {
+        let missing = || {
+            FailureKind::NotFound.with_message(format!(
+                "{} has no value{}",
+                shown_path(&from.path, key),
+                spelling_hint(from, key)
+            ))
+        };
+        from.values
+            .get(key)
+            .ok_or_else(|| name_context(from_context.name.as_deref(), missing()))
+    };
+    let mut values = keys.iter().map(named).collect::<Result<Vec<_>, _>>()?;
+    if values.is_empty() {
+        values.extend(from.own_values());
+    }
+    let only_there = to
+        .own_values()
+        .map(|live| &live.key)
+        .filter(|key| !from.values.contains_key(*key));
+    let message = format!(
+        "the list is longer in {}, and promote deletes nothing; use `edit` to remove",
+        to.path
+    );
+    warnings::print_mixed_lists(values.iter().map(|source| &source.key), only_there, &message);
+    let mut changes = BTreeMap::new();
+    let mut failed = Vec::new();
+    for source in values {
+        let (key, target) = (&source.key, to.values.get(&source.key));
+        let value = Some(parse_value(source.value.get(), source.value_type)?);
+        let current = target.map(|it| parse_value(it.value.get(), it.value_type));
+        let is_sensitive = source.sensitive || target.is_some_and(|target| target.sensitive);
+        let may_skip = target.is_some_and(|live| change_set.may_skip(live));
+        if may_skip && !(is_sensitive && crosses_clusters) && value == current.transpose()? {
+            continue;
+        }
+        if is_sensitive {
+            let why = if crosses_clusters {
+                "is neither compared nor copied between clusters"
+            } else if to_context.backend.kubernetes().is_some() {
+                "a request object would show it"
+            } else {
+                "is not copied"
+            };
+            let why = format!("{} is sensitive, and {why}; use `submit --draft`", key.shown());
+            if !keys.is_empty() {
+                return Err(FailureKind::Rejected.with_message(why));
+            }
+            print_notice(&format!("skipped: {why}"));
+            continue;
+        }
+        if source.failure.is_some() {
+            failed.push(key.clone());
+            if keys.is_empty() {
+                print_notice(&sanitize(&format!(
+                    "skipped: {} has a failed value; undo or fix it in {}, or name the key to copy it anyway",
+                    key.shown(),
+                    from.path
+                )));
+                continue;
+            }
+        }
+        changes.insert(key.clone(), value);
+    }
+    let body = PromotionSourceBody {
+        namespace: from.path.clone(),
+        request: None,
+        keys: changes.keys().cloned().collect(),
+    };
+    // Nodes before 0.6 cannot tell how far a value got. The preview then says that it is unknown.
+    let source = from.nodes.client.promotion_source(&body).await.unwrap_or_default();
+    let verb = if keys.is_empty() { "leaves out" } else { "copies" };
+    Ok(Selection {
+        changes,
+        source,
+        caveat: caveat(
+            &format!("{verb} values that failed or were aborted in a rollout"),
+            &failed,
+        ),
+    })
+}
