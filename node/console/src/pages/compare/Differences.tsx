@@ -14,10 +14,10 @@ import { Notice } from "../../components/states";
 import { KeyName } from "../../components/Visible";
 import { ChangeList } from "../../diff/ChangeList";
 import type { Change } from "../../diff/changes";
-import { ProposeDialog } from "../../diff/ProposeDialog";
 import { shownKey } from "../../keys";
 import { count } from "../../text";
 import { putOf } from "../../values";
+import { PromoteValues } from "../promotion/PromoteValues";
 import { type Difference, failureNote, type Pair } from "./pairs";
 
 export function Differences({ from, to, differences }: Pair & { differences: Difference[] }): ReactNode {
@@ -113,9 +113,7 @@ export function Differences({ from, to, differences }: Pair & { differences: Dif
           )
         }
       />
-      {promotion && (
-        <ProposeDialog title={`Promote from ${from} to ${to}`} {...promotion} onClose={() => setPromotion(undefined)} />
-      )}
+      {promotion && <PromoteValues from={from} {...promotion} onClose={() => setPromotion(undefined)} />}
     </div>
   );
 }

@@ -2,10 +2,9 @@
 import type { Values } from "../../api/queries";
 import type { EffectiveValue } from "../../api/types";
 import type { Change } from "../../diff/changes";
-import { shownKeys } from "../../keys";
 import { isWithin, joinPath } from "../../paths";
-import { count } from "../../text";
 import { contentOf } from "../../values";
+import { someKeys } from "../promotion/notes";
 
 export interface Pair {
   from: string;
@@ -39,15 +38,11 @@ export function pairDescendants(paths: string[], from: string, to: string): { pa
   };
 }
 
-/** Keeps the note well within the length of a reason. */
-const MAX_NAMED_KEYS = 5;
-
 /** Tells the target's reviewers which promoted values have failed. It names no request, which they might not read. */
 export function failureNote(promoted: Difference[]): string | undefined {
   const keys = promoted.filter(({ source }) => source?.failure).map(({ key }) => key);
   if (keys.length === 0) return undefined;
-  const rest = keys.length > MAX_NAMED_KEYS ? ` and ${count(keys.length - MAX_NAMED_KEYS, "more key")}` : "";
-  return `Failed or aborted in the source namespace: ${shownKeys(keys.slice(0, MAX_NAMED_KEYS))}${rest}.`;
+  return `Failed or aborted in the source namespace: ${someKeys(keys)}.`;
 }
 
 /** Returns the pairs that differ. Ancestors must come first: a difference that is inherited is not repeated. */

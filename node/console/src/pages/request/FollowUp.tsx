@@ -9,11 +9,19 @@ import { isOpen } from "../../components/RequestState";
 import { unknownContentRefusal } from "../../unknown";
 import { urls } from "../../urls";
 import { TakeBack } from "../actions/TakeBack";
+import { PromoteRequest } from "../promotion/PromoteRequest";
 
-/** What can follow a request: its next revision, or taking it back. */
+/** What can follow a request: its next revision, its promotion, or taking it back. */
 export function FollowUp({ request }: { request: PublishRequest }): ReactNode {
   if (request.operation === "Govern" || request.revisedBy) return null;
-  if (request.state === "Published" && !request.undone) return <WayBack request={request} />;
+  if (request.state === "Published" && !request.undone) {
+    return (
+      <>
+        <PromoteRequest request={request} />
+        <WayBack request={request} />
+      </>
+    );
+  }
   // Resubmitting an activation would replace its standby change.
   if (request.temporary?.activates) return null;
   return request.erasure?.erasedKeys?.length ? null : <Amend request={request} />;

@@ -1,0 +1,110 @@
+// Carries what one published request changed to another namespace. The node merges it.
+import { Button, Checkbox, Modal } from "@mantine/core";
+import { useDisclosure } from "@mantine/hooks";
+import { type ReactNode, useState } from "react";
+import { Link } from "wouter";
+
+import { type PromotionSource, usePromotionPlan, usePromotionSource } from "../../api/promotion";
+import type { PublishRequest } from "../../api/types";
+import { CodeBlock } from "../../components/CodeBlock";
+import { NamespaceSelect } from "../../components/page";
+import { ErrorAlert, Loading, Notice, Pending } from "../../components/states";
+import { KeyName, Visible } from "../../components/Visible";
+import { Proposal } from "../../diff/ProposeDialog";
+import { count, shortId } from "../../text";
+import { urls } from "../../urls";
+import { putOf } from "../../values";
+import { originNote, someKeys } from "./notes";
+import { SourceProgress } from "./SourceProgress";
+
+export function PromoteRequest({ request }: { request: PublishRequest }): ReactNode {
+  const [isOpen, { open, close }] = useDisclosure();
+  if (request.temporary) return null;
+  const title = `Promote ${request.object?.name ?? shortId(request.id)} to another namespace`;
+  return (
+    <>
+      <Button variant="default" onClick={open}>
+        Promote to…
+      </Button>
+      {isOpen && (
+        <Modal opened size={880} onClose={close} title={<Visible text={title} />}>
+          <TargetChoice request={request} />
+        </Modal>
+      )}
+    </>
+  );
+}
+
+function TargetChoice({ request }: { request: PublishRequest }): ReactNode {
+  const [to, setTo] = useState("");
+  const source = usePromotionSource({ namespace: request.namespace, request: request.id });
+  // The rollout may fail while the dialog is open.
+  if (source.error) return <ErrorAlert error={source.error} />;
+  if (!source.data) return <Loading />;
+  return (
+    <div className="stack">
+      <p>Only what this request changed is carried over. The target keeps its other values and lines.</p>
+      <SourceProgress from={request.namespace} source={source.data} />
+      <NamespaceSelect label="Target" none="Choose a namespace" value={to} onChange={setTo} />
+      {to && <Plan key={to} request={request} source={source.data} to={to} />}
+    </div>
+  );
+}
+
+function Plan({ request, source, to }: { request: PublishRequest; source: PromotionSource; to: string }): ReactNode {
+  const [skipsConflicts, setSkipsConflicts] = useState(false);
+  const plan = usePromotionPlan({ namespace: to, edits: source.edits });
+  if (!plan.data) return <Pending query={plan} />;
+  const { conflicts, secrets } = plan.data;
+  const changes = plan.data.changes.map(({ key, after, expectedVersion }) => ({
+    ...(after ? putOf(key, after) : { key, operation: "Delete" }),
+    expectedVersion,
+  }));
+  const name = request.object?.name ?? request.id;
+  const leftOut = [...conflicts.map(({ key }) => key), ...secrets];
+  const origin = originNote(`${name} in ${request.namespace}`, source);
+  return (
+    <>
+      {conflicts.map(({ key, message, excerpt }) => (
+        <Notice
+          key={key}
+          tone="danger"
+          title={
+            <>
+              Conflict in <KeyName name={key} />
+            </>
+          }
+        >
+          <p>
+            It cannot be merged: <Visible text={message} />.
+          </p>
+          {excerpt && <CodeBlock text={excerpt} />}
+          <p>
+            <Link href={urls.edit(to, key)}>Edit it in {to}</Link>
+          </p>
+        </Notice>
+      ))}
+      {secrets.length > 0 && (
+        <Notice tone="warning" title="Secrets are not promoted">
+          <p>
+            <Visible text={`Change ${someKeys(secrets)} in ${to} separately.`} />
+          </p>
+        </Notice>
+      )}
+      {changes.length + leftOut.length === 0 && <p role="status">There is nothing to promote: {to} has this change.</p>}
+      {conflicts.length > 0 && changes.length > 0 && (
+        <Checkbox
+          label={`Promote only the ${count(changes.length, "key")} without a conflict`}
+          checked={skipsConflicts}
+          onChange={(event) => setSkipsConflicts(event.target.checked)}
+        />
+      )}
+      {changes.length > 0 && (conflicts.length === 0 || skipsConflicts) && (
+        <Proposal
+          submission={{ namespace: to, changes, reason: `Promote ${name}` }}
+          note={leftOut.length > 0 ? `${origin}\nLeaves out ${someKeys(leftOut)}.` : origin}
+        />
+      )}
+    </>
+  );
+}

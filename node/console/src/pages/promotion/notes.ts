@@ -1,0 +1,17 @@
+// What a promotion adds to its reason.
+import type { PromotionSource } from "../../api/promotion";
+import { shownKeys } from "../../keys";
+import { count } from "../../text";
+
+/** Keeps a note well within the length of a reason. */
+const MAX_NAMED_KEYS = 5;
+
+export function someKeys(keys: string[]): string {
+  const rest = keys.length > MAX_NAMED_KEYS ? ` and ${count(keys.length - MAX_NAMED_KEYS, "more key")}` : "";
+  return shownKeys(keys.slice(0, MAX_NAMED_KEYS)) + rest;
+}
+
+/** Tells the target's reviewers where a change comes from, whatever reason is given. */
+export function originNote(origin: string, source?: PromotionSource): string {
+  return `Promoted from ${origin}${source?.summary ? `; at the source: ${source.summary}` : ""}.`;
+}
