@@ -227,6 +227,9 @@ pub struct NamespaceStatus {
     /// Start of the next freeze of the namespace or an ancestor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_freeze: Option<Timestamp>,
+    /// With `deletionPolicy: Delete`, the content that would keep the namespace from being deleted with its object.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deletion_obstacles: Vec<String>,
 }
 
 /// A webhook whose deliveries are failing.

@@ -15,6 +15,7 @@ pub mod assumed;
 mod caller;
 mod commands;
 mod context;
+mod deletion_obstacles;
 mod failures;
 mod folders;
 mod governance;
@@ -32,6 +33,7 @@ mod validation;
 mod workflow;
 
 use context::{ApplyError, Context};
+pub use deletion_obstacles::list_deletion_obstacles;
 pub use permission::check_review_permission;
 pub use request_status::{outdated_reason, undoable_until};
 

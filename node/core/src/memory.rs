@@ -341,6 +341,10 @@ impl StateView for MemoryState {
             .or_else(|| request().map(|request| Occupant::Request(request.id.clone()))))
     }
 
+    fn has_drafts(&self, path: &NamespacePath) -> Result<bool, Infallible> {
+        Ok(self.drafts.keys().any(|(namespace, _)| namespace == path))
+    }
+
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Infallible> {
         Ok(self.entries.contains_key(path))
     }

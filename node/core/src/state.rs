@@ -138,6 +138,10 @@ pub trait StateView {
     /// A live key, draft or open request that prevents deleting the namespace, preferred in that order. Descendants
     /// are not considered.
     fn occupant(&self, path: &NamespacePath) -> Result<Option<Occupant>, Self::Error>;
+    /// Returns whether any key of the namespace has a draft. Defaulted for the same reason as [`Self::list_keys`].
+    fn has_drafts(&self, _path: &NamespacePath) -> Result<bool, Self::Error> {
+        Ok(false)
+    }
     /// Returns whether any key has history at `path`, including keys of a deleted namespace.
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, Self::Error>;
     /// Log index of the last change to a value or a `final` flag in the namespace; 0 before the first.

@@ -6,6 +6,7 @@ mod audit_trail;
 mod backlog;
 mod comments;
 mod declarations;
+mod deletion_obstacles;
 mod descendants;
 mod diffs;
 mod effective;

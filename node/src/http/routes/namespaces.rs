@@ -1,6 +1,7 @@
 //! Reads and writes config namespaces. Viewers read and admins write; a change that loosens governance becomes a
 //! publish request.
 
+mod obstacles;
 mod subresource;
 pub(super) mod warnings;
 
@@ -272,7 +273,10 @@ pub async fn delete(app: &App, ctx: &RequestContext, body: Body) -> Result<Respo
         path,
         expected_revision,
     });
-    let result = write::propose(app, incoming, command).await?;
+    let result = match write::propose(app, incoming, command).await {
+        Ok(result) => result,
+        Err(refusal) => return Err(Box::pin(obstacles::explain(app, ctx, refusal)).await),
+    };
     let Outcome::NamespaceDeleted { .. } = result.outcome else {
         return write::pending_response(result);
     };

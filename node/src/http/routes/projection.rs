@@ -16,6 +16,7 @@ use confman_api::projection::{
 };
 use confman_api::target;
 use confman_core::access::Role;
+use confman_core::apply::list_deletion_obstacles;
 use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::principal::Principal;
@@ -153,6 +154,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         Some(namespace) => binding_warnings(app, &path, &namespace.settings).await?,
         None => Vec::new(),
     };
+    let deletion_obstacles = find_deletion_obstacles(app, path.clone()).await?;
     let violations = crate::http::run_blocking(move || validator.find_violations(&path)).await?;
     reply::json(&NamespaceStatus {
         keys,
@@ -164,6 +166,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         freeze: FreezeView::active_at(&lineage, now),
         next_freeze,
         schema_warnings,
+        deletion_obstacles,
         violations: match violations {
             Ok(violations) => violations,
             // Validating all values is too expensive, so the violations are unknown.
@@ -173,6 +176,16 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
             }
         },
     })
+}
+
+async fn find_deletion_obstacles(app: &App, path: NamespacePath) -> Result<Vec<String>, Problem> {
+    let namespace = app.reader.state().namespace(&path);
+    if namespace.is_some_and(|found| found.settings.governance.goes_with_object) {
+        return app
+            .read_blocking(move |view| list_deletion_obstacles(view, now(), None, &path))
+            .await;
+    }
+    Ok(Vec::new())
 }
 
 /// Returns `true` if the object that claims `path` is in a Kubernetes namespace that may no longer declare that path.

@@ -228,6 +228,10 @@ impl<R: RowSource> StateView for View<R> {
         Ok(open.and_then(|id| RequestId::parse(&id).ok()).map(Occupant::Request))
     }
 
+    fn has_drafts(&self, path: &NamespacePath) -> Result<bool, ReadError> {
+        Ok(self.first_key_suffix(&keys::drafts_prefix(path))?.is_some())
+    }
+
     fn has_entries(&self, path: &NamespacePath) -> Result<bool, ReadError> {
         let has_entry_row = self.first_key_suffix(&keys::entries_prefix(path))?.is_some();
         Ok(has_entry_row || self.first_key_suffix(&keys::live_values_prefix(path, ""))?.is_some())

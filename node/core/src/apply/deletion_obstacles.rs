@@ -1,0 +1,122 @@
+//! Explains everything that keeps a namespace from being deleted. Applying a deletion stops at the first obstacle, so
+//! this runs outside the log.
+
+use super::context::{ApplyError, ApplyResult, Context};
+use super::unsettled::find_returning_key;
+use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::principal::Actor;
+use crate::state::StateView;
+
+/// How many keys, requests and descendants are named, each.
+const MAX_NAMED: usize = 10;
+
+/// Lists what the namespace at `path` still holds, each with the command that removes it, in an order that works.
+/// Nothing is named without `admin`, an admin of the namespace with aliases resolved.
+///
+/// # Errors
+/// Only if `view` could not be read.
+pub fn list_deletion_obstacles<V: StateView>(
+    view: &V,
+    now: Timestamp,
+    admin: Option<&Actor>,
+    path: &NamespacePath,
+) -> Result<Vec<String>, V::Error> {
+    match list(&Context::for_reading(view, now)?, admin, path) {
+        Ok(obstacles) => Ok(obstacles),
+        Err(ApplyError::Rejected(_)) => Ok(Vec::new()),
+        Err(ApplyError::Storage(fault)) => Err(fault),
+    }
+}
+
+fn list<V: StateView>(
+    context: &Context<'_, V>,
+    admin: Option<&Actor>,
+    path: &NamespacePath,
+) -> ApplyResult<Vec<String>, V> {
+    let mut obstacles = describe_requests(context, admin, path)?;
+    if let Some((key, deletion)) = find_returning_key(context, path)? {
+        obstacles.push(if admin.is_some() {
+            format!("the key {}, whose deletion is not settled: {deletion}", key.shown())
+        } else {
+            "a deleted key that can still return: see `kubectl confman status`".to_owned()
+        });
+    }
+    let keys = context
+        .view
+        .list_keys(path, MAX_NAMED + 1)
+        .map_err(ApplyError::Storage)?;
+    if !keys.is_empty() {
+        let names = if admin.is_some() {
+            name_keys(&keys)
+        } else {
+            String::new()
+        };
+        obstacles.push(format!("keys{names}: run `kubectl confman delete {path} --all`"));
+    }
+    if context.view.has_drafts(path).map_err(ApplyError::Storage)? {
+        obstacles.push(format!("drafts: run `kubectl confman delete {path} --drafts`"));
+    }
+    obstacles.extend(describe_descendants(context, admin, path)?);
+    Ok(obstacles)
+}
+
+fn name_keys(keys: &[ConfigKey]) -> String {
+    let names: Vec<_> = keys.iter().take(MAX_NAMED).map(ConfigKey::shown).collect();
+    let rest = if keys.len() > MAX_NAMED { " and more" } else { "" };
+    format!(" ({}{rest})", names.join(", "))
+}
+
+fn describe_requests<V: StateView>(
+    context: &Context<'_, V>,
+    admin: Option<&Actor>,
+    path: &NamespacePath,
+) -> ApplyResult<Vec<String>, V> {
+    let mut obstacles = Vec::new();
+    for id in context.view.open_requests_in(path).map_err(ApplyError::Storage)? {
+        if context.load_request(&id)?.deletes_namespace() {
+            continue;
+        }
+        if admin.is_none() || obstacles.len() == MAX_NAMED {
+            let more = if obstacles.is_empty() { "" } else { "more " };
+            obstacles.push(format!("{more}open requests: see `kubectl confman review --all`"));
+            break;
+        }
+        obstacles.push(format!(
+            "an open request: run `kubectl confman reject {id}`, or `withdraw` if it is yours"
+        ));
+    }
+    Ok(obstacles)
+}
+
+/// Children come before their parents.
+fn describe_descendants<V: StateView>(
+    context: &Context<'_, V>,
+    admin: Option<&Actor>,
+    path: &NamespacePath,
+) -> ApplyResult<Vec<String>, V> {
+    let descendants = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
+    let (mut obstacles, mut has_hidden) = (Vec::new(), false);
+    for descendant in descendants.iter().rev() {
+        let Some(admin) = admin.filter(|_| obstacles.len() < MAX_NAMED) else {
+            let more = if obstacles.is_empty() { "" } else { "more " };
+            obstacles.push(format!("{more}namespaces below it: see `kubectl confman tree {path}`"));
+            break;
+        };
+        let child = &descendant.path;
+        if !context.can_read(admin, child)? {
+            has_hidden = true;
+            continue;
+        }
+        let delete = format!("kubectl confman delete {child}");
+        let keys = context.view.list_keys(child, 1).map_err(ApplyError::Storage)?;
+        obstacles.push(if keys.is_empty() {
+            format!("the namespace {child}: run `{delete}`")
+        } else {
+            format!("the namespace {child} with its keys: run `{delete} --all`, then `{delete}`")
+        });
+    }
+    if has_hidden {
+        obstacles.push("a namespace below it that you may not read: ask an admin of /".to_owned());
+    }
+    Ok(obstacles)
+}
