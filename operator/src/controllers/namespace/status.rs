@@ -33,9 +33,12 @@ pub(super) fn compute_status(
     let missing = describe_missing(&old)
         .map(|text| format!("; {text}"))
         .unwrap_or_default();
+    let obstacles = describe_deletion_obstacles(synced);
     let ready_conditions = |revision: u64| {
         Reason::Declared
-            .with(format!("{path} is as declared since index {revision}{missing}"))
+            .with(format!(
+                "{path} is as declared since index {revision}{missing}{obstacles}"
+            ))
             .ready()
     };
     let mut next = ConfigNamespaceStatus {
@@ -93,6 +96,15 @@ pub(super) fn compute_status(
     }
     next.conditions = [own_conditions, sync_conditions].concat();
     Some(next)
+}
+
+/// Says beforehand why `deletionPolicy: Delete` would keep the namespace, since a deleted object has no status.
+fn describe_deletion_obstacles(synced: &SyncResult) -> String {
+    let Some(live) = synced.live.as_ref().filter(|live| !live.deletion_obstacles.is_empty()) else {
+        return String::new();
+    };
+    let obstacles = live.deletion_obstacles.join("\n- ");
+    format!("; deleting this object would keep the namespace. To delete both, first remove:\n- {obstacles}")
 }
 
 fn set_stamp_digests(active: Option<Digest>, object: &ConfigNamespace, status: &mut ConfigNamespaceStatus) {
