@@ -8,6 +8,7 @@ mod audit;
 mod comment;
 mod compare;
 mod decide;
+mod delete;
 mod diff;
 mod dismiss;
 mod doctor;
@@ -75,6 +76,9 @@ pub(crate) enum Command {
     Render(render::Render),
     /// Submit a change of one key for review.
     Submit(submit::Submit),
+    /// Request the deletion of keys, or delete an empty namespace.
+    #[command(visible_alias = "rm")]
+    Delete(delete::Delete),
     /// Submit the keys of a file, a directory or a `ConfigMap` as one request.
     Import(import::Import),
     /// Write the keys of a namespace as a file or a directory.
@@ -132,7 +136,7 @@ pub(crate) enum Command {
     Watch(watch::Watch),
     /// Open the web console, as the user of your kubeconfig.
     Ui(ui::Ui),
-    /// Show your subject, whether you count as a person, and your roles.
+    /// Show your subject, whether you count as a person, and your roles; with --as, what someone else holds.
     Whoami,
     /// Set up a Kubernetes namespace for a team, and move a workload from its `ConfigMap`s or let it read over HTTP.
     Onboard(onboard::Onboard),
@@ -193,6 +197,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::ResetTime => Box::pin(reset_time::run(&options)).await,
         Command::Whoami => Box::pin(whoami::run(&options)).await,
         Command::Submit(args) => Box::pin(submit::run(&options, &args)).await,
+        Command::Delete(args) => Box::pin(delete::run(&options, &args)).await,
         Command::Resubmit(args) => Box::pin(resubmit::run(&options, &args)).await,
         Command::Amend(args) => Box::pin(amend::run(&options, &args)).await,
         Command::Review(args) => Box::pin(review::run(&options, &args)).await,

@@ -13,6 +13,7 @@ mod failures;
 mod governance;
 mod imports;
 mod inheritance;
+mod leaving;
 mod login;
 mod nested_keys;
 mod offboarding;

@@ -34,7 +34,7 @@ pub(crate) struct Options {
     /// Path of the kubeconfig. Default: as in kubectl.
     #[arg(long, global = true, value_name = "FILE", help_heading = "Kubernetes")]
     pub(crate) kubeconfig: Option<PathBuf>,
-    /// User to impersonate.
+    /// Kubernetes user to impersonate. For `whoami`, also a subject to look up, such as user:bob.
     #[arg(long = "as", global = true, value_name = "USER", help_heading = "Kubernetes")]
     pub(crate) impersonate: Option<String>,
     /// Group to impersonate; can be repeated.
@@ -98,6 +98,17 @@ impl Options {
         let names = [&self.namespace, &self.context, &self.impersonate, &self.confman];
         self.kubeconfig.is_some() || names.iter().any(|name| name.is_some())
     }
+
+    /// Refuses `--as` where there is no API server to impersonate anyone.
+    pub(crate) fn check_no_impersonation(&self) -> Result<(), Failure> {
+        if self.impersonate.is_some() {
+            return Err(FailureKind::Usage.with_message(
+                "--as needs Kubernetes: a token or API key acts only as its owner.\nLeave it out, or see what someone \
+                 holds with `kubectl confman whoami --as SUBJECT`",
+            ));
+        }
+        Ok(())
+    }
 }
 
 /// A namespaced Kubernetes resource type that the plugin can read and watch.
@@ -133,6 +144,9 @@ impl Connection {
             return Err(FailureKind::Usage.with_message("this needs Kubernetes, and --no-kubernetes is set"));
         }
         let loaded = kubeconfig::load(options.kubeconfig.as_deref(), options.context.as_deref());
+        if loaded.is_err() && !options.url.is_empty() {
+            options.check_no_impersonation()?;
+        }
         let mut config = loaded.map_err(|error| {
             FailureKind::Usage.with_message(format!(
                 "no Kubernetes cluster is configured: {}.\nSet KUBECONFIG, or name one with --kubeconfig and --context. \

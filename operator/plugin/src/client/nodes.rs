@@ -62,7 +62,8 @@ impl NodeConnection {
         Self::for_cluster(connection, &cluster, Some(location)).await
     }
 
-    /// Connects to `cluster` with the explicit credential, or else with the Kubernetes login.
+    /// Connects to `cluster` with the explicit credential, or else with the Kubernetes login. Only the login can
+    /// impersonate, so `--as` selects it.
     pub(crate) async fn for_cluster(
         connection: &Connection,
         cluster: &ConfmanCluster,
@@ -79,13 +80,14 @@ impl NodeConnection {
             login_failure: None,
         };
         match credential::from_options(&connection.options) {
-            Some(given) => Ok(nodes.with_credential(given, None)),
-            None => Box::pin(nodes.log_in(connection, cluster, location)).await,
+            Some(given) if connection.options.impersonate.is_none() => Ok(nodes.with_credential(given, None)),
+            Some(_) | None => Box::pin(nodes.log_in(connection, cluster, location)).await,
         }
     }
 
     /// Connects to the nodes at `--url` with the explicit credential, without Kubernetes.
     pub(crate) fn connect_direct(options: &Options) -> Result<Self, Failure> {
+        options.check_no_impersonation()?;
         if options.url.is_empty() {
             return Err(FailureKind::Usage.with_message("without Kubernetes, give --url or set CONFMAN_URL"));
         }

@@ -25,7 +25,7 @@ use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::files::{Files, print_messages};
-use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
+use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, shell_quote};
 use crate::output::{print_notice, warnings, write};
 use crate::request::{colorize_diff, format_effective_changes};
 
@@ -65,7 +65,11 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         None => args.files.import(options).await?,
     };
     if args.prune && adopted.is_none_or(AdoptedEdit::is_complete) && imported.entries.is_empty() {
-        return Err(FailureKind::Usage.with_message("there are no keys to import, so --prune would delete all keys"));
+        return Err(FailureKind::Usage.with_message(format!(
+            "there are no keys to import, so --prune would delete all keys.\nTo empty the whole namespace:\n  \
+             {KUBECTL_CONFMAN} delete {} --all",
+            shell_quote(&args.name)
+        )));
     }
     let backend = Backend::select(options, Target::Namespace(&args.name)).await?;
     let view = backend.read_to_change(&args.name, args.change_set.wait).await;

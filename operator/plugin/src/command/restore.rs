@@ -110,9 +110,9 @@ pub(super) async fn locate_request(backend: &Backend, name: &str) -> Result<(Req
     }
 }
 
-/// Finds where to submit the revert of a request in `source`. The `ConfigNamespace` may be in another Kubernetes
-/// namespace; if there is none, the revert goes to the nodes.
-async fn find_destination(
+/// Finds where to submit a request for `source` or its `descendant`. The `ConfigNamespace` may be in another Kubernetes
+/// namespace; if there is none, the request goes to the nodes.
+pub(super) async fn find_destination(
     backend: &Backend,
     source: &ConfigLocation,
     descendant: Option<&str>,

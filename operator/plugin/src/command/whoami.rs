@@ -1,10 +1,14 @@
 //! `whoami`: shows the caller's identity and roles as the nodes see them.
 
+mod lookup;
+
+use confman_api::principal::Principal;
 use confman_api::whoami::{CredentialKind, WhoamiView};
 
 use crate::backend::{Backend, Target};
 use crate::client::connection::Options;
-use crate::failure::Failure;
+use crate::client::credential;
+use crate::failure::{Failure, FailureKind};
 use crate::output::table::Table;
 use crate::request::format_fields;
 use crate::text::sanitize;
@@ -12,8 +16,22 @@ use crate::text::sanitize;
 /// Prints the caller's subject, whether they count as a person, and their roles. With `-o json` or `-o yaml`, prints
 /// the node's response instead.
 pub(crate) async fn run(options: &Options) -> Result<(), Failure> {
+    let has_kubernetes_login = !options.no_kubernetes && credential::from_options(options).is_none();
+    if let Some(name) = &options.impersonate
+        && (!has_kubernetes_login || Principal::parse(name).is_ok())
+    {
+        return Box::pin(lookup::run(options, name)).await;
+    }
     let nodes = Backend::select(options, Target::Any).await?.nodes(None).await?;
     let caller = nodes.whoami().await?;
+    if let Some(name) = &options.impersonate
+        && caller.credential != CredentialKind::KubernetesLogin
+    {
+        let subject = Principal::from_kubernetes_username(name);
+        return Err(FailureKind::Rejected.with_message(format!(
+            "cannot log in as {name}; an admin can look them up with --as {subject}"
+        )));
+    }
     options.output.print(&caller, || render(&caller))
 }
 

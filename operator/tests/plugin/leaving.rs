@@ -1,0 +1,101 @@
+//! A team or a person leaves: `delete` and `whoami --as`.
+
+use confman_operator_testing::wait::{ensure, eventually};
+use serde_json::Value;
+
+use crate::cluster::{Cluster, OPS_API_KEY};
+use crate::reviews::assert_shows;
+use crate::terminal::Terminal;
+
+fn check(terminal: &Terminal, arguments: &str, code: i32, parts: &[&str]) {
+    assert_shows(&terminal.capture(&format!("kubectl confman {arguments}")), code, parts);
+}
+
+/// Runs a command that submits a request, has Bob approve it, and returns its ID.
+fn approve(terminal: &Terminal, arguments: &str) -> String {
+    let (screen, _) = terminal.capture(&format!("kubectl confman {arguments} -o json 2>/dev/null"));
+    let object: Value = serde_json::from_str(&screen).expect(arguments);
+    let name = object["metadata"]["name"].as_str().expect("a name");
+    let approved = terminal.capture_confirmed(&format!("kubectl confman approve {name} --context bob"));
+    assert_shows(&approved, 0, &[]);
+    object["metadata"]["uid"].as_str().expect("a UID").to_owned()
+}
+
+async fn wait_for(terminal: &Terminal, command: &str, text: &str) {
+    eventually("the command prints it", async || {
+        let (screen, _) = terminal.capture(command);
+        ensure(screen.contains(text), screen)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn namespace_is_deleted_by_following_its_refusal() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    terminal.capture(r"printf 'a=1\nb=2\nc=3\nd=4\n' > app.env; echo '{}' > empty.json");
+    approve(terminal, "import payments --from-file app.env");
+    check(
+        terminal,
+        "import payments --from-file empty.json --prune",
+        2,
+        &["delete payments --all"],
+    );
+    check(terminal, "delete payments/a payments/typo", 4, &["typo has no value"]);
+    check(terminal, "delete payments a", 2, &["is a namespace"]);
+    check(terminal, "delete payments --publish-at 1h", 2, &["only to keys"]);
+    approve(terminal, "rm payments/a /teams/payments/b");
+    check(terminal, "submit payments/e 5 --draft", 0, &[]);
+
+    let obstacles = [
+        "an open request",
+        "keys (c, d)",
+        "--drafts",
+        "delete confignamespace payments",
+    ];
+    check(terminal, "delete payments --context bob", 3, &obstacles);
+    assert_shows(&terminal.capture_confirmed("kubectl confman withdraw"), 0, &[]);
+    check(terminal, "delete payments --drafts", 0, &[]);
+    approve(terminal, "delete payments --all");
+    check(terminal, "get payments/c", 4, &[]);
+
+    let deleted = terminal.capture("kubectl delete confignamespace payments --context bob");
+    assert_shows(&deleted, 0, &[]);
+    wait_for(
+        terminal,
+        "kubectl confman delete /teams/payments --context bob",
+        "is deleted",
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn as_flag_never_shows_the_caller_instead() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    let id = approve(terminal, "submit payments/limit 1 --standby throttle");
+    let dismiss = format!("dismiss {id} ");
+    let direct = format!("--no-kubernetes --api-key {OPS_API_KEY}");
+    check(
+        terminal,
+        &format!("whoami --as bob {direct}"),
+        0,
+        &["user:bob", "admin", &dismiss],
+    );
+    check(
+        terminal,
+        "whoami --as user:corp/bob --context bob",
+        0,
+        &["No roles", "did you mean user:bob"],
+    );
+    check(terminal, "whoami --as user:bob", 3, &["only an admin"]);
+    check(
+        terminal,
+        &format!("tree / --as dan {direct}"),
+        2,
+        &["--as needs Kubernetes"],
+    );
+    let as_ada = format!("delete payments --context admin --as ada --api-key {OPS_API_KEY}");
+    let (screen, code) = terminal.capture(&format!("kubectl confman {as_ada}"));
+    assert!(code != Some(0) && !screen.contains("still has"), "{screen}");
+}
