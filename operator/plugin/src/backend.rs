@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use confman_api::ids::{NamespacePath, RequestId};
 use confman_api::publish_request::PublishRequestView;
-use confman_api::setting_name::to_shown;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
 
@@ -234,15 +233,17 @@ pub(crate) async fn connect_to_location(
     backend.connect(path).await
 }
 
-/// Parses the absolute path of a key or namespace.
+/// Parses the absolute path of a key or namespace. Its first slash is optional.
 pub(crate) fn parse_location(text: &str) -> Result<ConfigLocation, Failure> {
-    if !text.starts_with('/') {
-        return Err(FailureKind::Usage.with_message(format!(
-            "without Kubernetes, give the whole path, such as /{}",
-            to_shown(text)
-        )));
+    ConfigLocation::resolve(&[], &to_absolute(text)?)
+}
+
+/// Adds the first slash to a path that lacks it. An empty text, as from an unset variable, does not mean `/`.
+pub(crate) fn to_absolute(text: &str) -> Result<String, Failure> {
+    if text.is_empty() {
+        return Err(FailureKind::Usage.with_message("the path is empty; the root namespace is /"));
     }
-    ConfigLocation::resolve(&[], text)
+    Ok(format!("/{}", text.strip_prefix('/').unwrap_or(text)))
 }
 
 /// Parses the absolute path of a namespace.

@@ -2,4 +2,5 @@
 
 pub(crate) mod args;
 pub(crate) mod completion;
+mod guesses;
 mod help;

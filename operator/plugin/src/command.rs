@@ -63,6 +63,7 @@ pub(crate) enum Command {
     /// Show a value, or a namespace's effective view.
     Get(get::Get),
     /// Show namespaces and keys as a tree.
+    #[command(aliases = ["ls", "list"])]
     Tree(tree::Tree),
     /// List who has read a namespace in the last 24 hours, and whether they fetched its current values.
     Readers(readers::Readers),
@@ -75,6 +76,7 @@ pub(crate) enum Command {
     /// Print the manifest of a publish request, or with --from-file of a `ConfigSet`, for Git.
     Render(render::Render),
     /// Submit a change of one key for review.
+    #[command(aliases = ["set", "put"])]
     Submit(submit::Submit),
     /// Request the deletion of keys, or delete an empty namespace.
     #[command(visible_alias = "rm")]

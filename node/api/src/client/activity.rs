@@ -1,6 +1,6 @@
 //! Client methods for the activity feed, for search, and for what is going on now.
 
-use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
 
 use super::public::resource_path;
 use super::{Client, ClientError};
@@ -8,6 +8,19 @@ use crate::activity::ActivityView;
 use crate::delivery::NowView;
 use crate::listing::{Page, Paging};
 use crate::search::SearchMatch;
+
+/// Selects changes of the activity feed. The default selects all.
+#[derive(Clone, Debug, Default)]
+pub struct ActivityFilter {
+    /// The earliest time, inclusive.
+    pub from: Option<Timestamp>,
+    /// The latest time, exclusive.
+    pub to: Option<Timestamp>,
+    /// Only the changes of keys with this name.
+    pub key: Option<ConfigKey>,
+    /// Only the changes of this author: a subject, or only its name.
+    pub author: Option<String>,
+}
 
 impl Client {
     /// Returns the rollouts, failures, freezes and temporary values that the caller may see, and what waits for them.
@@ -24,7 +37,28 @@ impl Client {
         to: Option<Timestamp>,
         paging: &Paging,
     ) -> Result<Page<ActivityView>, ClientError> {
-        let query = self.read_query().with("from", from).with("to", to).with_paging(paging);
+        let filter = ActivityFilter {
+            from,
+            to,
+            ..ActivityFilter::default()
+        };
+        self.list_filtered_activity(namespace, &filter, paging).await
+    }
+
+    /// Like [`Self::list_activity`], for the changes that match `filter`.
+    pub async fn list_filtered_activity(
+        &self,
+        namespace: &NamespacePath,
+        filter: &ActivityFilter,
+        paging: &Paging,
+    ) -> Result<Page<ActivityView>, ClientError> {
+        let query = self
+            .read_query()
+            .with("from", filter.from)
+            .with("to", filter.to)
+            .with("key", filter.key.as_ref())
+            .with("author", filter.author.as_ref())
+            .with_paging(paging);
         self.get(query.into_path(&resource_path("activity", namespace))).await
     }
 

@@ -15,7 +15,7 @@ use crate::change::value::RequestArgs;
 use crate::client::connection::Options;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::suggestion::{KUBECTL_CONFMAN, how_to_find_request};
 use crate::output::warnings;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::view::{amend_advice, outdated_reason, status_message};
@@ -25,16 +25,18 @@ use crate::text::{comma_separated, sanitize};
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) async fn get_request(nodes: &NodeConnection, name: &str) -> Result<PublishRequestView, Failure> {
-    let id = RequestId::parse(name).map_err(|error| {
+    let id = RequestId::parse(name).map_err(|_| {
         FailureKind::Usage.with_message(format!(
-            "{name}: {error}.\n`{KUBECTL_CONFMAN} review --all` lists the IDs"
+            "{name} is not the ID of a request.\n{}",
+            how_to_find_request(name)
         ))
     })?;
     let found = nodes.client.get_publish_request(&id).await;
     let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
     found.ok_or_else(|| {
         FailureKind::NotFound.with_message(format!(
-            "there is no request {name}, or you hold no role there.\n`{KUBECTL_CONFMAN} review --all` lists those that are open"
+            "there is no request {name}, or you hold no role there.\n{}",
+            how_to_find_request(name)
         ))
     })
 }

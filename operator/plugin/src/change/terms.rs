@@ -14,7 +14,7 @@ pub(crate) struct TermOptions {
     /// Undo the change automatically if its rollout or watch fails within the undo window.
     #[arg(long)]
     pub(crate) auto_undo: bool,
-    /// Publish no earlier than this time, such as 2027-03-01T06:00:00Z, or this long from now, such as 1h. Default: once approved.
+    /// Publish no earlier than this time, as `YYYY-MM-DDThh:mm:ssZ`, or this long from now, such as 1h. Default: once approved.
     #[arg(long, value_name = "TIME", value_parser = parse_future_time)]
     pub(crate) publish_at: Option<Timestamp>,
     /// Go ahead of other changes in a rollout, soak only briefly, and pass a freeze that you and the approvers could
@@ -115,7 +115,7 @@ fn parse_time_after(text: &str, start: Timestamp) -> Result<Timestamp, String> {
     match relative.or_else(|_| Timestamp::parse(text)) {
         Ok(time) if time > start => Ok(time),
         Ok(_) => Err("it is in the past; give a later time".to_owned()),
-        Err(_) => Err("give a time like 2027-03-01T06:00:00Z, or a duration like 90m".to_owned()),
+        Err(_) => Err("give a time like YYYY-MM-DDThh:mm:ssZ, or a duration like 90m".to_owned()),
     }
 }
 

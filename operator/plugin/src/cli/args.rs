@@ -3,7 +3,7 @@
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 
 use crate::candidates;
-use crate::cli::help;
+use crate::cli::{guesses, help};
 use crate::client::connection::Options;
 use crate::command::Command;
 use crate::output::suggestion;
@@ -13,7 +13,8 @@ Exit codes: 0 success, 1 failure, 2 usage error, 3 denied, rejected or undone, 4
 7 differences found (with --exit-code), 8 audit verification incomplete.
 
 A KEY is NAMESPACE/KEY, where NAMESPACE is the name of a ConfigNamespace (payments/rate-limit), or a whole path \
-(/teams/payments/rate-limit).";
+(/teams/payments/rate-limit). Without Kubernetes, it is always a whole path, and the first slash is optional. A REQUEST is \
+a name or ID that `review` or `activity` lists. The examples use the sample data of the quick start.";
 
 /// Submit, review and read configuration in Confman.
 #[derive(Debug, Parser)]
@@ -32,7 +33,9 @@ impl Args {
     /// Parses the process arguments and records the global options for suggested commands. Exits on a usage error or
     /// `--help`.
     pub(crate) fn parse_or_exit() -> Self {
-        let matches = parser().get_matches();
+        let matches = parser()
+            .try_get_matches()
+            .unwrap_or_else(|error| guesses::answer(parser(), error).exit());
         suggestion::record_options(&Self::command(), &matches);
         Self::from_arg_matches(&matches).unwrap_or_else(|error| error.exit())
     }

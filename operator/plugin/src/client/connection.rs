@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use crate::client::kubeconfig;
 use crate::failure::{Failure, FailureKind, kube_failure};
 use crate::output::Format;
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::suggestion::{KUBECTL_CONFMAN, how_to_find_request};
 
 /// Options that every command has.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -216,7 +216,8 @@ impl Connection {
         if name.contains('/') {
             return Err(FailureKind::Usage.with_message(format!(
                 "{name} is not a publish request name. Looser governance is read with `{KUBECTL_CONFMAN} review {name}`; its requester \
-                 withdraws it by reapplying the previous spec"
+                 withdraws it by reapplying the previous spec.\n{}",
+                how_to_find_request(name)
             )));
         }
         let found = self.api::<PublishRequest>().get_opt(name).await;

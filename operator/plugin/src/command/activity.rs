@@ -1,9 +1,11 @@
 //! `activity`: lists recent changes with their authors, their old and new values, and their delivery.
 
+mod settings;
+
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::activity::{ActivityKey, ActivityValue, ActivityView};
-use confman_api::audit::OmissionReason;
-use confman_api::client::ClientError;
+use confman_api::audit::{AuditAction, OmissionReason};
+use confman_api::client::{ActivityFilter, ClientError};
 use confman_api::delivery::DeliveryState;
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::listing::{Page, Paging};
@@ -11,30 +13,38 @@ use confman_api::value::ValueType;
 use confman_api::watch::ChangeKind;
 use serde::Serialize;
 
+use super::key_path::{self, Purpose};
+use crate::backend::{self, Backend};
+use crate::candidates;
 use crate::change::terms::parse_past_time;
 use crate::client::connection::Options;
+use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
-use crate::failure::Failure;
+use crate::failure::{Failure, FailureKind};
 use crate::output::print_notice;
 use crate::output::suggestion::KUBECTL_CONFMAN;
-use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
-use crate::text::{comma_separated, excerpt, sanitize_diff, shown_path};
-use crate::{backend, candidates};
+use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING, format_line};
+use crate::text::{comma_separated, excerpt, sanitize, sanitize_diff, shown_path};
 
-/// How much of a value or reason is shown without `-o wide`.
+/// How much of a value is shown without `-o wide`.
 const MAX_CHARS: usize = 30;
 /// How much of a shortened value is shown before its first difference.
 const CONTEXT_CHARS: usize = 14;
+/// The width at which a reason is cut, and beyond which values go below their key.
+const LINE_CHARS: usize = 100;
 
 /// Arguments of `activity`.
 #[derive(Clone, Debug, clap::Args)]
 pub(crate) struct Activity {
-    /// A namespace, with its descendants and what they inherit. Default: all that you can read.
-    #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
+    /// A key, or a namespace with its descendants and what they inherit. Default: all that you can read.
+    #[arg(value_name = "KEY|NAMESPACE", add = ArgValueCandidates::new(candidates::keys))]
     within: Option<String>,
     /// List the changes since this time, such as 2026-03-01T12:00:00Z, or this long ago, such as 1h.
     #[arg(long, value_name = "TIME", value_parser = parse_past_time)]
     since: Option<Timestamp>,
+    /// List only the changes of this person or program: a name, or a subject such as user:ada.
+    #[arg(long, value_name = "NAME")]
+    author: Option<String>,
     /// Maximum number of changes, newest first.
     #[arg(short, long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..))]
     limit: u16,
@@ -47,21 +57,81 @@ struct Listing<'a> {
 }
 
 pub(crate) async fn run(options: &Options, args: &Activity) -> Result<(), Failure> {
-    let (nodes, root) = connect_to_subtree(options, args.within.as_deref()).await?;
-    let items = collect_first(args.limit, async |paging| {
-        nodes.client.list_activity(&root, args.since, None, &paging).await
-    })
-    .await;
-    let items =
-        items.map_err(|error| nodes.to_failure(&format!("read the activity of the namespace {root}"), &error))?;
+    let print = async |backend: &Backend, path: &str| -> Result<(), Failure> {
+        let (nodes, location) = backend.connect(Some(path)).await?;
+        Box::pin(print_changes(options, args, &nodes, &location)).await
+    };
+    if let Some(text) = &args.within {
+        return Box::pin(key_path::run(options, text, Purpose::ReadHistory, print)).await;
+    }
+    let (nodes, _) = connect_to_subtree(options, None).await?;
+    let root = backend::parse_location("/")?;
+    Box::pin(print_changes(options, args, &nodes, &root)).await
+}
+
+async fn print_changes(
+    options: &Options,
+    args: &Activity,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+) -> Result<(), Failure> {
+    let items = read_changes(args, nodes, location).await?;
     options.output.print(&Listing { items: &items }, || {
         if items.is_empty() {
             let since = args.since.map(|time| format!(" since {time}")).unwrap_or_default();
-            return format!("Nothing that you can read in {root} has changed{since}.\n");
+            let verb = match &args.author {
+                Some(author) => format!("was changed by {}", sanitize(author)),
+                None => "has changed".to_owned(),
+            };
+            return format!("Nothing that you can read in {} {verb}{since}.\n", location.path());
         }
-        let table = format_table(&items, options.output.is_wide());
-        format!("{table}\nTo take one back: {KUBECTL_CONFMAN} undo REQUEST\n")
+        let changes = if options.output.is_wide() {
+            format_table(&items)
+        } else {
+            items.iter().map(format_entry).collect::<Vec<_>>().join("\n")
+        };
+        format!("{changes}\nTo take one back: {KUBECTL_CONFMAN} undo REQUEST\n")
     })
+}
+
+/// Reads the changes of the namespace at `location`, or else those of the key.
+async fn read_changes(
+    args: &Activity,
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+) -> Result<Vec<ActivityView>, Failure> {
+    let path = location.path();
+    let failed = |error: ClientError| nodes.to_failure(&format!("read the activity of {path}"), &error);
+    let mut filter = ActivityFilter {
+        from: args.since,
+        author: args.author.clone(),
+        ..ActivityFilter::default()
+    };
+    if let Ok(namespace) = location.as_namespace() {
+        match Box::pin(list(nodes, &namespace, &filter, args.limit)).await {
+            Err(error) if error.is_not_found() && location.key.is_some() => {}
+            listed => return listed.map_err(failed),
+        }
+    }
+    if !Box::pin(key_path::exists(nodes, location, true)).await? {
+        return Err(FailureKind::NotFound.with_message(format!("{path} does not exist, or you may not read it")));
+    }
+    filter.key.clone_from(&location.key);
+    Box::pin(list(nodes, &location.namespace, &filter, args.limit))
+        .await
+        .map_err(failed)
+}
+
+async fn list(
+    nodes: &NodeConnection,
+    namespace: &NamespacePath,
+    filter: &ActivityFilter,
+    limit: u16,
+) -> Result<Vec<ActivityView>, ClientError> {
+    collect_first(limit, async |paging| {
+        nodes.client.list_filtered_activity(namespace, filter, &paging).await
+    })
+    .await
 }
 
 /// Resolves a namespace. The default is `/`, for which the nodes answer with all that the caller can read.
@@ -99,32 +169,73 @@ pub(super) async fn collect_first<T>(
     Ok(items)
 }
 
-fn format_table(items: &[ActivityView], is_wide: bool) -> String {
-    let mut headings = vec!["TIME", "AUTHOR", "WHERE", "CHANGE", "DELIVERY", "REQUEST", "REASON"];
-    headings.extend(is_wide.then_some("APPROVERS"));
-    let mut table = Table::new(&headings);
+/// Lays out one change like an entry of `git log`, so that long keys fit a terminal.
+fn format_entry(item: &ActivityView) -> String {
+    let mut heading = vec![
+        Cell::styled(item.time.to_string(), DIM),
+        Cell::from(item.author.to_string()),
+    ];
+    heading.extend(describe_request(item).map(Cell::from));
+    heading.push(delivery_cell(item));
+    let mut lines = Vec::new();
+    // The label keeps a reason from passing for the change of a key.
+    lines.extend(describe_reason(item).map(|reason| excerpt(&format!("Reason: {reason}"), LINE_CHARS)));
+    for (place, change) in describe_places(item, false) {
+        let line = format!("{place}: {change}");
+        if line.chars().count() <= LINE_CHARS {
+            lines.push(line);
+        } else {
+            lines.extend([format!("{place}:"), format!("  {change}")]);
+        }
+    }
+    let mut text = format_line(heading);
+    for line in lines {
+        text += &format_line(vec![Cell::from(format!("  {line}"))]);
+    }
+    text
+}
+
+fn format_table(items: &[ActivityView]) -> String {
+    let mut table = Table::new(&[
+        "TIME",
+        "AUTHOR",
+        "WHERE",
+        "CHANGE",
+        "DELIVERY",
+        "REQUEST",
+        "REASON",
+        "APPROVERS",
+    ]);
     for item in items {
-        let step = rollout_step(item);
-        let reason = step.as_deref().or(item.reason.as_deref()).unwrap_or_default();
-        for (place, change) in describe_places(item, is_wide) {
-            let mut row = vec![
+        for (place, change) in describe_places(item, true) {
+            table.add_row([
                 Cell::styled(item.time.to_string(), DIM),
                 Cell::from(item.author.to_string()),
                 Cell::from(place),
                 Cell::from(change),
                 delivery_cell(item),
-                Cell::optional(item.request.as_ref().map(|request| &request.id)),
-                Cell::from(if is_wide {
-                    reason.to_owned()
-                } else {
-                    excerpt(reason, MAX_CHARS)
-                }),
-            ];
-            row.extend(is_wide.then(|| Cell::from(comma_separated(&item.approvers))));
-            table.add_row(row);
+                Cell::optional(describe_request(item)),
+                Cell::optional(describe_reason(item)),
+                Cell::from(comma_separated(&item.approvers)),
+            ]);
         }
     }
     table.to_string()
+}
+
+/// A request and its undo have the same ID, so each is marked.
+fn describe_request(item: &ActivityView) -> Option<String> {
+    let request = item.request.as_ref()?;
+    let mark = match (request.undone, item.action == AuditAction::ConfigRolledBack) {
+        (true, true) => " (undo)",
+        (true, false) => " (undone)",
+        (false, _) => "",
+    };
+    Some(format!("{}{mark}", request.id))
+}
+
+fn describe_reason(item: &ActivityView) -> Option<String> {
+    rollout_step(item).or_else(|| item.reason.clone())
 }
 
 /// Describes the move of a rollout, which the audit log records as an update of its namespace.
@@ -146,18 +257,18 @@ fn legacy_rollout_step(item: &ActivityView) -> Option<String> {
 fn describe_places(item: &ActivityView, is_wide: bool) -> Vec<(String, String)> {
     if item.keys.is_empty() {
         let label = if rollout_step(item).is_some() {
-            "(rollout)"
+            "(rollout)".to_owned()
         } else {
-            "(settings)"
+            settings::summarize(item.settings.as_ref())
         };
-        return vec![(item.namespace.to_string(), label.to_owned())];
+        return vec![(item.namespace.to_string(), label)];
     }
     let has_values = ChangeKind::from_action(item.action) == ChangeKind::Values;
     let describe = |key: &ActivityKey| {
         let change = if has_values {
             describe_change(key, is_wide)
         } else {
-            "(settings)".to_owned()
+            settings::summarize(item.settings.as_ref())
         };
         (shown_path(&item.namespace, &key.key), change)
     };

@@ -47,7 +47,9 @@ pub(crate) async fn run(options: &Options, args: &History) -> Result<(), Failure
 
 async fn print_versions(options: &Options, backend: &Backend, path: &str, has_diffs: bool) -> Result<(), Failure> {
     let (nodes, location) = backend.connect(Some(path)).await?;
-    let key = location.require_key()?;
+    let Some(key) = &location.key else {
+        return Err(FailureKind::Usage.with_message(namespace_advice(&location.namespace)));
+    };
     let versions = collect_pages(async |paging| {
         let page = nodes
             .client
@@ -59,6 +61,11 @@ async fn print_versions(options: &Options, backend: &Backend, path: &str, has_di
     let versions =
         versions.map_err(|error| nodes.to_failure(&format!("read the history of {}", location.path()), &error))?;
     if versions.is_empty() {
+        if let Ok(namespace) = location.as_namespace()
+            && let Ok(Some(_)) = Box::pin(nodes.client.get_namespace(&namespace)).await
+        {
+            return Err(FailureKind::NotFound.with_message(namespace_advice(&namespace)));
+        }
         if let Ok(view) = Box::pin(EffectiveView::from_nodes(&nodes, location.namespace.clone())).await
             && let Some(inherited) = view.values.get(key).filter(|value| value.origin != view.path)
         {
@@ -112,6 +119,13 @@ fn render_diff(version: &VersionView, versions: &[VersionView]) -> Option<String
         return Some(" nothing changes".to_owned());
     }
     Some(render_between(before.as_ref(), after.as_ref()))
+}
+
+fn namespace_advice(namespace: &NamespacePath) -> String {
+    format!(
+        "{namespace} is a config namespace: name a key in it, or list the changes of all its keys:\n  \
+         {KUBECTL_CONFMAN} activity {namespace}"
+    )
 }
 
 /// Looks up in the audit log the links to each request's pull requests, oldest first.

@@ -82,6 +82,8 @@ pub(super) async fn run<T>(
     } else {
         Backend::select(options, Target::Location(text)).await?
     };
+    let completed = complete_path(&backend, text, purpose)?;
+    let text = completed.as_str();
     let paths = stored_paths(text);
     let may_be_namespace = text.starts_with('/') && text.ends_with('/');
     let first = match paths.first() {
@@ -115,6 +117,19 @@ pub(super) async fn run<T>(
             Box::pin(lookup.explain_miss(text, miss)).await,
         )),
     }
+}
+
+/// Without Kubernetes, no path begins with the name of an object, so its first slash is optional.
+fn complete_path(backend: &Backend, text: &str, purpose: Purpose) -> Result<String, Failure> {
+    if backend.kubernetes().is_some() {
+        return Ok(text.to_owned());
+    }
+    // A forgotten namespace must not change a key of `/`, which every namespace inherits.
+    if purpose.is_change() && !text.contains('/') {
+        let message = format!("give the whole path of the key, such as /NAMESPACE/{}", to_shown(text));
+        return Err(FailureKind::Usage.with_message(message));
+    }
+    backend::to_absolute(text)
 }
 
 /// A path such as `/Shop/limit` can only be a nested key of `/`. If there is none, it is a usage error.
@@ -286,7 +301,11 @@ impl Lookup {
 
 /// Returns whether `location` is a namespace, or a key with an own or inherited value. A refusal counts as no. An
 /// outage is an error, so that it never selects another key.
-async fn exists(nodes: &NodeConnection, location: &ConfigLocation, includes_deleted: bool) -> Result<bool, Failure> {
+pub(super) async fn exists(
+    nodes: &NodeConnection,
+    location: &ConfigLocation,
+    includes_deleted: bool,
+) -> Result<bool, Failure> {
     let Some(key) = &location.key else {
         return Ok(true);
     };

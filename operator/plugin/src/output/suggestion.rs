@@ -85,6 +85,16 @@ pub(crate) fn key_arguments(namespace: &str, key: &ConfigKey) -> String {
     format!("{} --key{separator}{}", shell_quote(namespace), shell_quote(&shown))
 }
 
+/// Says how to find a request, to someone who gave `text`, such as a key, in its place.
+pub(crate) fn how_to_find_request(text: &str) -> String {
+    let is_path = text.contains('/') && !text.starts_with('-');
+    let key = if is_path { shell_quote(text) } else { "KEY".to_owned() };
+    format!(
+        "`{KUBECTL_CONFMAN} review --all` lists the IDs of open requests. For those that changed a key:\n  \
+         {KUBECTL_CONFMAN} activity {key}"
+    )
+}
+
 pub(crate) fn record_options(command: &Command, matches: &ArgMatches) {
     // The command line is parsed only once, so this cannot fail.
     let _ = REPEATED_OPTIONS.set(options_to_repeat(command, matches));

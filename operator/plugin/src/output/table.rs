@@ -66,6 +66,11 @@ impl Table {
     }
 }
 
+/// Formats `cells` as one line that is not aligned with any other.
+pub(crate) fn format_line(cells: Vec<Cell>) -> String {
+    Table { rows: vec![cells] }.to_string()
+}
+
 impl fmt::Display for Table {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let columns = self.rows.iter().map(Vec::len).max().unwrap_or_default();

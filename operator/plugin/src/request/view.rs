@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use confman_api::delivery::DeliveryState;
 use confman_api::ids::RequestId;
 use confman_api::internal::RequestState;
 use confman_api::publish_request::{PublishRequestItem, PublishRequestView, Terms};
@@ -101,7 +102,7 @@ impl RequestView {
             },
             operations: comma_separated(operations.collect::<BTreeSet<_>>()),
             value_type: comma_separated(request.value_type),
-            state: state_label(request.state, outdated_reason(request).is_some()),
+            state: response_state(request),
             hold_reason: response_hold_reason(request).map(str::to_owned),
             undo_status: response_undo_summary(request).or_else(|| Some(format!("until {}", request.undo_until?))),
             outdated_note: match outdated_reason(request) {
@@ -294,6 +295,15 @@ fn unmet_rules_clause(count: usize) -> String {
 /// Summarizes the state of a request that a node returned, followed by its pull requests and unmet rules.
 pub(crate) fn status_message(request: &PublishRequestView) -> String {
     ApprovalDetails::from_response(request).append_to(status_line(request))
+}
+
+/// A change that failed or was aborted stays published, which alone would read as a success.
+fn response_state(request: &PublishRequestView) -> String {
+    let label = state_label(request.state, outdated_reason(request).is_some());
+    match &request.delivery {
+        Some(delivery) if delivery.state == DeliveryState::Failed => format!("{label}, but its rollout failed"),
+        Some(_) | None => label,
+    }
 }
 
 fn state_label(state: RequestState, is_outdated: bool) -> String {

@@ -13,6 +13,7 @@ use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
+use crate::output::suggestion::how_to_find_request;
 use crate::output::write;
 use crate::request::difference::RequestDiff;
 use crate::request::outcome::Decision;
@@ -30,9 +31,11 @@ pub(crate) struct Undo {
 }
 
 pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    if input.name.is_some_and(|name| name.contains('/')) {
-        return Err(FailureKind::Usage
-            .with_message("give the name of a published request; governance changes cannot be undone"));
+    if let Some(name) = input.name.filter(|name| name.contains('/')) {
+        return Err(FailureKind::Usage.with_message(format!(
+            "give the name of a published request; governance changes cannot be undone.\n{}",
+            how_to_find_request(name)
+        )));
     }
     let object = select::find_undoable_request(connection, input.name).await?;
     let (name, digest) = (object.name_any(), status_digest(&object));
