@@ -252,7 +252,7 @@ pub struct DevArgs {
     /// Port on 127.0.0.1; 0 picks a free port.
     #[arg(long, default_value_t = 8080)]
     pub port: u16,
-    /// Add sample namespaces, values and a pending request, unless /payments exists.
+    /// Add sample namespaces, values and a pending request, unless they exist.
     #[arg(long)]
     pub samples: bool,
     /// Directory with the credentials of each forge, as for `run`.
@@ -417,7 +417,7 @@ pub struct IssueArgs {
     /// Limit the key to reads.
     #[arg(long)]
     pub read_only: bool,
-    /// Expiry time, such as `2027-01-01T00:00:00Z`.
+    /// Expiry time, as `YYYY-MM-DDThh:mm:ssZ`.
     #[arg(long, value_parser = parse_time)]
     pub expires_at: Option<Timestamp>,
     /// The cluster to connect to.

@@ -23,7 +23,6 @@ const INVALID_PARAMETERS: &[(&str, &str)] = &[
     ("/api/v1/config/apps/colour?surprise=1", "surprise"),
     ("/api/v1/config/apps/colour?version=1&version=2", "version"),
     ("/api/v1/config/apps/colour?version=-1", "version"),
-    ("/api/v1/config/apps/colour?limit=5", "limit"),
     ("/api/v1/config/apps?limit=0", "limit"),
     ("/api/v1/config/apps?limit=1001", "limit"),
     ("/api/v1/config/apps?cursor=nonsense", "cursor"),

@@ -194,7 +194,15 @@ async fn samples_and_keys_survive_restart() {
     let requests = banner.get(&banner.bob, "/publish-requests").await;
     assert_eq!(
         requests.item_fields("state"),
-        ["Published", "PendingReview", "PendingReview", "Published", "Published"],
+        [
+            "Published",
+            "Published",
+            "Published",
+            "PendingReview",
+            "PendingReview",
+            "Published",
+            "Published"
+        ],
         "the samples are added once"
     );
     let inbox = banner.get(&banner.ada, "/publish-requests?waiting-for=me").await;

@@ -39,6 +39,7 @@ async fn outdated_request_is_marked_and_names_winner() {
     let winner = submit(&ada, body("/app/eu", 8, "Sale")).await;
     bob.decide(&winner, "approve").await.assert_status(200);
     assert_eq!(listed(&bob, "namespace=/app", "outdated").await, json!([null, true]));
+    assert_eq!(listed(&bob, "waiting-for=me", "id").await, json!([]));
     assert_eq!(
         listed(&bob, "state=open&keys=true", "changedKeys").await,
         json!([["timeout", "token"]])

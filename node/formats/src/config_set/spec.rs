@@ -143,7 +143,7 @@ impl<'a> Spec<'a> {
         let request = Terms {
             undo_window: self.field("undoWindow", "a period such as 1h", period)?,
             auto_undo: flag("autoUndo")?,
-            publish_at: self.field("publishAt", "a time such as 2030-01-31T09:00:00Z", time)?,
+            publish_at: self.field("publishAt", "a time such as YYYY-MM-DDThh:mm:ssZ", time)?,
             urgent: flag("urgent")?,
             expires_after: self.field("expiresAfter", "a period such as 1h", period)?,
             standby: self.field("standby", "a name such as payments-off", label)?,

@@ -18,6 +18,9 @@ const NAMESPACE: &str = "/payments";
 const CHILD: &str = "/payments/eu";
 /// The namespace with a rollout.
 const STAGED: &str = "/search";
+/// The parent of the environments `staging` and `prod`.
+const ORDERS: &str = "/orders";
+const NGINX_CONF: &str = include_str!("nginx.conf");
 const SCHEMA: &str = r#"{"properties": {
   "rate-limit": {"type": "integer", "minimum": 1, "description": "Payments per minute"},
   "currency": {"enum": ["USD", "EUR", "GBP"]},
@@ -34,11 +37,14 @@ pub(super) async fn add_if_missing(url: &str, users: &DevUsers) -> anyhow::Resul
         ca_pem: None,
         timeout: Duration::from_secs(30),
     })?;
+    let bob = ada.with_token(&users.issue_token("bob"));
     let namespace = NamespacePath::parse(NAMESPACE)?;
     if ada.get_namespace(&namespace).await?.is_none() {
-        let bob = ada.with_token(&users.issue_token("bob"));
         add_payments(&ada, &bob).await?;
         add_staged_namespace(&ada, &bob).await?;
+    }
+    if ada.get_namespace(&NamespacePath::parse(ORDERS)?).await?.is_none() {
+        Box::pin(add_environments(&ada, &bob)).await?;
     }
     Ok(())
 }
@@ -101,6 +107,30 @@ async fn add_staged_namespace(ada: &Client, bob: &Client) -> anyhow::Result<()> 
     let settings: SettingsDocument = serde_json::from_value(json!({"rollout": rollout, "governance": governance}))?;
     let path = NamespacePath::parse(STAGED)?;
     ada.set_namespace(&path, &settings.into_requested()?, None).await?;
+    Ok(())
+}
+
+/// Each environment has its own hosts. Staging also has a larger pool, which is there to be promoted.
+async fn add_environments(ada: &Client, bob: &Client) -> anyhow::Result<()> {
+    let governance = json!({"workflow": {"minApprovers": 1, "defaultUndoWindow": "1h"}});
+    let body = json!({"path": ORDERS, "settings": {"governance": governance}});
+    ada.create_namespace(&serde_json::from_value(body)?).await?;
+    for (environment, pool_size) in [("prod", 10), ("staging", 20)] {
+        let path = format!("{ORDERS}/{environment}");
+        let body = json!({"path": path, "settings": {"governance": {}}});
+        ada.create_namespace(&serde_json::from_value(body)?).await?;
+        let values = json!({
+            "nginx.conf": NGINX_CONF.replace("ENVIRONMENT", environment),
+            "spring.datasource.url": format!("jdbc:postgresql://{environment}.db.example.com/orders"),
+            "spring.datasource.hikari.maximum-pool-size": pool_size,
+            "resilience4j.circuitbreaker.instances.inventory.failure-rate-threshold": 50,
+            "resilience4j.circuitbreaker.instances.inventory.wait-duration-in-open-state": "10s",
+            "resilience4j.circuitbreaker.instances.shipping.failure-rate-threshold": 25,
+            "resilience4j.circuitbreaker.instances.shipping.wait-duration-in-open-state": "30s",
+        });
+        let request = submit(ada, &path, &values, "Initial values").await?;
+        bob.approve(&request.id, request.digest, None).await?;
+    }
     Ok(())
 }
 

@@ -322,6 +322,7 @@ pub fn reject_parameters(ctx: &RequestContext, names: &[&str], reason: &str) -> 
 }
 
 /// Rejects a request for a single key if it has any of the parameters in `names`, which only apply to namespaces.
+/// Call it once the key is found: the path of a missing namespace also reads as a key, and must get a 404.
 pub(crate) fn reject_namespace_parameters(ctx: &RequestContext, names: &[&str]) -> Result<(), Problem> {
     reject_parameters(ctx, names, "is for namespaces; the path does not name one")
 }

@@ -107,7 +107,6 @@ async fn read_value(
     served: &Served,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
     let number = version_parameter(ctx)?;
     let representation = negotiate::select_representation(ctx.headers())?;
     let state = app.reader.state();
@@ -130,6 +129,7 @@ async fn read_value(
         served.set_headers(&mut response);
         return Ok(response);
     };
+    reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
     let is_secret = app.validator().marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {

@@ -8,7 +8,7 @@ use http::{Request, Response};
 use crate::http::App;
 
 /// The paths that serve the console or redirect to it.
-pub(in crate::http) const PATTERNS: [&str; 3] = ["/ui", "/ui/", "/ui/{*path}"];
+pub(in crate::http) const PATTERNS: [&str; 4] = ["/", "/ui", "/ui/", "/ui/{*path}"];
 
 /// A callback that returns the sample users of dev mode, each with a fresh token.
 pub type SampleUsers = Box<dyn Fn() -> Vec<SampleUser> + Send + Sync>;

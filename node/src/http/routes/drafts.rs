@@ -50,9 +50,9 @@ async fn read_draft(
     target @ KeyTarget { namespace, key }: &KeyTarget,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    reject_namespace_parameters(ctx, &["limit", "cursor"])?;
     let draft = app.reader.state().read(|view| view.draft(namespace, key));
     let draft = draft.map_err(|error| storage_problem(&error))?.ok_or_else(not_found)?;
+    reject_namespace_parameters(ctx, &["limit", "cursor"])?;
     let digest = draft.digest();
     let violations = find_violations(app, target, draft.new_value()).await?;
     let masked = app.read_values(move |gate| Ok(draft_view(gate, draft)));

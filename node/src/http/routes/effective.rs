@@ -120,7 +120,6 @@ async fn read_value(
     preview: Option<Arc<Preview>>,
     read_point: ReadPoint,
 ) -> Result<Response<Body>, Problem> {
-    reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial", failures::PARAMETER])?;
     let representation = negotiate::select_representation(ctx.headers())?;
     let masks_secrets = masks_secrets(
         ctx,
@@ -142,6 +141,7 @@ async fn read_value(
         }
         return Err(not_found());
     };
+    reject_namespace_parameters(ctx, &["limit", "cursor", "dialect", "partial", failures::PARAMETER])?;
     let is_secret = version.is_secret();
     let number = version.number;
     let digest = version.digest.ok_or_else(not_found)?;

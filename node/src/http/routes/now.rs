@@ -267,7 +267,7 @@ impl Collector<'_, '_> {
         let caller = &self.finder.caller;
         let inbox = read_inbox(self.view, caller, MAX_ITEMS)?;
         self.found.truncated |= inbox.next.is_some();
-        for listed in inbox.items.iter().filter(|listed| !listed.outdated) {
+        for listed in &inbox.items {
             let Some((request, cluster)) = self.view.request(&listed.id)?.zip(self.view.cluster()?) else {
                 continue;
             };

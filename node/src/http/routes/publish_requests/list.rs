@@ -214,7 +214,7 @@ impl RequestListQuery {
         })
     }
 
-    /// Returns `None` unless `request` awaits the caller.
+    /// Returns `None` unless `request` awaits the caller. An outdated request awaits its author.
     fn build_inbox_item(
         &self,
         history: &mut PageHistory<'_, '_>,
@@ -239,7 +239,8 @@ impl RequestListQuery {
             let effect = request.compute_effect(view, &lineage)?;
             let freezes = request.freezes_to_pass(&lineage, effect.as_ref(), cluster, now());
             if !freezes.is_empty() && assess_approval(&current, &lineage, identity, login, &freezes).would_count {
-                return self.build_item(history, request).map(Some);
+                let item = self.build_item(history, request)?;
+                return Ok((!item.outdated).then_some(item));
             }
         }
         if !is_waiting_for(&current, &lineage, identity, login) {
@@ -248,7 +249,7 @@ impl RequestListQuery {
         let item = self.build_item(history, request)?;
         // Nobody can publish an approved request before its schedule or freeze ends.
         let is_held = item.state == RequestState::Approved && item.waiting.is_some() && !request.is_admin_recovery();
-        Ok((!is_held).then_some(item))
+        Ok((!is_held && !item.outdated).then_some(item))
     }
 
     /// Each page repeats the search, since a newer request can deal with an older one.
