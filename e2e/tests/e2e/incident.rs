@@ -5,20 +5,14 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context as _;
-use confman_e2e::harness::processes::{Process, workspace_binary};
 use serde_json::{Value, json};
 
-use crate::quickstart::{run_confirming_prompt, wait_for_shell_setup};
+use crate::quickstart::{run_confirming_prompt, start_with_samples};
 
 #[test]
 fn harmful_change_among_twenty_is_found_and_taken_back_without_kubernetes() -> anyhow::Result<()> {
-    workspace_binary("kubectl-confman")?;
     let dir = tempfile::tempdir()?;
-    let mut command = Command::new(workspace_binary("confman-node")?);
-    command.args(["dev", "--samples", "--port", "0", "--data-dir"]);
-    command.arg(dir.path().join("data")).env("CONFMAN_LOG", "off");
-    let mut node = Process::start("node", &mut command, dir.path())?;
-    let setup = wait_for_shell_setup(&mut node)?;
+    let (_node, setup) = start_with_samples(dir.path())?;
     for number in 1..=20 {
         let change = if number == 7 {
             "/payments/connect-timeout 1 --undo-window 1h -m 'Fail faster'".to_owned()
@@ -37,12 +31,12 @@ fn harmful_change_among_twenty_is_found_and_taken_back_without_kubernetes() -> a
     find_line(&status, &["Review ", "rate-limit", "by user:dev/ada"])?;
     find_line(&run("bob search TIMEOUT")?, &["/payments/connect-timeout"])?;
     find_line(&run("bob audit /payments --values")?, &["user:dev/ada", "30 → 1"])?;
-    let activity = run("bob activity --since 1h")?;
+    let activity = run("bob activity --since 1h -o wide")?;
     let harmful = find_request(&activity, &["user:dev/ada", "30 → 1", "Delivered", "Fail faster"])?;
     find_line(&run(&format!("bob undo {harmful} -r outage"))?, &["needs nobody else"])?;
     run(r#"test "$(bob get /payments/connect-timeout)" = 30"#)?;
     find_line(
-        &run("bob activity /payments --limit 1")?,
+        &run("bob activity /payments --limit 1 -o wide")?,
         &["user:dev/bob", "1 → 30", "outage"],
     )?;
 

@@ -4,6 +4,7 @@ mod canaries;
 mod charts;
 mod documents;
 mod examples;
+mod first_steps;
 mod gitops;
 mod go_tests;
 mod helm_values;

@@ -18,13 +18,8 @@ fn quick_start_commands_produce_documented_output() -> anyhow::Result<()> {
     let page = std::fs::read_to_string(repository_root().join("docs/quickstart.md"))?;
     let (_, steps) = page.split_once("\n### Review a change\n").context("no first step")?;
     let (steps, _) = steps.split_once("\n## ").context("no section follows the steps")?;
-    workspace_binary("kubectl-confman")?;
     let dir = tempfile::tempdir()?;
-    let mut command = Command::new(workspace_binary("confman-node")?);
-    command.args(["dev", "--samples", "--port", "0", "--data-dir"]);
-    command.arg(dir.path().join("data")).env("CONFMAN_LOG", "off");
-    let mut node = Process::start("node", &mut command, dir.path())?;
-    let setup = wait_for_shell_setup(&mut node)?;
+    let (_node, setup) = start_with_samples(dir.path())?;
 
     let mut output = String::new();
     for block in steps.split("```").skip(1).step_by(2) {
@@ -42,8 +37,19 @@ fn quick_start_commands_produce_documented_output() -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Starts the node of `make run`, and returns it with the commands that set up a shell.
+pub(crate) fn start_with_samples(dir: &Path) -> anyhow::Result<(Process, String)> {
+    workspace_binary("kubectl-confman")?;
+    let mut command = Command::new(workspace_binary("confman-node")?);
+    command.args(["dev", "--samples", "--port", "0", "--data-dir"]);
+    command.arg(dir.join("data")).env("CONFMAN_LOG", "off");
+    let mut node = Process::start("node", &mut command, dir)?;
+    let setup = wait_for_shell_setup(&mut node)?;
+    Ok((node, setup))
+}
+
 /// Returns the commands that the node's banner says to paste.
-pub(crate) fn wait_for_shell_setup(node: &mut Process) -> anyhow::Result<String> {
+fn wait_for_shell_setup(node: &mut Process) -> anyhow::Result<String> {
     let started = Instant::now();
     loop {
         let printed = std::fs::read_to_string(node.log())?;
