@@ -56,7 +56,7 @@ macro_rules! with_terms {
             pub auto_undo: bool,
 
             #[cfg_attr($request,
-                doc = "Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.")]
+                doc = "Publish no earlier than this time, in RFC 3339, as `YYYY-MM-DDThh:mm:ssZ`. Default: once approved.")]
             #[cfg_attr($set,
                 doc = "Publish no earlier than this time, in RFC 3339. Changing it replaces an open request; edits after that time ignore",
                 doc = "it. Default: once approved.")]

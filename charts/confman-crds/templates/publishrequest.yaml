@@ -249,7 +249,7 @@ spec:
                 - Rollback
                 type: string
               publishAt:
-                description: 'Publish no earlier than this time, in RFC 3339, such as `2027-03-01T06:00:00Z`. Default: once approved.'
+                description: 'Publish no earlier than this time, in RFC 3339, as `YYYY-MM-DDThh:mm:ssZ`. Default: once approved.'
                 maxLength: 64
                 nullable: true
                 type: string
