@@ -15,11 +15,11 @@ use super::budget::{self, Budget, BudgetExhausted};
 use super::compile::SizedValidator;
 use super::compiled::CompiledSchema;
 use super::fault::Fault;
+use super::file_corrections::FileCorrections;
 use super::metered::MeteredNode;
 use super::object::{NamespaceDocument, ValueForm};
 use super::portability::{self, Search};
 use super::readings::Reading;
-use super::required_settings::RequiredSettings;
 use super::settings::SettingCheck;
 
 /// The keyword reported when validation exceeds its budget.
@@ -266,27 +266,31 @@ impl Validation<'_> {
         }
     }
 
+    fn reads_as_spring_file(&self, key: &str) -> bool {
+        self.bound_at.has(Feature::SpringSettings) && is_spring_file(key, self.applications.iter().map(String::as_str))
+    }
+
     /// Returns `None` unless `key` is read as a Spring file. This must run within a budget.
-    fn required_settings(&self, object: &NamespaceDocument, key: &str) -> Option<RequiredSettings> {
-        let applications = self.applications.iter().map(String::as_str);
-        if !self.bound_at.has(Feature::SpringSettings) || !is_spring_file(key, applications) {
+    fn file_corrections(&self, object: &NamespaceDocument, key: &str) -> Option<FileCorrections> {
+        if !self.reads_as_spring_file(key) {
             return None;
         }
         let summary = self.schema.summary();
-        let mut ids = Vec::new();
+        let mut roots = Vec::new();
         for file in summary.setting_scope.file_schemas(&summary.key_names, key) {
             if file.is_for(&summary.key_names, key) {
-                ids.extend(file.roots.iter().map(|(id, _)| id.as_str()));
+                roots.extend(file.roots.iter().map(|(id, root)| (id.as_str(), *root)));
             }
         }
         let (value, _) = object.get(key)?;
-        RequiredSettings::find(self.validator.content_validator()?, &ids, key, value.root())
+        FileCorrections::find(self.validator, &roots, key, value.root())
     }
 
     /// Returns true if `object`, which is invalid, certainly has a finding that is not among the `existing` ones.
     fn has_new_finding(&self, object: &NamespaceDocument, existing: &BTreeSet<Digest>) -> bool {
-        let is_placeholder = |(key, form): (&str, ValueForm)| form.is_placeholder(&(self.rules)(key));
-        if existing.is_empty() && !object.forms().any(is_placeholder) {
+        let may_be_excused =
+            |(key, form): (&str, ValueForm)| form.is_placeholder(&(self.rules)(key)) || self.reads_as_spring_file(key);
+        if existing.is_empty() && !object.forms().any(may_be_excused) {
             return true;
         }
         let Ok(readings) = Budget::Full.run(|| self.readings(object)) else {
@@ -310,7 +314,7 @@ impl Validation<'_> {
         let list_findings = || {
             budget::start_collecting_errors(max_errors);
             let (mut rules_by_key, mut found) = (BTreeMap::new(), Vec::new());
-            let mut required_by_key = BTreeMap::new();
+            let mut corrections_by_key = BTreeMap::new();
             for reading in readings {
                 for error in errors(self.root(reading)) {
                     let key = reading.key_at(error.instance_path().as_str());
@@ -318,14 +322,13 @@ impl Validation<'_> {
                     let rules = rules_by_key.entry(key.clone()).or_insert_with(look_up_rules);
                     let mut faults = to_faults(object, reading, key.as_deref(), rules, &error);
                     if let Some(key) = &key
-                        && faults
-                            .iter()
-                            .any(|fault| fault.line.is_some() && fault.keyword == "required")
+                        && faults.iter().any(|fault| fault.line.is_some())
                     {
-                        let find = || self.required_settings(object, key).unwrap_or_default();
-                        let required: &mut RequiredSettings = required_by_key.entry(key.clone()).or_insert_with(find);
-                        faults.retain(|fault| !required.satisfies(fault));
-                        faults.append(&mut required.faults);
+                        let find = || self.file_corrections(object, key).unwrap_or_default();
+                        let corrections: &mut FileCorrections =
+                            corrections_by_key.entry(key.clone()).or_insert_with(find);
+                        faults.retain(|fault| !corrections.satisfies(fault));
+                        faults.append(&mut corrections.faults);
                     }
                     found.extend(faults.into_iter().map(|fault| Finding::new(fault, rules)));
                 }

@@ -153,6 +153,15 @@ impl Outline {
 
     /// Returns the places of the setting `name` below the subschema `root`. This must run within a budget.
     pub(super) fn find_places(&self, root: usize, name: &str) -> Vec<Place> {
+        self.search(root, name, None)
+    }
+
+    /// Like [`Self::find_places`], but adds the places for which the schema lists only the start of `name`.
+    pub(super) fn find_spellings(&self, root: usize, name: &str) -> Vec<Place> {
+        self.search(root, name, Some(Vec::new()))
+    }
+
+    fn search(&self, root: usize, name: &str, unlisted: Option<Vec<Place>>) -> Vec<Place> {
         let unified = unified_name(name);
         let normalized: Vec<&str> = unified.split_inclusive('\n').collect();
         let mut written: Vec<&str> = name.split(['.', ':', '/', '[', ']']).collect();
@@ -166,10 +175,12 @@ impl Outline {
             written: &written,
             steps: Vec::new(),
             found: Vec::new(),
+            unlisted,
         };
         if !normalized.is_empty() {
             search.visit(vec![root], 0);
         }
+        search.found.extend(search.unlisted.unwrap_or_default());
         search.found
     }
 
@@ -195,6 +206,8 @@ struct Search<'a> {
     written: &'a [&'a str],
     steps: Vec<Step>,
     found: Vec<Place>,
+    /// The places that end in names which the schema does not list, if they are wanted.
+    unlisted: Option<Vec<Place>>,
 }
 
 impl Search<'_> {
@@ -216,6 +229,7 @@ impl Search<'_> {
         if self.visit_named(&nodes, start) || start == 0 {
             return;
         }
+        self.add_unlisted(start);
         if let Ok(index) = element.parse::<usize>() {
             self.descend(Step::Item(index), linked(Link::AnyItem), start + 1);
         }
@@ -226,6 +240,26 @@ impl Search<'_> {
             let rest = self.written[start..].join(".");
             charge(rest.len() as u64);
             self.descend(Step::Member(rest), linked(Link::AnyMember), self.written.len());
+        }
+    }
+
+    fn add_unlisted(&mut self, start: usize) {
+        if let Some(unlisted) = &mut self.unlisted
+            && self.written.len() <= confman_formats::limits::MAX_DEPTH
+        {
+            charge(self.written.iter().map(|element| 64 + element.len() as u64).sum());
+            let mut steps = self.steps.clone();
+            for &element in &self.written[start..] {
+                steps.push(
+                    element
+                        .parse::<usize>()
+                        .map_or_else(|_| Step::Member(element.to_owned()), Step::Item),
+                );
+            }
+            unlisted.push(Place {
+                steps,
+                expected: Expected::Anything,
+            });
         }
     }
 

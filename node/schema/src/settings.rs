@@ -2,11 +2,10 @@
 //!
 //! Spring merges keys and files into one set of properties. So what a schema says about a key also applies inside a
 //! Spring file, and the `contentSchema` of `application.yml` also applies to dotted names, other files and keys. Each
-//! setting is checked alone, in addition to the ordinary validation, so this can never loosen a schema.
+//! setting is checked alone, in addition to the ordinary validation.
 
 mod probe;
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use confman_core::canonical_json::canonical_json;
@@ -19,15 +18,15 @@ use super::budget::{charge, check_stack};
 use super::compact::{JsonKind, JsonRef};
 use super::compile::SizedValidator;
 use super::compiled::CompiledSchema;
-use super::confman::{DEPRECATED, SECRET_REF, SENSITIVE};
+use super::confman::{DEPRECATED, ENCRYPTED, SECRET_REF, SENSITIVE};
 use super::content::{PARSER_STACK_BYTES, decode};
 use super::fault::Fault;
 use super::outline::{Expected, Place, Step};
+use super::placeholders::{is_indirect, resolve_defaults};
 use super::pointer::join;
 use super::setting_scope::FileSchema;
 
-// A violation of the keywords themselves would forbid an undo or expiry that restores the file.
-const ENCRYPTED_IN_FILE: &str = "x-confman-encrypted-in-file";
+// A violation of the keyword itself would forbid an undo or expiry that restores the file.
 const IMMUTABLE_IN_FILE: &str = "x-confman-immutable-in-file";
 
 const STEPS_PER_SETTING: u64 = 64;
@@ -150,7 +149,7 @@ impl<'a> SettingCheck<'a> {
                 "must be a reference to a secret, in a key of its own".to_owned(),
             )
         } else if is_literal && wanted.encrypted && !self.rules.encrypted {
-            (ENCRYPTED_IN_FILE, unprotected.to_owned())
+            (ENCRYPTED, unprotected.to_owned())
         } else if is_literal && wanted.sensitive && !self.rules.is_masked() {
             (SENSITIVE, unprotected.to_owned())
         } else if wanted.immutable && !self.rules.immutable {
@@ -188,11 +187,12 @@ impl<'a> SettingCheck<'a> {
             return faults;
         };
         let names = &self.schema.summary().key_names;
+        let is_default = setting.text.is_some_and(is_indirect);
         for file in &self.files {
             for (id, root) in &file.roots {
                 for (mut place, text) in self.find_scalars(*root, setting.name, text) {
-                    // The ordinary validation sees what is written in the schema's own spelling.
-                    if place.pointer() != setting.pointer || !file.is_for(names, self.key) {
+                    // The ordinary validation sees a literal that is written in the schema's own spelling.
+                    if is_default || place.pointer() != setting.pointer || !file.is_for(names, self.key) {
                         place.steps.insert(0, Step::Member(id.clone()));
                         faults.extend(probe::find_faults(index, &place, text));
                     }
@@ -221,20 +221,4 @@ impl<'a> SettingCheck<'a> {
         found.retain(|(place, _)| !matches!(place.expected, Expected::Object | Expected::List));
         found
     }
-}
-
-/// Replaces each placeholder such as `${PORT:80}` by its default. Returns `None` if one has no default, or an empty one,
-/// so that only the application knows the value.
-fn resolve_defaults(text: &str) -> Option<Cow<'_, str>> {
-    let mut resolved = Cow::Borrowed(text);
-    // The last placeholder has no other inside it.
-    while let Some((before, rest)) = resolved.rsplit_once("${") {
-        let Some((placeholder, after)) = rest.split_once('}') else {
-            break;
-        };
-        charge(resolved.len() as u64);
-        let (_, default) = placeholder.split_once(':').filter(|(_, default)| !default.is_empty())?;
-        resolved = Cow::Owned(format!("{before}{default}{after}"));
-    }
-    Some(resolved)
 }

@@ -67,6 +67,7 @@ mod room;
 mod routes;
 mod s3;
 mod schema_content;
+mod schema_spring_files;
 mod schemas;
 mod search;
 mod secret_marker;

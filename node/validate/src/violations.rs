@@ -11,8 +11,8 @@ use confman_core::unsettled::{History, Withheld};
 use confman_core::validation_error::TakesLong;
 use confman_core::value::ConfigValue;
 use confman_schema::{
-    DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceDocument, ParsedValue, PinnedValidators, SchemaSet, Stopwatch,
-    limit_violations,
+    DEPRECATED, ENCRYPTED, IMMUTABLE, NamespaceDocument, ParsedValue, PinnedValidators, SENSITIVE, SchemaSet,
+    Stopwatch, limit_violations,
 };
 
 use super::deadline::check_deadline;
@@ -39,7 +39,7 @@ pub(super) enum ValidationPurpose {
 #[derive(Default)]
 pub(super) struct ViolationReport {
     pub(super) violations: Vec<Violation>,
-    /// Whether any violation concerns an immutable or encrypted key, which rules out an undo.
+    /// Whether any violation concerns an immutable key or a secret, which rules out an undo.
     pub(super) forbids_undo: bool,
     pub(super) rollouts: RolloutFindings,
 }
@@ -373,7 +373,7 @@ impl Validator {
 }
 
 pub(super) fn forbids_undo(violation: &Violation) -> bool {
-    [IMMUTABLE, ENCRYPTED].contains(&violation.keyword.as_str())
+    [IMMUTABLE, ENCRYPTED, SENSITIVE].contains(&violation.keyword.as_str())
 }
 
 fn prefix_with_namespace(violation: Violation, path: &NamespacePath) -> Violation {

@@ -126,15 +126,11 @@ fn file_cannot_evade_the_marks_of_a_setting() {
     assert_keywords(
         &schemas,
         &[
-            (
-                "application.yml",
-                "db: {password: hunter2}",
-                "x-confman-encrypted-in-file",
-            ),
+            ("application.yml", "db: {password: hunter2}", "x-confman-encrypted"),
             (
                 "application.properties",
                 "DB.Password=${A:hunter2}",
-                "x-confman-encrypted-in-file",
+                "x-confman-encrypted",
             ),
             ("application.yml", "db.password: ${DB_PASSWORD}", ""),
             ("application-vault.yml", "db: {password: hunter2}", ""),
@@ -172,4 +168,65 @@ fn any_spelling_satisfies_required_in_a_spring_file() {
         ],
     );
     assert_keywords(&bind_at(5, &schema), &[("application.yml", dotted, "required")]);
+}
+
+#[test]
+fn reference_or_ciphertext_is_no_literal_secret() {
+    for mark in ["x-confman-encrypted", "x-confman-sensitive", "x-confman-secret-ref"] {
+        assert_keywords(
+            &bind_at(6, &json!({"properties": {"pw": {mark: true}}})),
+            &[
+                ("application.yml", "pw: ${sm://name}", ""),
+                ("application.yml", "pw: ${PW:${vault://secret/db#pw}}", ""),
+                ("application.yml", "pw: '{cipher}682bc583'", ""),
+                ("application.properties", "pw=ENC(682bc583)", ""),
+                ("application.yml", "pw: ${sm://name:hunter2}", mark),
+                ("application.yml", "pw: ${pw:postgres://hunter2@db}", mark),
+            ],
+        );
+    }
+}
+
+#[test]
+fn nested_placeholder_counts_as_its_default() {
+    let schema = server_file("application.yml");
+    let nested = "server:\n  port: ${PORT:80}";
+    assert_keywords(
+        &bind_at(6, &schema),
+        &[
+            ("application.yml", nested, ""),
+            ("application.yml", "server:\n  port: ${PORT}", ""),
+            ("application.yml", "server:\n  port: ${PORT:99999}", "maximum"),
+            ("application.yml", "server:\n  port: ${PORT:http}", "type"),
+            ("application.yml", "server:\n  port: ${PORT", "type"),
+        ],
+    );
+    assert_keywords(&bind_at(5, &schema), &[("application.yml", nested, "type")]);
+    assert_keywords(&bind_at(6, &server_file("other.yml")), &[("other.yml", nested, "type")]);
+}
+
+#[test]
+fn closed_object_allows_other_spellings_of_its_members() {
+    let closed = |members: Value| json!({"type": "object", "properties": members, "additionalProperties": false});
+    let db = closed(json!({"max-pool": {"type": "integer", "maximum": 9}}));
+    let content = closed(json!({"db": db, "mq": {"anyOf": [db, {"type": "null"}]}, "open": {"type": "object"}}));
+    let file = json!({"contentMediaType": "application/yaml", "contentSchema": content});
+    let schema = json!({"properties": {"application.yml": file, "other.yml": file}});
+    let (dotted, unknown) = ("db.max-pool: 5", "additionalProperties");
+    assert_keywords(
+        &bind_at(6, &schema),
+        &[
+            ("application.yml", dotted, ""),
+            ("application.yml", "db: {maxPool: 5}", ""),
+            ("application.yml", "mq: {maxPool: 5}", ""),
+            ("application.yml", "open.any.name: 5", ""),
+            ("application.yml", "db.max-pool: 10", "maximum"),
+            ("application.yml", "db.typo: 5", unknown),
+            ("application.yml", "db: {typo: '${A}'}", unknown),
+            ("application.yml", "db.max-pool.size: 5", unknown),
+            ("application.yml", "DB: {max-pool: 5, typo: 5}", unknown),
+            ("other.yml", dotted, unknown),
+        ],
+    );
+    assert_keywords(&bind_at(5, &schema), &[("application.yml", dotted, unknown)]);
 }

@@ -1,4 +1,7 @@
-//! Lets a setting in any spelling satisfy `required` in the `contentSchema` of a Spring file.
+//! Corrects what a `contentSchema` reports about a Spring file. A setting in any spelling satisfies `required`, and
+//! `notation` excuses placeholders and dotted names.
+
+mod notation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,8 +11,10 @@ use jsonschema::Validator;
 use jsonschema::error::ValidationErrorKind;
 use serde_json::{Map, Value};
 
+use self::notation::Notation;
 use super::budget::{charge, check_stack};
 use super::compact::{CompactJson, JsonRef};
+use super::compile::SizedValidator;
 use super::content::{decode, parse_within_budget};
 use super::fault::Fault;
 use super::key_names::unified_name;
@@ -18,24 +23,42 @@ use super::pointer::join;
 
 const STEPS_PER_VALUE: usize = 64;
 
-/// Corrects what the ordinary validation reports as missing from one file.
+/// Corrects what the ordinary validation reports about one file.
 #[derive(Default)]
-pub(super) struct RequiredSettings {
-    /// The line, pointer and message of each fault about a member that is there in another spelling.
+pub(super) struct FileCorrections {
+    /// The line, pointer and message of each fault that Spring would not have.
     satisfied: BTreeSet<(Option<usize>, String, String)>,
-    /// What those members lack in turn.
+    /// What required members in another spelling lack in turn.
     pub(super) faults: Vec<Fault>,
 }
 
-impl RequiredSettings {
-    /// Checks the file `key` against the schemas that `index` has under `ids`. This must run within a budget.
-    pub(super) fn find(index: &Validator<MeteredJson>, ids: &[&str], key: &str, value: JsonRef<'_>) -> Option<Self> {
+impl FileCorrections {
+    /// Checks the file `key` against the schemas at `roots`. This must run within a budget.
+    pub(super) fn find(
+        validator: &SizedValidator,
+        roots: &[(&str, usize)],
+        key: &str,
+        value: JsonRef<'_>,
+    ) -> Option<Self> {
+        let index = validator.content_validator()?;
         let bytes = decode(value.as_str()?, value.is_binary())?;
         let content = parse_within_budget(ContentType::from_file(key, "")?, &bytes).ok()?;
         let mut found = Self::default();
         for document in content.documents() {
-            for id in ids {
+            for &(id, root) in roots {
                 found.check_document(index, id, key, document);
+                let notation = Notation {
+                    index,
+                    outline: &validator.outline,
+                    id,
+                    root,
+                    document: document.value(),
+                };
+                for fault in notation.find_excused() {
+                    let line = Some(document.line(&fault.pointer));
+                    let pointer = format!("{}{}", join("", key), fault.pointer);
+                    found.satisfied.insert((line, pointer, fault.message));
+                }
             }
         }
         Some(found)
