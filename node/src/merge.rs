@@ -1,19 +1,20 @@
 //! The three-way merge of values: text by line, and JSON objects by member.
 
+#[cfg(test)]
+mod line_tests;
 mod neighbours;
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use confman_core::json::{Json, JsonNode, pointer_token};
 use confman_core::value::{ConfigValue, ValueType};
-use diffy::{ConflictStyle, DiffOptions, IncompleteHunkStyle, Line, MergeOptions};
+use diffy::{ConflictStyle, IncompleteHunkStyle, MergeOptions};
 
+use self::neighbours::SameSetting;
 use crate::budget::large_work;
 
 /// Longer texts are not merged, since the time can grow with the square of their lines.
-const MAX_LINES: usize = 10_000;
+pub(crate) const MAX_LINES: usize = 10_000;
 const MAX_CONFLICTS: usize = 100;
 
 pub(crate) struct Merged {
@@ -45,15 +46,24 @@ pub(crate) fn merge(base: Option<&ConfigValue>, ours: &ConfigValue, theirs: &Con
 
 /// Makes the change from `before` to `after` in `current`. Like [`merge`], but neighbouring lines do not conflict.
 pub(crate) fn merge_change(before: Option<&ConfigValue>, after: &ConfigValue, current: &ConfigValue) -> Option<Merged> {
-    let merged = merge(before, after, current)?;
+    merge_neighbours(before, after, current, SameSetting::Conflicts)
+}
+
+fn merge_neighbours(
+    base: Option<&ConfigValue>,
+    ours: &ConfigValue,
+    theirs: &ConfigValue,
+    same_setting: SameSetting,
+) -> Option<Merged> {
+    let merged = merge(base, ours, theirs)?;
     if merged.conflicts.is_empty() {
         return Some(merged);
     }
-    let sides = [before?, after, current];
+    let sides = [base?, ours, theirs];
     let resolved = large_work::run_on(sides, || {
         let [base, ours, theirs] = sides.map(ConfigValue::json_string);
         let (base, ours, theirs) = (base?, ours?, theirs?);
-        ConfigValue::from_text(&neighbours::merge(&base, &ours, &theirs)?).ok()
+        ConfigValue::from_text(&neighbours::merge(&base, &ours, &theirs, same_setting)?).ok()
     });
     Some(resolved.map_or(merged, |value| Merged {
         value,
@@ -61,64 +71,16 @@ pub(crate) fn merge_change(before: Option<&ConfigValue>, after: &ConfigValue, cu
     }))
 }
 
-/// Takes the change from `before` to `after` out of `current`. Lines and members that have been changed again since stay
-/// as they are. Returns `None` on a conflict. The values must not be secrets.
+/// Takes the change from `before` to `after` out of `current`. Settings and members that have another value by now
+/// keep it. Returns `None` on a conflict. The values must not be secrets.
 pub(crate) fn merge_inverse(before: &ConfigValue, after: &ConfigValue, current: &ConfigValue) -> Option<ConfigValue> {
-    let merged = merge(Some(after), current, before)?;
-    if merged.conflicts.is_empty() || current.value_type() == ValueType::Json {
-        return Some(merged.value);
-    }
-    let text = replace_changed_lines(&before.json_string()?, &after.json_string()?, &current.json_string()?)?;
-    ConfigValue::from_text(&text).ok()
+    let merged = merge_neighbours(Some(after), current, before, SameSetting::KeepsOurs)?;
+    (merged.conflicts.is_empty() || current.value_type() == ValueType::Json).then_some(merged.value)
 }
 
-/// A three-way merge conflicts if neighbouring lines have changed, which in a configuration file are separate settings.
-/// This puts the old lines back wherever the new ones can be found beyond doubt.
-fn replace_changed_lines(before: &str, after: &str, current: &str) -> Option<String> {
-    let written: Vec<&str> = after.split_inclusive('\n').collect();
-    let mut lines: Vec<&str> = current.split_inclusive('\n').collect();
-    let patch = DiffOptions::new().set_context_len(0).create_patch(before, after);
-    let mut replacements = Vec::new();
-    for hunk in patch.hunks() {
-        let mut old = Vec::new();
-        let mut new = Vec::new();
-        for line in hunk.lines() {
-            match *line {
-                Line::Delete(text) => old.push(text),
-                Line::Insert(text) => new.push(text),
-                Line::Context(_) => {}
-            }
-        }
-        if old.len() != new.len() {
-            find_only(&written, &new)?;
-            replacements.push((find_only(&lines, &new)?, old));
-            continue;
-        }
-        for (old, new) in old.into_iter().zip(new).filter(|(_, new)| lines.contains(new)) {
-            find_only(&written, &[new])?;
-            replacements.push((find_only(&lines, &[new])?, vec![old]));
-        }
-    }
-    replacements.sort_by_key(|(range, _)| Reverse(range.start));
-    let mut limit = lines.len();
-    for (range, old) in replacements {
-        if range.end > limit {
-            return None;
-        }
-        limit = range.start;
-        lines.splice(range, old);
-    }
-    Some(lines.concat())
-}
-
-/// Returns where `lines` has `block`, if it has it exactly once.
-fn find_only(lines: &[&str], block: &[&str]) -> Option<Range<usize>> {
-    if block.is_empty() {
-        return None;
-    }
-    let first = lines.windows(block.len()).position(|window| window == block)?;
-    let last = lines.windows(block.len()).rposition(|window| window == block)?;
-    (first == last).then_some(first..first + block.len())
+/// Returns 0 for a value that is not text.
+pub(crate) fn count_lines(value: &ConfigValue) -> usize {
+    value.json_string().map_or(0, |text| text.lines().count())
 }
 
 fn merge_text(sides: [&ConfigValue; 3]) -> Option<Merged> {

@@ -1,7 +1,16 @@
 //! Resolves the conflicts of a three-way merge in which the two sides changed only neighbouring lines. Lines are
 //! located by position, because another environment can have the same line in another section.
 
+use std::collections::BTreeSet;
+
 use diffy::{DiffOptions, Line, Patch};
+
+/// What happens if both sides give one setting a new value.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SameSetting {
+    Conflicts,
+    KeepsOurs,
+}
 
 /// Replaces the base's lines from `start` up to `end`.
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,6 +25,14 @@ impl Replacement<'_> {
         self.end - self.start == self.lines.len()
     }
 
+    /// Returns whether this replaces one line of `base`, and keeps the name of its setting.
+    fn is_same_setting(&self, base: &[&str]) -> bool {
+        let ([old], [new]) = (&base[self.start..self.end], self.lines.as_slice()) else {
+            return false;
+        };
+        setting_name(old).is_some() && setting_name(old) == setting_name(new)
+    }
+
     /// If both add or remove lines at one place, it is not clear what belongs where.
     fn conflicts_with(&self, next: &Self) -> bool {
         next.start < self.end || (next.start == self.end && !self.keeps_length() && !next.keeps_length())
@@ -23,14 +40,19 @@ impl Replacement<'_> {
 }
 
 /// Returns `base` with every change of both sides, or `None` if two of them overlap.
-pub(super) fn merge(base: &str, ours: &str, theirs: &str) -> Option<String> {
+pub(super) fn merge(base: &str, ours: &str, theirs: &str, same_setting: SameSetting) -> Option<String> {
     // With this much context, a single hunk has every line.
     let mut options = DiffOptions::new();
     options.set_context_len(base.len());
     let [ours, theirs] = [ours, theirs].map(|edited| options.create_patch(base, edited));
     let mut lines: Vec<&str> = base.split_inclusive('\n').collect();
     let mut all = replacements(&ours);
-    all.extend(replacements(&theirs));
+    let mut others = replacements(&theirs);
+    if same_setting == SameSetting::KeepsOurs {
+        let changed = changed_settings(&lines, &all);
+        others.retain(|other| !(changed.contains(&other.start) && other.is_same_setting(&lines)));
+    }
+    all.extend(others);
     all.sort();
     all.dedup();
     if all
@@ -45,6 +67,29 @@ pub(super) fn merge(base: &str, ours: &str, theirs: &str) -> Option<String> {
     }
     let are_separate = lines.iter().rev().skip(1).all(|line| line.ends_with('\n'));
     are_separate.then(|| lines.concat())
+}
+
+/// Returns the first word of a line such as `pool: 5`, `pool=5` or `pool 5;`.
+fn setting_name(line: &str) -> Option<&str> {
+    let (name, _) = line.trim().split_once([':', '=', ' ', '\t'])?;
+    name.contains(char::is_alphanumeric).then_some(name)
+}
+
+/// Finds the lines of `base` whose value is gone after `edits`. It remains in a line that was moved, indented or extended.
+fn changed_settings(base: &[&str], edits: &[Replacement<'_>]) -> BTreeSet<usize> {
+    let written: BTreeSet<&str> = edits
+        .iter()
+        .flat_map(|edit| &edit.lines)
+        .map(|line| line.trim())
+        .collect();
+    let mut changed = BTreeSet::new();
+    for edit in edits.iter().filter(|edit| edit.is_same_setting(base)) {
+        let old = base[edit.start].trim();
+        if !(written.contains(old) || edit.lines.iter().any(|new| new.contains(old))) {
+            changed.insert(edit.start);
+        }
+    }
+    changed
 }
 
 /// Lists the changes in `patch`, line by line where their number stays the same.
@@ -88,7 +133,7 @@ fn replacements<'t>(patch: &'t Patch<'_, str>) -> Vec<Replacement<'t>> {
 
 #[cfg(test)]
 mod tests {
-    use super::merge;
+    use super::{SameSetting, merge};
 
     #[test]
     fn neighbours_merge_and_overlaps_conflict() {
@@ -103,7 +148,7 @@ mod tests {
             ("a\nb\nc\n", "a\nb", None),
         ] {
             assert_eq!(
-                merge("a\nb\n", ours, theirs).as_deref(),
+                merge("a\nb\n", ours, theirs, SameSetting::Conflicts).as_deref(),
                 expected,
                 "{ours:?} {theirs:?}"
             );

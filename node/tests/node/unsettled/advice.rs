@@ -325,3 +325,28 @@ async fn revert_of_aborted_line_lets_the_next_edit_soak_as_usual() {
     site.deliver_all(PARENT).await;
     assert_served(&site, file(5, "warn")).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn conflicting_revert_is_offered_and_its_resolution_is_reviewed() {
+    let site = Site::new(json!({}), json!({})).await;
+    site.publish(PARENT, json!({FILE: "a=1\nb=1\n"})).await;
+    let harm = site.publish(PARENT, json!({FILE: "a=2\nb=2\n"})).await;
+    site.publish(PARENT, json!({FILE: "a=2 # why\nb=2\n"})).await;
+    let page = site.on_screen(&harm).await;
+    let command = way_back(&page).expect("a way back is offered")["command"].to_string();
+    assert!(command.contains(" --resolve"), "{command}");
+
+    let refused = site
+        .tree
+        .dry_run(&site.paths[PARENT], json!({"reverts": harm["id"]}))
+        .await;
+    refused.assert_status(409);
+    let mut resolved = refused.json()["conflicts"].clone();
+    resolved[0]["text"] = json!("anything\n");
+    let revert = site
+        .open(PARENT, json!({"reverts": harm["id"], "resolved": resolved}))
+        .await;
+    let ordinary = site.open(PARENT, changes(json!({FILE: "anything else\n"}))).await;
+    assert_eq!(revert["state"], ordinary["state"]);
+    assert_served(&site, json!({FILE: "a=2 # why\nb=2\n"})).await;
+}

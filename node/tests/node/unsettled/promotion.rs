@@ -133,3 +133,17 @@ async fn source_tells_how_far_each_value_got() {
     site.decide(PARENT, "abort", &request).await;
     assert_refused(&site.tree, &request, "failed or was aborted").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_plan_merges_only_a_few_of_the_longest_files() {
+    let tree = Tree::parent(json!({})).await;
+    let files = |first: u8, last: u8| {
+        let text = format!("{first}{}{last}", "\n".repeat(9_999));
+        json!({"a": text, "b": text, "c": text, "d": text, "e": text})
+    };
+    tree.publish(&tree.parent, files(1, 5)).await;
+    let request = tree.publish(&tree.parent, files(2, 5)).await;
+    tree.publish(&tree.parent, files(1, 6)).await;
+    let planned = plan(&tree, &request, &tree.parent).await;
+    assert_eq!(field_values(&planned["conflicts"], "key"), ["e"]);
+}

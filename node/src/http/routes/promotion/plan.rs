@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::body::Body;
+use confman_api::merge::{CONFLICT_END, CONFLICT_START};
 use confman_api::problem::Problem;
 use confman_api::promotion::{
     PromotedChangeView, PromotedValue, PromotionConflictView, PromotionPlanBody, PromotionPlanView,
@@ -22,11 +23,13 @@ use crate::http::extract::context::{RequestContext, not_found};
 use crate::http::response::reply;
 use crate::http::routes::write::authorize_read;
 use crate::http::served::Served;
-use crate::merge::merge_change;
+use crate::merge::{MAX_LINES, count_lines, merge_change};
 use crate::validate::Gate;
 
 /// How much of a conflict is shown.
 const MAX_EXCERPT_CHARS: usize = 2000;
+/// A merge can take the square of its lines. One plan may take as long as four of the longest files.
+const MAX_MERGE_COST: usize = 4 * MAX_LINES * MAX_LINES;
 const OPENING_MARKER: &str = "<<<<<<< the request";
 const CLOSING_MARKER: &str = ">>>>>>> the target";
 
@@ -78,6 +81,7 @@ fn plan_edits(
     let layers = inheritance_layers(view.namespaces(), target);
     let held = Served::permanent().held_values(view)?;
     let mut plan = PromotionPlanView::default();
+    let mut budget = MAX_MERGE_COST;
     for (key, edit) in edits {
         let live = view.effective_version(&layers, &key)?;
         let permanent = view.with_held_values(held.clone(), || view.effective_version(&layers, &key))?;
@@ -88,7 +92,7 @@ fn plan_edits(
         }
         let current = permanent.as_ref().and_then(|version| version.value.as_ref());
         let is_own = permanent.as_ref().is_some_and(|version| version.namespace == *target);
-        let Conflict { message, excerpt } = match apply(&edit, current, is_own) {
+        let Conflict { message, excerpt } = match apply(&edit, current, is_own, &mut budget) {
             Ok(after) if after.as_ref() == current => continue,
             Ok(_) if live.as_ref().map(origin) != permanent.as_ref().map(origin) => Conflict {
                 message: "the target has a temporary value; wait for it to expire, or end it".to_owned(),
@@ -114,7 +118,12 @@ fn origin(version: &Version) -> (&NamespacePath, u64) {
 }
 
 /// Returns what the `current` value of the target becomes; `None` for no value of its own.
-fn apply(edit: &Edit, current: Option<&ConfigValue>, is_own: bool) -> Result<Option<ConfigValue>, Conflict> {
+fn apply(
+    edit: &Edit,
+    current: Option<&ConfigValue>,
+    is_own: bool,
+    budget: &mut usize,
+) -> Result<Option<ConfigValue>, Conflict> {
     let (before, after) = (edit.before.as_ref(), edit.after.as_ref());
     // A deletion removes only a namespace's own value.
     if after.is_none() && !is_own {
@@ -134,6 +143,12 @@ fn apply(edit: &Edit, current: Option<&ConfigValue>, is_own: bool) -> Result<Opt
     let Some(theirs) = current else {
         return Err(whole("the request changed a value that the target does not have"));
     };
+    let longest = [before, after, current].into_iter().flatten().map(count_lines).max();
+    let cost = longest.unwrap_or(0).min(MAX_LINES).pow(2);
+    *budget = budget.checked_sub(cost).ok_or_else(|| Conflict {
+        message: "too many long files to merge at once; promote this key separately".to_owned(),
+        excerpt: String::new(),
+    })?;
     let Some(merged) = after.and_then(|ours| merge_change(before, ours, theirs)) else {
         return Err(whole(
             "the target has another value than the one that the request replaced",
@@ -166,10 +181,10 @@ fn conflicting_lines(text: &str) -> String {
     let mut kept = Vec::new();
     let mut is_inside = false;
     for line in text.lines() {
-        if line.starts_with("<<<<<<<") {
+        if line == CONFLICT_START {
             is_inside = true;
             kept.push(OPENING_MARKER);
-        } else if line.starts_with(">>>>>>>") {
+        } else if line == CONFLICT_END {
             is_inside = false;
             kept.push(CLOSING_MARKER);
         } else if is_inside {

@@ -297,7 +297,19 @@ impl ActionFinder {
         if !(has_channel && self.may(view, Action::Submit, path)) {
             return Ok(None);
         }
-        let changes = plan_revert(&self.gate(view), request, path, &[])?.unwrap_or_default();
+        let (changes, has_conflicts) = match plan_revert(&self.gate(view), request, path, &[])? {
+            Ok(changes) => (changes, false),
+            Err(refusal) => {
+                let resolved = refusal.into_sample_resolution();
+                if resolved.is_empty() {
+                    return Ok(None);
+                }
+                (
+                    plan_revert(&self.gate(view), request, path, &resolved)?.unwrap_or_default(),
+                    true,
+                )
+            }
+        };
         let Some(mut spec) = RequestSpec::from_changes(path.to_string(), changes) else {
             return Ok(None);
         };
@@ -309,6 +321,9 @@ impl ActionFinder {
         if *path != request.namespace {
             action.namespace.clone_from(path);
             action.command = format!("{} --in {path}", action.command);
+        }
+        if has_conflicts {
+            action.command.push_str(" --resolve");
         }
         if revert.state == RequestState::Published {
             return Ok(None);

@@ -41,6 +41,7 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
     let changes = match (submission.changes, &submission.reverts, submission.restore_to) {
         (Some(changes), None, None) => resolve_changes(app, &submission.namespace, changes, is_change_set).await?,
         (None, Some(id), None) => {
+            check_key_count(submission.resolved.len())?;
             revert::changes_to_revert(app, ctx, &submission.namespace, id, submission.resolved).await?
         }
         (None, None, Some(time)) => {

@@ -19,7 +19,7 @@ use crate::http::App;
 use crate::http::extract::body::invalid_value_problem;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::released_clients::drops_planned_values;
-use crate::merge::{merge, merge_inverse};
+use crate::merge::{MAX_LINES, count_lines, merge, merge_change, merge_inverse};
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
 
@@ -104,17 +104,30 @@ type RevertPlan = Result<Vec<KeyChange>, Refusal>;
 pub(super) enum Refusal {
     Explained(String),
     Conflicts(Vec<EditedFile>),
+    /// No line of the request is left in these files, and there is nothing else to revert.
+    Overwritten(Vec<EditedFile>),
 }
 
 impl Refusal {
+    /// Returns one way to resolve the conflicts, with which a revert can be rehearsed.
+    pub(super) fn into_sample_resolution(self) -> Vec<KeyChange> {
+        let Self::Conflicts(files) = self else {
+            return Vec::new();
+        };
+        files
+            .into_iter()
+            .map(|file| put(file.key, file.before, file.last_version))
+            .collect()
+    }
+
     fn into_problem(self, id: &RequestId) -> Problem {
         let files = match self {
             Self::Explained(detail) => return conflict(detail),
-            Self::Conflicts(files) => files,
+            Self::Conflicts(files) | Self::Overwritten(files) => files,
         };
         let mut conflicts = Vec::new();
         for file in files {
-            let merged = merge(Some(&file.after), &file.current, &file.before);
+            let merged = merge_change(Some(&file.after), &file.current, &file.before);
             if merged.as_ref().is_some_and(|merged| merged.value == file.current) {
                 continue;
             }
@@ -165,6 +178,10 @@ pub(super) fn plan_revert(
 ) -> Result<RevertPlan, ReadError> {
     let view = gate.view;
     if !view.has(Feature::UnsettledChanges)? && *namespace == request.namespace {
+        if !resolved.is_empty() {
+            let detail = "this cluster version does not merge reverts; submit the values that you want";
+            return Ok(Err(Refusal::Explained(detail.to_owned())));
+        }
         return plan_exact_inverse(view, request);
     }
     let mut planner = Planner {
@@ -199,7 +216,7 @@ pub(super) fn plan_revert(
     } else if overwritten.is_empty() {
         plan_exact_inverse(view, request)
     } else {
-        Ok(Err(Refusal::Conflicts(overwritten)))
+        Ok(Err(Refusal::Overwritten(overwritten)))
     }
 }
 
@@ -350,7 +367,7 @@ impl Planner<'_, '_, '_> {
         Ok(file.map_or(Reverted::Unmergeable, Reverted::Conflict))
     }
 
-    /// Returns `None` unless all three values are text of several lines that may be shown.
+    /// Returns `None` unless all three values are text of several lines that may be merged and shown.
     fn edited_file(
         &self,
         key: &ConfigKey,
@@ -361,7 +378,9 @@ impl Planner<'_, '_, '_> {
         let Some(before) = before else {
             return Ok(None);
         };
-        let is_file = |value: &ConfigValue| value.json_string().is_some_and(|text| text.contains('\n'));
+        let is_file = |value: &ConfigValue| {
+            count_lines(value) <= MAX_LINES && value.json_string().is_some_and(|text| text.contains('\n'))
+        };
         if ![&before, after, &current].into_iter().all(is_file) || self.gate.is_secret_key(self.namespace, key) {
             return Ok(None);
         }
