@@ -1,6 +1,7 @@
 //! Editing, comparing and reverting single lines of a whole file.
 
 use crate::cluster::Cluster;
+use crate::failures::{add_namespace, check};
 use crate::reviews::assert_shows;
 use crate::terminal::Terminal;
 
@@ -96,6 +97,7 @@ async fn week_of_work_on_nginx_conf() {
     assert_live(terminal, &tuned);
 
     assert_shows(&run(terminal, ": >$1", "edit payments"), 0, &["delete payments --all"]);
+    check(terminal, "rollback payments/nginx.conf --to-version 2", &hunk);
 }
 
 /// Submits an edit, and returns the script that approves it once, while another editor is open.
@@ -138,4 +140,36 @@ async fn edit_keeps_line_endings_and_concurrent_changes() {
     assert_shows(&resolved, 0, &["Resolve it in the editor?"]);
     approve(terminal, &[]);
     assert_live(terminal, &merged);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn json_binary_and_inherited_keys_are_edited_as_files() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    let files = r#"echo '{"pool":5}' >db.json; printf '\377old\n' >logo; printf '\377new\n' >expected"#;
+    assert_shows(&terminal.capture(files), 0, &[]);
+    publish(terminal, "", "submit payments/logo -f logo", &[]);
+    publish(terminal, "cmp $1 logo && cp expected $1", "edit payments/logo", &[]);
+    assert_shows(
+        &run(terminal, "cmp $1 expected", "edit payments/logo"),
+        0,
+        &["nothing was changed"],
+    );
+
+    publish(terminal, "", "submit payments/db -f db.json", &[]);
+    publish(
+        terminal,
+        "case $1 in *db.json) sed -i s/5/6/ $1; esac",
+        "edit payments/db",
+        &[],
+    );
+    add_namespace(&cluster, terminal, "eu", "/teams/payments/eu").await;
+    assert_shows(
+        &run(terminal, "sed -i s/6/7/ $1", "edit eu/db"),
+        0,
+        &["inherited from /teams/payments"],
+    );
+    approve(terminal, &[]);
+    check(terminal, "get eu/db -o yaml", &["pool: 7"]);
+    check(terminal, "get payments/db -o yaml", &["pool: 6"]);
 }
