@@ -120,6 +120,9 @@ async fn read_value(
     };
     let found = found.map_err(|error| storage_problem(&error))?;
     let found = found.and_then(|version| Some((version.digest?, version)));
+    if found.is_some() {
+        reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
+    }
     // A canary that finds its key deleted has fetched the change too.
     if number.is_none() && (found.is_some() || served.attempt > 0) {
         app.record_read(ctx, &target.namespace, ReadScope::Own, served, read_point.index);
@@ -129,7 +132,6 @@ async fn read_value(
         served.set_headers(&mut response);
         return Ok(response);
     };
-    reject_namespace_parameters(ctx, &["prefix", "recursive", "values", "failures", "limit", "cursor"])?;
     let is_secret = app.validator().marked_keys(&target.namespace).await.is_secret(&version);
     let version = app.decrypt(version)?;
     let mut response = if negotiate::is_not_modified(ctx.headers(), &digest) {
