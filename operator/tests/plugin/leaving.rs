@@ -47,23 +47,32 @@ async fn namespace_is_deleted_by_following_its_refusal() {
     approve(terminal, "rm payments/a /teams/payments/b");
     check(terminal, "submit payments/e 5 --draft", 0, &[]);
 
+    for arguments in ["delete payments", "delete payments --all", "delete payments --drafts"] {
+        check(terminal, arguments, 2, &["add --yes"]);
+        let line = format!("kubectl confman {arguments}");
+        let declined = tokio::task::block_in_place(|| terminal.run_with_input(&line, "n"));
+        let screen = String::from_utf8_lossy(&declined.stdout);
+        assert!(screen.contains("nothing was deleted"), "{screen}");
+    }
+    check(terminal, "delete /teams/payments/ --all --yes", 2, &["no name follows"]);
+
     let obstacles = [
         "an open request",
         "keys (c, d)",
         "--drafts",
         "delete confignamespace payments",
     ];
-    check(terminal, "delete payments --context bob", 3, &obstacles);
+    check(terminal, "delete payments --yes --context bob", 3, &obstacles);
     assert_shows(&terminal.capture_confirmed("kubectl confman withdraw"), 0, &[]);
-    check(terminal, "delete payments --drafts", 0, &[]);
-    approve(terminal, "delete payments --all");
+    check(terminal, "delete payments --drafts --yes", 0, &[]);
+    approve(terminal, "delete payments --all --yes");
     check(terminal, "get payments/c", 4, &[]);
 
     let deleted = terminal.capture("kubectl delete confignamespace payments --context bob");
     assert_shows(&deleted, 0, &[]);
     wait_for(
         terminal,
-        "kubectl confman delete /teams/payments --context bob",
+        "kubectl confman delete /teams/payments --yes --context bob",
         "is deleted",
     )
     .await;
@@ -95,7 +104,25 @@ async fn as_flag_never_shows_the_caller_instead() {
         2,
         &["--as needs Kubernetes"],
     );
-    let as_ada = format!("delete payments --context admin --as ada --api-key {OPS_API_KEY}");
-    let (screen, code) = terminal.capture(&format!("kubectl confman {as_ada}"));
-    assert!(code != Some(0) && !screen.contains("still has"), "{screen}");
+    // Only the key's owner is an admin, and so gets the list of obstacles.
+    let as_ada = format!("delete payments --yes --context admin --as ada --api-key {OPS_API_KEY}");
+    check(terminal, &as_ada, 3, &["--as applies only to Kubernetes", "still has"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ready_condition_lists_deletion_obstacles_without_naming_keys() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    approve(terminal, "submit payments/merger-date 1");
+    let patch = r#"{"spec": {"deletionPolicy": "Delete"}}"#;
+    let patch = format!("kubectl --context platform patch confignamespace/payments --type merge --patch '{patch}'");
+    assert_shows(&terminal.capture(&patch), 0, &[]);
+    let ready =
+        r#"kubectl get confignamespace/payments -o 'jsonpath={.status.conditions[?(@.type=="Ready")].message}'"#;
+    wait_for(
+        terminal,
+        ready,
+        "- keys: run `kubectl confman delete /teams/payments --all`",
+    )
+    .await;
 }

@@ -1,6 +1,8 @@
 //! Credentials for the nodes other than the [Kubernetes login](crate::client::login): an explicit API key or token, the
 //! kubeconfig's token, or anonymous access.
 
+use std::sync::Once;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use confman_api::client::Credential;
@@ -13,11 +15,22 @@ use serde::Deserialize;
 use tower::{BoxError, Layer as _, ServiceExt as _};
 
 use crate::client::connection::{Connection, Options};
+use crate::output::print_notice;
 
 /// Returns the credential from `--api-key` or `--token`. It takes precedence over the Kubernetes login.
 pub(crate) fn from_options(options: &Options) -> Option<Credential> {
     let key = options.api_key.clone().map(Credential::ApiKey);
     key.or_else(|| options.token.clone().map(Credential::Token))
+}
+
+/// Warns, once for all connections, that `--as` does not apply to an explicit credential.
+pub(super) fn warn_if_impersonating(options: &Options) {
+    static WARNING: Once = Once::new();
+    if options.impersonate.is_some() {
+        WARNING.call_once(|| {
+            print_notice("warning: --as applies only to Kubernetes; the nodes see the owner of your token or API key");
+        });
+    }
 }
 
 /// Returns an alternative to the Kubernetes login that the cluster accepts: the kubeconfig's own token, or anonymous

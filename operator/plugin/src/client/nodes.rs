@@ -62,8 +62,7 @@ impl NodeConnection {
         Self::for_cluster(connection, &cluster, Some(location)).await
     }
 
-    /// Connects to `cluster` with the explicit credential, or else with the Kubernetes login. Only the login can
-    /// impersonate, so `--as` selects it.
+    /// Connects to `cluster` with the explicit credential, or else with the Kubernetes login.
     pub(crate) async fn for_cluster(
         connection: &Connection,
         cluster: &ConfmanCluster,
@@ -80,8 +79,11 @@ impl NodeConnection {
             login_failure: None,
         };
         match credential::from_options(&connection.options) {
-            Some(given) if connection.options.impersonate.is_none() => Ok(nodes.with_credential(given, None)),
-            Some(_) | None => Box::pin(nodes.log_in(connection, cluster, location)).await,
+            Some(given) => {
+                credential::warn_if_impersonating(&connection.options);
+                Ok(nodes.with_credential(given, None))
+            }
+            None => Box::pin(nodes.log_in(connection, cluster, location)).await,
         }
     }
 

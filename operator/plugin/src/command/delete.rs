@@ -21,8 +21,8 @@ use crate::client::connection::Options;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::{NodeConnection, collect_pages};
 use crate::failure::{Failure, FailureKind};
-use crate::output::print_notice;
 use crate::output::suggestion::with_namespace;
+use crate::output::{confirm, print_notice};
 use crate::text::{sanitize, shown_keys, shown_path};
 
 /// Arguments of `delete`.
@@ -40,8 +40,21 @@ pub(crate) struct Delete {
     /// Discard everyone's drafts in the namespace at once, and keep the namespace.
     #[arg(long, conflicts_with = "all")]
     drafts: bool,
+    /// Do not prompt. Only the deletion of named keys needs no confirmation.
+    #[arg(short, long)]
+    yes: bool,
     #[command(flatten)]
     change_set: ChangeSetArgs,
+}
+
+impl Delete {
+    fn require_confirmation(&self, question: &str) -> Result<(), Failure> {
+        let question = sanitize(question);
+        if self.yes || confirm(&question, &format!("{question} To confirm, add --yes"))? {
+            return Ok(());
+        }
+        Err(FailureKind::Rejected.with_message("nothing was deleted"))
+    }
 }
 
 pub(crate) async fn run(options: &Options, args: &Delete) -> Result<(), Failure> {
@@ -57,13 +70,22 @@ pub(crate) async fn run(options: &Options, args: &Delete) -> Result<(), Failure>
             "{path} is a namespace: name it alone, or give each key as {path}/KEY"
         )));
     }
+    // An unset variable, as in `/shop/$KEY`, must not select the namespace.
+    if args.target.ends_with('/') && args.target != "/" {
+        return Err(FailureKind::Usage.with_message(format!(
+            "no name follows the last slash; for the namespace itself, give {path}"
+        )));
+    }
     if args.all {
-        return Box::pin(request_deletion(options, &backend, &location, None, &args.change_set)).await;
+        return Box::pin(request_deletion(options, &backend, &location, None, args)).await;
     }
     check_no_request_options(&args.change_set)?;
     if args.drafts {
-        return Box::pin(discard_drafts(options, &nodes, path)).await;
+        return Box::pin(discard_drafts(options, &nodes, path, args)).await;
     }
+    args.require_confirmation(&format!(
+        "Delete the namespace {path} with its roles and settings, if it is empty?"
+    ))?;
     Box::pin(delete_namespace(options, &nodes, path, &args.change_set)).await
 }
 
@@ -110,14 +132,7 @@ async fn delete_keys(options: &Options, args: &Delete) -> Result<(), Failure> {
         }
         keys.push(other.require_key()?.clone());
     }
-    Box::pin(request_deletion(
-        options,
-        &backend,
-        &first,
-        Some(keys),
-        &args.change_set,
-    ))
-    .await
+    Box::pin(request_deletion(options, &backend, &first, Some(keys), args)).await
 }
 
 /// Submits one request that deletes `keys`, by default all of the namespace's own.
@@ -126,7 +141,7 @@ async fn request_deletion(
     selected: &Backend,
     location: &ConfigLocation,
     keys: Option<Vec<ConfigKey>>,
-    args: &ChangeSetArgs,
+    args: &Delete,
 ) -> Result<(), Failure> {
     let path = &location.namespace;
     // The values outlive their `ConfigNamespace`, and then only the nodes can take the request.
@@ -145,8 +160,12 @@ async fn request_deletion(
         "To delete from {path}: {}",
         shown_keys(changes.keys())
     )));
-    let (proposal, request_args) = (Proposal::Values(&view, &changes), args.to_request_args(None));
-    let submission = Box::pin(backend.submit(options, &proposal, &request_args, args.wait));
+    // Where no approval is required, the request is published at once.
+    if args.all {
+        args.require_confirmation(&format!("Submit the deletion of these keys of {path}?"))?;
+    }
+    let (proposal, request_args) = (Proposal::Values(&view, &changes), args.change_set.to_request_args(None));
+    let submission = Box::pin(backend.submit(options, &proposal, &request_args, args.change_set.wait));
     match backend.kubernetes() {
         Some(connection) => with_namespace(connection.namespace.clone(), submission).await,
         None => submission.await,
@@ -185,17 +204,26 @@ fn check_no_request_options(args: &ChangeSetArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn discard_drafts(options: &Options, nodes: &NodeConnection, path: &NamespacePath) -> Result<(), Failure> {
+async fn discard_drafts(
+    options: &Options,
+    nodes: &NodeConnection,
+    path: &NamespacePath,
+    args: &Delete,
+) -> Result<(), Failure> {
     let action = format!("discard the drafts of {path}");
     let drafts = collect_pages(async |paging| nodes.client.list_drafts(path, &paging).await).await;
-    let mut keys = Vec::new();
-    for draft in drafts.map_err(|error| nodes.to_failure(&action, &error))? {
+    let drafts = drafts.map_err(|error| nodes.to_failure(&action, &error))?;
+    let keys: Vec<ConfigKey> = drafts.iter().map(|draft| draft.key.clone()).collect();
+    if !keys.is_empty() {
+        let names = shown_keys(&keys);
+        args.require_confirmation(&format!("Permanently discard everyone's drafts in {path} ({names})?"))?;
+    }
+    for draft in drafts {
         let discarded = nodes
             .client
-            .delete_draft(path, &draft.key, Precondition::default())
+            .delete_draft(path, &draft.key, Precondition::Digest(draft.digest))
             .await;
         discarded.map_err(|error| nodes.to_failure(&action, &error))?;
-        keys.push(draft.key);
     }
     let text = if keys.is_empty() {
         format!("{path} has no drafts\n")
