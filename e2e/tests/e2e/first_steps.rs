@@ -19,6 +19,9 @@ const GUESSES: &[(&str, u8, &str)] = &[
     ("ada ls", 0, "nginx.conf"),
     ("ada list orders/prod", 0, "resilience4j.circuitbreaker"),
     ("ada ls missing", 4, "does not exist"),
+    ("ada rm payments/currency </dev/null", 0, "0 of 1 approvals"),
+    ("ada delete currency", 2, "/NAMESPACE/currency"),
+    ("ada delete payments", 3, "delete /payments/eu --all"),
     ("ada describe payments", 2, "review REQUEST"),
     ("ada apply -f app.yaml", 2, "import NAMESPACE --from-file"),
     ("ada abort search", 2, "rollout abort NAMESPACE"),
@@ -106,6 +109,36 @@ fn guesses_work_or_name_the_right_command() -> anyhow::Result<()> {
         let screen = shell.run(&format!("code=0; {line} || code=$?; test $code = {code}"))?;
         assert!(screen.contains(part), "{line}: {screen}");
     }
+    Ok(())
+}
+
+#[test]
+fn refused_read_does_not_count_as_a_fetch() -> anyhow::Result<()> {
+    let shell = Shell::start()?;
+    let readers_after = |query: &str| {
+        shell.run(&format!(
+            r#"curl -sS -H "X-API-Key: $CANARY_KEY" "$url/config/search/workers{query}"; ada readers search"#
+        ))
+    };
+    assert!(!readers_after("?limit=1")?.contains("canary"));
+    assert!(readers_after("")?.contains("canary"));
+    Ok(())
+}
+
+#[test]
+fn whoami_lists_the_working_keys_that_a_person_issued() -> anyhow::Result<()> {
+    let shell = Shell::start()?;
+    shell.run(
+        r#"issue() { curl -fsS -H "$1" -H 'Content-Type: application/json' "$url/keys" -d '{"name": "'$2'", "environment": "dev"}'; }
+        issue "$BOB" bobs-live; issue "$BOB" bobs-revoked; issue "$ADA" adas-live
+        curl -fsS -H "$BOB" -X DELETE "$url/keys/bobs-revoked""#,
+    )?;
+    let screen = shell.run("ada whoami --as user:dev/bob")?;
+    assert!(screen.contains("keys revoke bobs-live"), "{screen}");
+    assert!(
+        !screen.contains("bobs-revoked") && !screen.contains("adas-live"),
+        "{screen}"
+    );
     Ok(())
 }
 

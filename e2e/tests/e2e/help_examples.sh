@@ -7,9 +7,11 @@ request() {
   REQUEST=$(field id)
 }
 
+approve_last() { bob approve "$(field id)" --yes --digest "$(field digest)"; }
+
 approved() {
   request "$@"
-  bob approve "$REQUEST" --yes --digest "$(field digest)"
+  approve_last
 }
 
 approved_but_unpublished() {
@@ -41,6 +43,13 @@ example() {
     "rollout promote"*) user=bob; approved /search/workers 500 ;;
     rollout*) user=bob ;;
     activate*) approved /payments/throttled true --standby throttle ;;
+    delete*--all)
+      # The next example deletes the namespace, so Bob's sample request must go too.
+      bob withdraw </dev/null
+      ada "$@" -o json >request.json
+      approve_last
+      return
+      ;;
     import*) echo REGION=eu >app.env ;;
     validate*)
       mkdir -p config main/config
