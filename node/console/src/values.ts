@@ -72,6 +72,13 @@ export function textOf(content: Content, quoted = false): string | undefined {
   }
 }
 
+/** The text of a string that has several lines, and otherwise undefined. */
+export function fileText(stored: Stored): string | undefined {
+  const content = contentOf(stored);
+  if (content.kind !== "value" || typeof content.value !== "string") return undefined;
+  return content.value.trimEnd().includes("\n") ? content.value : undefined;
+}
+
 /** On one line, for lists and for searching. */
 export function summaryOf(stored: Stored): string {
   const content = contentOf(stored);

@@ -17,13 +17,13 @@ import { Principal } from "../components/Principal";
 import { Prose } from "../components/Prose";
 import { Empty, ErrorAlert, LoadMore, Notice, Pending } from "../components/states";
 import { Time } from "../components/Time";
-import { Visible } from "../components/Visible";
+import { ValueSummary } from "../components/ValueSummary";
 import { ChangeList } from "../diff/ChangeList";
 import { ProposeDialog } from "../diff/ProposeDialog";
 import { keyParameter, shownKey } from "../keys";
 import { keyTarget } from "../paths";
 import { setQuery, urls, useQueryParameters } from "../urls";
-import { contentOf, summaryOf } from "../values";
+import { contentOf } from "../values";
 import { EraseButton } from "./erasure/EraseButton";
 
 type Version = Schemas["VersionView"];
@@ -175,7 +175,7 @@ function VersionRow({ version, refusal, onRollBack, children }: RowProps): React
           <Expiry at={version.expiresAt} />
           {version.pinned && <Label>Pinned</Label>}
           <span className="mono clip grow">
-            <Visible text={summaryOf(version).slice(0, 200)} />
+            <ValueSummary value={version} />
           </span>
         </div>
         {reason && <Prose text={reason} />}

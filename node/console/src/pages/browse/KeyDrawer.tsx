@@ -21,9 +21,9 @@ import { KeyText, Visible } from "../../components/Visible";
 import { WithheldNotice } from "../../components/WithheldNotice";
 import { shownKey } from "../../keys";
 import { keyTarget } from "../../paths";
-import { isLarge, syntaxOf } from "../../syntax";
+import { isLarge } from "../../syntax";
 import { urls } from "../../urls";
-import { contentOf, textOf } from "../../values";
+import { contentOf, fileText, textOf } from "../../values";
 
 interface Props {
   namespace: string;
@@ -52,7 +52,17 @@ export function KeyDrawer({ namespace, value, overridden, onClose }: Props): Rea
   const below = useKeysBelow(namespace, key).data?.items.filter((it) => it.key === key && it.namespace !== namespace);
 
   return (
-    <Drawer opened onClose={onClose} position="right" size="lg" title={<KeyText name={key} />}>
+    <Drawer
+      opened
+      onClose={onClose}
+      position="right"
+      size={fileText(value) ? 880 : "lg"}
+      title={
+        <span className="wraps">
+          <KeyText name={key} />
+        </span>
+      }
+    >
       <div className="stack">
         {meta?.description && (
           <p className="prose">
@@ -126,7 +136,7 @@ function Value({ value, label }: { value: EffectiveValue; label: string }): Reac
   if (content.kind === "value") {
     const text = textOf(content, content.value === "") ?? "";
     const isJson = content.type === "json";
-    const isFile = isLarge(text) || (text.includes("\n") && (isJson || syntaxOf(value.key, text) !== undefined));
+    const isFile = isLarge(text) || text.includes("\n");
     return isFile ? (
       <CodeEditor label={label} name={value.key} value={text} isJson={isJson} />
     ) : (

@@ -1,7 +1,7 @@
 import { VisuallyHidden } from "@mantine/core";
 import { KeyIcon, LockIcon, PencilIcon } from "@primer/octicons-react";
 import { useWindowVirtualizer } from "@tanstack/react-virtual";
-import { type ReactNode, useDeferredValue, useLayoutEffect, useMemo, useState } from "react";
+import { Fragment, type ReactNode, useCallback, useDeferredValue, useMemo, useState } from "react";
 import { Link } from "wouter";
 
 import { useValues } from "../../api/queries";
@@ -12,8 +12,9 @@ import { OpenRequestsLabel, useOpenRequests } from "../../components/OpenRequest
 import { Label, NamespaceLink, SearchInput } from "../../components/page";
 import { hasText, SchemaHint, useHints } from "../../components/SchemaHint";
 import { Empty, ErrorAlert, Pending } from "../../components/states";
-import { KeyText, Visible } from "../../components/Visible";
-import { keyMatches, keyParameter } from "../../keys";
+import { ValueSummary } from "../../components/ValueSummary";
+import { KeyText } from "../../components/Visible";
+import { keyMatches, keyParameter, shownKey } from "../../keys";
 import { count } from "../../text";
 import { setQuery, urls, useQueryParameters } from "../../urls";
 import { summaryOf } from "../../values";
@@ -22,7 +23,6 @@ import { useWithheld, WithheldLabel } from "./withheld";
 
 const ROW_HEIGHT = 41;
 const HINT_HEIGHT = 18;
-const MAX_SUMMARY = 200;
 
 /** `parent` is the nearest readable namespace that this one inherits from. */
 export function ValueList({ namespace, parent }: { namespace: string; parent?: string }): ReactNode {
@@ -94,7 +94,19 @@ interface RowsProps {
   overridden: (value: EffectiveValue) => EffectiveValue | undefined;
 }
 
-/** Renders only the rows near the screen. */
+/** Lets a long name wrap after its separators, and not within a word. */
+function WrappingKey({ name }: { name: string }): ReactNode {
+  return shownKey(name)
+    .split(/(?<=[./_])/)
+    .map((part, index) => (
+      <Fragment key={index}>
+        {index > 0 && <wbr />}
+        <KeyText name={part} />
+      </Fragment>
+    ));
+}
+
+/** Renders and measures only the rows near the screen. */
 function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): ReactNode {
   const [body, setBody] = useState<HTMLElement | null>(null);
   const open = useOpenRequests(namespace);
@@ -104,10 +116,10 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
   const rows = useWindowVirtualizer({
     count: values.length,
     estimateSize: (index) => ROW_HEIGHT + (hasText(hints.get(values[index]?.key ?? "")) ? HINT_HEIGHT : 0),
+    getItemKey: useCallback((index: number) => values[index]?.key ?? index, [values]),
     overscan: 10,
     scrollMargin,
   });
-  useLayoutEffect(() => rows.measure(), [rows, values, hints]);
   return (
     <div
       className={mayEdit ? "values editable" : "values"}
@@ -128,7 +140,7 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
         )}
       </div>
       <div role="rowgroup" ref={setBody} style={{ height: rows.getTotalSize() }}>
-        {rows.getVirtualItems().map(({ index, start, size }) => {
+        {rows.getVirtualItems().map(({ index, start }) => {
           const value = values[index];
           if (!value) return null;
           const hidden = overridden(value);
@@ -138,11 +150,13 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
               key={value.key}
               role="row"
               aria-rowindex={index + 2}
-              style={{ height: size, top: start - scrollMargin }}
+              ref={rows.measureElement}
+              data-index={index}
+              style={{ top: start - scrollMargin }}
             >
               <span role="cell">
                 <Link className="key" href={urls.browse(namespace, { q: search, key: value.key })} data-item>
-                  <KeyText name={value.key} />
+                  <WrappingKey name={value.key} />
                 </Link>{" "}
                 <OpenRequestsLabel requests={open.get(value.key)} />{" "}
                 {value.deprecated && <Label tone="warning">Deprecated</Label>}
@@ -151,7 +165,7 @@ function Rows({ namespace, values, search, mayEdit, overridden }: RowsProps): Re
               <span role="cell" className={value.expiresAt || withheld ? "mono expiring" : "mono"}>
                 {value.sensitive && <LockIcon size={12} aria-label="Secret" />}
                 <span>
-                  <Visible text={summaryOf(value).slice(0, MAX_SUMMARY)} />
+                  <ValueSummary value={value} />
                 </span>
                 <Expiry at={value.expiresAt} />
                 {withheld && <WithheldLabel namespace={namespace} change={withheld} />}

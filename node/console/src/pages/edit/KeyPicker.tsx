@@ -5,14 +5,13 @@ import type { EffectiveValue } from "../../api/types";
 import { SearchInput } from "../../components/page";
 import { SchemaHint } from "../../components/SchemaHint";
 import { ShowMore } from "../../components/ShowMore";
-import { KeyText, Visible } from "../../components/Visible";
+import { ValueSummary } from "../../components/ValueSummary";
+import { KeyText } from "../../components/Visible";
 import { keyMatches, shownKey } from "../../keys";
 import { includesIgnoringCase } from "../../text";
-import { summaryOf } from "../../values";
 import type { Hint } from "./hints";
 
 const FIRST_KEYS = 20;
-const MAX_SUMMARY = 200;
 
 interface Props {
   namespace: string;
@@ -49,7 +48,7 @@ export function KeyPicker({ namespace, live, hints, edited, onPick }: Props): Re
                     <KeyText name={key} />
                   </span>
                   <span className={value ? "mono clip grow" : "small nowrap"}>
-                    <Visible text={value ? summaryOf(value).slice(0, MAX_SUMMARY) : "Not set"} />
+                    {value ? <ValueSummary value={value} /> : "Not set"}
                   </span>
                 </div>
                 <SchemaHint hint={hints.get(key)} />
