@@ -99,7 +99,7 @@ export function ErrorAlert({ error, retry }: { error: unknown; retry?: () => unk
       {problem?.violations?.length ? (
         <Violations violations={problem.violations} />
       ) : (
-        <p>
+        <p className="prose">
           <Visible text={error instanceof Error ? error.message : "The cause is unknown."} />
           {problem?.limit && ` (${problem.limit})`}
         </p>

@@ -89,6 +89,7 @@ test("outdated, scheduled and undoable requests are marked, and only live ones c
   await expectState(page, "Scheduled");
   await page.goBack();
   const rows = page.getByRole("main").getByRole("listitem");
+  await expect(page.getByRole("link", { name: "Waiting for me 0" })).toBeVisible();
   await expect(rows).toHaveCount(0);
   await page.getByRole("link", { name: "All", exact: true }).click();
   await expect(rows).toHaveText([/Scheduled for .*\d{4}/, /Undoable/, /Outdated/, /Published/]);

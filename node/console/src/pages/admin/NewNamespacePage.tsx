@@ -120,7 +120,7 @@ function CreateForm({ namespaces }: { namespaces: Namespace[] }): ReactNode {
       {!inherited?.requireApproval && <Checkbox label="Require approval for changes" {...check("requireApproval")} />}
       <Checkbox
         label="Manage it in Kubernetes"
-        description="Gives you a ConfigNamespace to commit. ConfigSets, projections and rollouts need one."
+        description="Gives you a ConfigNamespace to commit. ConfigSets and projections need one."
         {...check("isManifest")}
       />
       {input.isManifest && (

@@ -6,6 +6,7 @@ import { useDescendantValues, useHiddenDescendants } from "../../api/compare";
 import { useNamespaces, usePermanentValues, type Values } from "../../api/queries";
 import { NamespaceLink, NamespaceSelect, PageHeader } from "../../components/page";
 import { Empty, ErrorAlert, Loading, Notice, Pending } from "../../components/states";
+import { Name } from "../../components/Visible";
 import { count } from "../../text";
 import { setQuery, useQueryParameters } from "../../urls";
 import { Differences } from "./Differences";
@@ -19,6 +20,7 @@ export function ComparePage(): ReactNode {
   const target = usePermanentValues(to);
   const namespaces = useNamespaces();
   const paths = useMemo(() => namespaces.data?.map(({ path }) => path), [namespaces.data]);
+  const missing = [from, to].find((path) => path && paths?.includes(path) === false);
   const select = (label: string, name: string, value = ""): ReactNode => (
     <NamespaceSelect
       label={label}
@@ -43,6 +45,10 @@ export function ComparePage(): ReactNode {
       {!from || !to ? (
         <Empty icon={GitCompareIcon} title="Choose two namespaces">
           For example, staging as the source and production as the target.
+        </Empty>
+      ) : missing ? (
+        <Empty title="Namespace not found">
+          <Name text={missing} /> does not exist, or you have no role in it.
         </Empty>
       ) : source.data && target.data && paths ? (
         <Comparison key={`${from} ${to}`} from={from} to={to} source={source.data} target={target.data} paths={paths} />

@@ -29,6 +29,8 @@ const ARRAYS = [
 ];
 /** Formats that tell 50 from "50". */
 const TYPED_FORMATS = ["json", "yaml", "toml"];
+/** Formats that usually have comments. The node reports those of JSON itself. */
+const COMMENTED_FORMATS = ["dotenv", "properties", "yaml", "toml", "ini"];
 const TONES: Record<string, "danger" | "warning" | undefined> = { error: "danger", warning: "warning" };
 const MAX_NAMED_KEYS = 30;
 
@@ -125,6 +127,11 @@ export function ImportDialog({ namespace, file, onImport, onClose }: Props): Rea
             </div>
           </Notice>
         ))}
+        {COMMENTED_FORMATS.includes(query.data?.format ?? "") && (
+          <Notice tone="info">
+            <p>Comments are not kept. To keep them, choose the format “The whole file as one key”.</p>
+          </Notice>
+        )}
         {puts.length > 0 && (
           <p className="row">
             {puts.slice(0, MAX_NAMED_KEYS).map(({ key }) => (

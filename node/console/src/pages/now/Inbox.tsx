@@ -136,9 +136,13 @@ export function Inbox(): ReactNode {
   );
 }
 
-/** An approved standby change waits for nobody, unless a rule now needs another approval. */
+/**
+ * An outdated request waits only for its author. An approved standby change waits for nobody, unless a rule now needs
+ * another approval.
+ */
 function needsDecision(request: RequestItem): boolean {
-  const { approvals } = request;
+  const { approvals, outdated } = request;
+  if (outdated) return false;
   const lacksApprovals = approvals != null && (approvals.counted < approvals.needed || approvals.unmetRules > 0);
   return !isOnStandby(request) || lacksApprovals;
 }
