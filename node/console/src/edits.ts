@@ -8,6 +8,7 @@ import { useValues } from "./api/queries";
 import type { Draft, EffectiveValue, KeyChange } from "./api/types";
 import { jsonError } from "./api/writes";
 import { useLogin } from "./auth/login";
+import { firstMarkerLine } from "./diff/markers";
 import { shownKey } from "./keys";
 import { load, save } from "./storage";
 import type { TermsInput } from "./terms";
@@ -89,7 +90,7 @@ export function patched(edit: Edit, patch: Partial<Edit>): Edit {
 
 /** What keeps an edit from being sent at all. Everything else is for the node to judge. */
 export function incompleteness({ format, text, isDeleted, isSecret, isSaved, merged }: Edit): string | undefined {
-  if (merged && !isDeleted && /^(<{7} ours|>{7} theirs)$/m.test(text))
+  if (merged && !isDeleted && firstMarkerLine(text) !== undefined)
     return "Choose between your lines (ours) and the live ones (theirs), and remove the conflict markers.";
   if (isDeleted || isSaved) return undefined;
   if (isSecret && text === "") return "Enter the new secret.";

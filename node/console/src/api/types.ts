@@ -84,6 +84,7 @@ export type RequestItem = Schemas["PublishRequestItem"];
 export type Comment = Schemas["CommentView"];
 export type Warning = Schemas["Warning"];
 export type Rollout = Schemas["RolloutView"];
+export type ConflictedFile = Schemas["ConflictedFile"];
 export type Draft = Schemas["DraftView"];
 export type DiffEntry = Schemas["DiffEntryView"];
 

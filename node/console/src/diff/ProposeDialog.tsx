@@ -2,7 +2,8 @@ import { Modal } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { type ReactNode, useMemo, useState } from "react";
 
-import type { Submission } from "../api/types";
+import { ApiError } from "../api/client";
+import type { ConflictedFile, Submission } from "../api/types";
 import { TYPING_PAUSE_MS, useDryRun } from "../api/writes";
 import { FreezeNotice } from "../components/FreezeNotice";
 import { Loading } from "../components/states";
@@ -23,6 +24,8 @@ interface Props {
   command?: (reason: string, terms: Terms) => string | undefined;
   /** Other ways to do it, below the form. */
   footer?: (reason: string) => ReactNode;
+  /** Replaces the form while the node cannot merge these files. */
+  conflicts?: (files: ConflictedFile[]) => ReactNode;
 }
 
 /** Shows what a rollback, revert or promotion would change, and submits it. */
@@ -34,12 +37,20 @@ export function ProposeDialog({ title, onClose, ...proposal }: Props): ReactNode
   );
 }
 
-export function Proposal({ submission, note, command, footer }: Omit<Props, "title" | "onClose">): ReactNode {
+export function Proposal({
+  submission,
+  note,
+  command,
+  footer,
+  conflicts,
+}: Omit<Props, "title" | "onClose">): ReactNode {
   const [reason, setReason] = useState(submission.reason ?? "");
   const [terms, setTerms] = useState<TermsInput>({ ...NO_TERMS, urgent: submission.urgent });
   const [settled] = useDebouncedValue(terms, TYPING_PAUSE_MS);
   const dryRun = useDryRun({ ...submission, ...termsOf(settled) });
   const changes = useMemo(() => dryRun.data && changesOf(dryRun.data), [dryRun.data]);
+  const conflicted = dryRun.error instanceof ApiError ? dryRun.error.problem.conflicts : undefined;
+  if (conflicts && conflicted?.length) return conflicts(conflicted);
   return (
     <div className="stack">
       <FreezeNotice namespace={submission.namespace} />

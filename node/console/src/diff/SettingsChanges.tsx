@@ -5,6 +5,7 @@ import { type ReactNode, useMemo, useState } from "react";
 import type { Schemas } from "../api/types";
 import { ShowMore } from "../components/ShowMore";
 import { Visible } from "../components/Visible";
+import { DiffTable } from "./DiffTable";
 import { type SettingRow, settingRows } from "./settings";
 
 const FIRST_ROWS = 6;
@@ -57,8 +58,11 @@ function Sides({ row: { before, after, isSet }, isBrief }: { row: SettingRow; is
       </dd>
     );
   }
-  const isLong = [before, after].some((text = "") => text.length > INLINE_CHARACTERS || text.includes("\n"));
-  const pair = (
+  const isLong = [before, after].some((text = "") => text.length > INLINE_CHARACTERS);
+  const hasLines = [before, after].some((text) => text?.includes("\n"));
+  const pair = hasLines ? (
+    <DiffTable before={before} after={after} isSplit={false} />
+  ) : (
     <>
       {side("del", before)} <span className="muted">→</span> {side("ins", after)}
     </>

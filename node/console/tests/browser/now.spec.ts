@@ -32,7 +32,7 @@ for (const [name, size] of Object.entries(SIZES)) {
     await loadAllPages(page, page.getByRole("article"), 20);
     const harmful = page.getByRole("article").filter({ hasText: "50 → 0" });
     await button(harmful, "Take back").click();
-    await expect(page.getByRole("dialog")).toContainText(/Nobody else is needed.*db\.pool.*50 → 0/);
+    await expect(page.getByRole("dialog")).toContainText(/Nobody else is needed.*db\.pool.*0 → 50/);
     await expect(button(page, "Undo now")).toBeInViewport();
     await button(page, "Undo now").click();
 

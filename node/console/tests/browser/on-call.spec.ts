@@ -51,7 +51,7 @@ test("on call: find the change, undo it, search for the key and export the evide
   await inspect(page, "activity");
 
   await button(rows.first(), "Take back").click();
-  await expect(page.getByRole("dialog")).toContainText("30 from /ops → 3");
+  await expect(page.getByRole("dialog")).toContainText("3 → 30 from /ops");
   await page.getByLabel("Reason").fill("Checkout times out");
   await inspect(page, "activity-undo");
   await button(page, "Undo now").click();

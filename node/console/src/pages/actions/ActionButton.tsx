@@ -98,7 +98,7 @@ function RolloutForm({ action, rollout, onClose }: DialogProps & { rollout: Roll
       <SkipNotice rollout={seen} />
       <Steps rollout={seen} />
       {moved.map(({ index, requestId, keys }) => (
-        <ValuesOf key={index} id={requestId} keys={keys} />
+        <ValuesOf key={index} id={requestId} keys={keys} isReversed={isWayBack(action)} />
       ))}
     </ActionForm>
   );

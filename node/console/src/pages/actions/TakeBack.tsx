@@ -9,15 +9,14 @@ import { requestQuery } from "../../api/queries";
 import { useIsReread } from "../../api/reread";
 import type { Action, PublishRequest } from "../../api/types";
 import { useLogin } from "../../auth/login";
-import { kubectlRevert } from "../../commands";
 import { GuardedButton } from "../../components/GuardedButton";
 import { Notice, Pending } from "../../components/states";
 import { Name, Visible } from "../../components/Visible";
-import { Proposal } from "../../diff/ProposeDialog";
 import { shortId } from "../../text";
 import { refusalFor, Refused } from "../request/decision";
 import { RequestValues } from "../request/RequestValues";
 import { ActionForm, Effect } from "./ActionForm";
+import { RevertProposal } from "./RevertProposal";
 import { isWayBack, whoIsNeeded, wordsOf } from "./words";
 
 export function TakeBack({ id, size, refusal }: { id: string; size?: "xs"; refusal?: string }): ReactNode {
@@ -64,16 +63,15 @@ function Ways({ request, only, onClose }: DialogProps & { request: PublishReques
   const [chosen, choose] = useState(ways[0]);
   const others = ways.filter((way) => keyOf(way) !== (chosen && keyOf(chosen)));
   const namespace = chosen?.namespace ?? request.namespace;
-  const reason = `Revert ${request.object?.name ?? request.id}`;
   return (
     <div className="stack">
       {chosen && chosen.action !== "revert" ? (
         <ActionForm key={keyOf(chosen)} action={chosen} digest={request.digest} onClose={onClose}>
           <div className="stack tight">
             <p className="muted">
-              The change to take back, in <Name text={chosen.namespace} />:
+              What this changes in <Name text={chosen.namespace} />:
             </p>
-            <RequestValues request={request} />
+            <RequestValues request={request} isReversed />
           </div>
         </ActionForm>
       ) : (
@@ -88,10 +86,11 @@ function Ways({ request, only, onClose }: DialogProps & { request: PublishReques
               This takes the change out of the copy in <Name text={namespace} />.
             </p>
           )}
-          <Proposal
+          <RevertProposal
             key={chosen && keyOf(chosen)}
-            submission={{ namespace, reverts: request.id, reason, urgent: chosen?.urgent }}
-            command={(given, terms) => kubectlRevert(request, given, terms, namespace)}
+            request={request}
+            namespace={namespace}
+            urgent={chosen?.urgent}
           />
         </>
       )}

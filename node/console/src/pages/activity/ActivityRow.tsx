@@ -34,6 +34,8 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
   const isPublished = change.action === "config.published";
   const replaced = keys.filter((key) => key.replaced).length;
   const isCurrent = delivery && delivery.state !== "Replaced" && delivery.state !== "Ended";
+  // A later version of a file may still have the lines of this change.
+  const allReplaced = isCurrent ? "Edited since" : "Replaced";
   return (
     <article className="activity" aria-label={`${kind} in ${namespace}`} tabIndex={-1} data-item>
       <div className="row">
@@ -43,7 +45,7 @@ export function ActivityRow({ change, scope, isPartial }: Props): ReactNode {
         {isPublished && request?.undone ? (
           <Label tone="warning">Undone</Label>
         ) : (
-          replaced > 0 && <Label>{replaced < keys.length ? "Partly replaced" : "Replaced"}</Label>
+          replaced > 0 && <Label>{replaced < keys.length ? "Partly replaced" : allReplaced}</Label>
         )}
         {isCurrent && <DeliveryLabel delivery={delivery} />}
         {isCurrent && delivery.state === "Delivered" && <Readers change={change} scope={scope} />}

@@ -1,6 +1,6 @@
 import { Button } from "@mantine/core";
 import { LockIcon } from "@primer/octicons-react";
-import { type ReactNode, useState } from "react";
+import { type ReactNode, useMemo, useState } from "react";
 import { Link } from "wouter";
 
 import { useNamespace } from "../../api/queries";
@@ -9,7 +9,8 @@ import { InOrder, KeyText } from "../../components/Visible";
 import { DiffTable } from "../../diff/DiffTable";
 import { shownKey } from "../../keys";
 import { urls } from "../../urls";
-import { contentOf, summaryOf, textOf } from "../../values";
+import { contentOf, fileText, summaryOf, textOf } from "../../values";
+import { firstChangedLine } from "./changedLine";
 import type { ActivityKey } from "./changes";
 
 const FIRST_KEYS = 8;
@@ -57,12 +58,17 @@ function excerptAt(text: string, index: number): string {
 function Values({ namespace, change: { key, before, after } }: { namespace: string; change: ActivityKey }): ReactNode {
   const [isOpen, setOpen] = useState(false);
   const changesType = Boolean(before?.type && after?.type && before.type !== after.type);
-  const [oldText, newText] = [summaryOf(before ?? {}), summaryOf(after ?? {})];
+  const [oldFile, newFile] = [fileText(before ?? {}), fileText(after ?? {})];
+  const line = useMemo(() => firstChangedLine(oldFile, newFile), [oldFile, newFile]);
+  const [oldText, newText] = line
+    ? [line.before ?? "", line.after ?? ""]
+    : [summaryOf(before ?? {}), summaryOf(after ?? {})];
   const isLong = Math.max(oldText.length, newText.length) > INLINE_CHARACTERS;
   const difference = firstDifference(oldText, newText);
-  const show = (side: ActivityKey["before"], Mark: "del" | "ins"): ReactNode => {
+  const show = (side: ActivityKey["before"], summary: string, Mark: "del" | "ins"): ReactNode => {
     if (!side) return <span className="muted">no value</span>;
-    const text = changesType && side.type === "string" ? JSON.stringify(side.value) : summaryOf(side);
+    if (line && summary === "") return <span className="muted">nothing</span>;
+    const text = changesType && side.type === "string" ? JSON.stringify(side.value) : summary;
     return (
       <span>
         {side.erased && <span className="muted">erased</span>}
@@ -84,8 +90,9 @@ function Values({ namespace, change: { key, before, after } }: { namespace: stri
   return (
     <>
       <dd>
-        {show(before, "del")} → {show(after, "ins")}{" "}
-        {isLong && (
+        {line && <span className="muted small">{line.place}:</span>} {show(before, oldText, "del")} →{" "}
+        {show(after, newText, "ins")}{" "}
+        {(isLong || Boolean(oldFile ?? newFile)) && (
           <Button
             variant="default"
             size="compact-xs"

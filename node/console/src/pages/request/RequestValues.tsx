@@ -20,7 +20,12 @@ function sideOf(content: Content | undefined, namespace: string): ActivityKey["b
   return { ...origin, omitted: "secret", erased: content.kind === "erased" };
 }
 
-export function RequestValues({ request }: { request: PublishRequest }): ReactNode {
+interface Direction {
+  /** Shows what taking the request back does: from its values to the earlier ones. */
+  isReversed?: boolean;
+}
+
+export function RequestValues({ request, isReversed }: Direction & { request: PublishRequest }): ReactNode {
   const { namespace } = request;
   const changes = useMemo(() => changesOf(request), [request]);
   // Only the full diff reads the old values that the request leaves out.
@@ -28,7 +33,7 @@ export function RequestValues({ request }: { request: PublishRequest }): ReactNo
     return (
       <details>
         <summary>{count(changes.length, "changed key")}</summary>
-        <ChangeList changes={changes} heading="Values" />
+        <ChangeList changes={changes} heading={isReversed ? "The change as it was published" : "Values"} />
       </details>
     );
   }
@@ -38,7 +43,8 @@ export function RequestValues({ request }: { request: PublishRequest }): ReactNo
     after: sideOf(after, effective?.after?.namespace ?? namespace),
     replaced: false,
   }));
-  return <ChangedKeys namespace={namespace} keys={keys} />;
+  const shown = isReversed ? keys.map((each) => ({ ...each, before: each.after, after: each.before })) : keys;
+  return <ChangedKeys namespace={namespace} keys={shown} />;
 }
 
 /** Undefined while it loads, without an ID, and if this login cannot read it. */
@@ -47,9 +53,13 @@ export function useReadableRequest(id: string | null | undefined): PublishReques
 }
 
 /** Shows only `keys` for a change without a readable request. */
-export function ValuesOf({ id, keys }: { id: string | null | undefined; keys: string[] }): ReactNode {
+export function ValuesOf({
+  id,
+  keys,
+  isReversed,
+}: Direction & { id: string | null | undefined; keys: string[] }): ReactNode {
   const request = useReadableRequest(id);
-  if (request && request.operation !== "Govern") return <RequestValues request={request} />;
+  if (request && request.operation !== "Govern") return <RequestValues request={request} isReversed={isReversed} />;
   return (
     <div className="row wraps">
       {keys.map((key) => (
