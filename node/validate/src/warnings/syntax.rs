@@ -53,8 +53,13 @@ fn check_by_extension(name: &str, bytes: &[u8], checks_portability: bool) -> Opt
     let content_type = ContentType::from_file(name, text.as_deref().unwrap_or_default())?;
     large_work::run(bytes.len(), || {
         let (summary, error) = match text.as_deref().and_then(|text| check_file(name, text).err()) {
-            Some(error) if error.is_limit() => ("the value exceeds a limit of the syntax check".to_owned(), error),
-            Some(error) => (format!("the value is not valid {}", format_name(extension)), error),
+            Some(error) if error.is_limit() => {
+                ("the value exceeds a limit of the syntax check".to_owned(), error.into())
+            }
+            Some(error) => (
+                format!("the value is not valid {}", format_name(extension)),
+                error.into(),
+            ),
             None if !checks_portability => return None,
             None => (UNPORTABLE.to_owned(), find_unportable(content_type, bytes)?),
         };
