@@ -290,7 +290,9 @@ const SETUP_STEPS: usize = 3;
 /// # Errors
 /// At the first step that fails, after printing diagnostics.
 pub fn run_demo<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
-    run_in_new_context(console, kubernetes, DEMO_STEPS)
+    let demo = run_in_new_context(console, kubernetes, DEMO_STEPS)?;
+    tutorial::load_nginx(&demo)?;
+    Ok(demo)
 }
 
 /// Runs only the setup steps, for tests that continue on their own with a serving cluster.
