@@ -1,1 +1,0 @@
-import{Jn as e,Tt as t,mi as n,yr as r}from"./index-DqnYRP8u.js";var i=n();function a({failure:n}){if(!n)return null;let a=n.rollout?`Failed in ${n.rollout}`:`Failed`;return n.requestId?i.jsx(r,{className:`label`,"data-tone":`danger`,href:e.request(n.requestId),children:a}):i.jsx(t,{tone:`danger`,children:a})}export{a as t};

@@ -1,2 +1,0 @@
-const __vite__mapDeps=(i,m=__vite__mapDeps,d=(m.f||(m.f=["assets/CodeEditor-DtgYFPeU.js","assets/rolldown-runtime-Dl_DZoUm.js","assets/index-DqnYRP8u.js","assets/index-DfcQMxm-.css","assets/syntax-CYbpyUYb.js"])))=>i.map(i=>d[i]);
-import{Kn as e,jt as t}from"./index-DqnYRP8u.js";var n=t(`editor`,async()=>(await e(async()=>{let{CodeEditor:e}=await import(`./CodeEditor-DtgYFPeU.js`);return{CodeEditor:e}},__vite__mapDeps([0,1,2,3,4]))).CodeEditor);export{n as t};

@@ -1,1 +1,0 @@
-import{An as e,Mn as t,gr as n,jn as r,kn as i}from"./index-DqnYRP8u.js";async function a(t,a){let o={path:{path:n(t)},query:{...r(),...a}};return await e(i.GET(`/api/v1/audit/{path}`,{params:o}))}async function o(e,n){try{return await a(e,{...n,detail:`true`})}catch(r){if(!t(r,400))throw r;return a(e,n)}}export{o as t};
