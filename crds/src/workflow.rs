@@ -83,6 +83,29 @@ pub struct Workflow {
 const REQUIRE_APPROVAL: &str = "requireApproval";
 const MIN_APPROVERS: &str = "minApprovers";
 
+/// The workflow `{}`, which sets nothing itself.
+impl Default for Workflow {
+    fn default() -> Self {
+        Self {
+            require_approval: default_require_approval(),
+            min_approvers: default_min_approvers(),
+            publish: None,
+            rollback: None,
+            channels: Vec::new(),
+            max_keys_per_request: None,
+            warnings: None,
+            default_undo_window: None,
+            max_undo_window: None,
+            protect_inherited: None,
+            auto_undo: None,
+            approvers: Vec::new(),
+            pull_requests: None,
+            omits_require_approval: true,
+            omits_min_approvers: true,
+        }
+    }
+}
+
 impl Workflow {
     /// Returns `false` if `requireApproval` is left out.
     pub fn sets_require_approval(&self) -> bool {

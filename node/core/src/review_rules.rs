@@ -110,10 +110,13 @@ impl ReviewRules {
     }
 
     pub(crate) fn min_cluster_version(&self) -> u16 {
-        if self.approvers.iter().any(|rule| rule.machines) {
+        let Self {
+            approvers,
+            pull_requests,
+        } = self;
+        if approvers.iter().any(|rule| rule.machines) {
             Feature::MachineReviews.version()
-        } else if self
-            .pull_requests
+        } else if pull_requests
             .as_ref()
             .is_some_and(|it| it.values_path.is_some() || it.repository_id == 0)
         {
@@ -149,13 +152,17 @@ impl ReviewRules {
 
     /// Lists the loosenings in replacing these rules with `next`.
     pub(crate) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
+        let Self {
+            approvers,
+            pull_requests,
+        } = self;
         let is_dropped = |rule: &&ApproverRule| !next.approvers.iter().any(|other| other.implies(rule));
-        let rules = self.approvers.iter().filter(is_dropped).map(|rule| {
+        let rules = approvers.iter().filter(is_dropped).map(|rule| {
             let what = format!("workflow.approvers no longer requires {rule}");
             Loosening::with_content(&what, &next.approvers)
         });
         let source = next.pull_requests.as_ref().and_then(|after| {
-            let what = match &self.pull_requests {
+            let what = match pull_requests {
                 None => "is turned on",
                 Some(before) if !before.has_same_files(after) => "changes",
                 Some(before) if after.min_native_approvals < before.min_native_approvals => {
@@ -170,8 +177,7 @@ impl ReviewRules {
             Some(Loosening::with_content(&what, after))
         });
         // The minimum also binds the pull requests of ancestors, which stay on.
-        let had_minimum = self
-            .pull_requests
+        let had_minimum = pull_requests
             .as_ref()
             .is_some_and(|before| before.min_native_approvals > 0);
         let minimum = (had_minimum && next.pull_requests.is_none())

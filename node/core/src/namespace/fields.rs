@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use strum::{EnumIter, IntoEnumIterator};
 
 use super::{Governance, NamespaceSettings, OmittedFields, Workflow};
 use crate::access::Role;
 use crate::principal::Principal;
-use crate::review_rules::ApproverRule;
+use crate::review_rules::{ApproverRule, ReviewRules};
 
 /// One part of [`NamespaceSettings`]. The order is the one in which an update tries to apply them: a rule may need its
 /// subjects' roles, and a shorter `maxUndoWindow` needs the shorter default.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, EnumIter)]
 #[serde(rename_all = "camelCase")]
 pub enum SettingsField {
     DisplayName,
@@ -21,6 +22,7 @@ pub enum SettingsField {
     Owner,
     Inherit,
     /// The roles of one subject.
+    #[strum(disabled)]
     Roles(Principal),
     /// `requireApproval` and `minApprovers`, since setting the second implies the first.
     Approvals,
@@ -34,6 +36,7 @@ pub enum SettingsField {
     ProtectInherited,
     AutoUndo,
     /// Whether the namespace has this rule.
+    #[strum(disabled)]
     ApproverRule(ApproverRule),
     PullRequests,
     HistoryRetention,
@@ -43,33 +46,27 @@ pub enum SettingsField {
 }
 
 impl SettingsField {
-    const SINGLE: [Self; 21] = [
-        Self::DisplayName,
-        Self::Description,
-        Self::Labels,
-        Self::Webhooks,
-        Self::Owner,
-        Self::Inherit,
-        Self::Approvals,
-        Self::Publish,
-        Self::Rollback,
-        Self::Channels,
-        Self::MaxKeysPerRequest,
-        Self::Warnings,
-        Self::DefaultUndoWindow,
-        Self::MaxUndoWindow,
-        Self::ProtectInherited,
-        Self::AutoUndo,
-        Self::PullRequests,
-        Self::HistoryRetention,
-        Self::GoesWithObject,
-        Self::Freeze,
-        Self::Schema,
-    ];
-
     fn copy(&self, source: &NamespaceSettings, target: &mut NamespaceSettings) {
         let (from, to) = (&source.governance, &mut target.governance);
-        let given = from.workflow.unwrap_or(Workflow::INHERITED);
+        // An update overlooks a field that no variant copies.
+        let ReviewRules {
+            approvers,
+            pull_requests,
+        } = &from.review_rules;
+        let Workflow {
+            require_approval,
+            min_approvers,
+            publish,
+            rollback,
+            channels,
+            max_keys_per_request,
+            warnings,
+            default_undo_window,
+            max_undo_window,
+            protect_inherited,
+            auto_undo,
+            omitted,
+        } = from.workflow.unwrap_or(Workflow::INHERITED);
         let before = to.workflow.unwrap_or(Workflow::INHERITED);
         let mut workflow = before;
         match self {
@@ -81,28 +78,25 @@ impl SettingsField {
             Self::Inherit => to.inherit = from.inherit,
             Self::Roles(subject) => copy_roles(subject, from, to),
             Self::Approvals => {
-                workflow.require_approval = given.require_approval;
-                workflow.min_approvers = given.min_approvers;
-                workflow.omitted = given.omitted;
+                workflow.require_approval = require_approval;
+                workflow.min_approvers = min_approvers;
+                workflow.omitted = omitted;
             }
-            Self::Publish => workflow.publish = given.publish,
-            Self::Rollback => workflow.rollback = given.rollback,
-            Self::Channels => workflow.channels = given.channels,
-            Self::MaxKeysPerRequest => workflow.max_keys_per_request = given.max_keys_per_request,
-            Self::Warnings => workflow.warnings = given.warnings,
-            Self::DefaultUndoWindow => workflow.default_undo_window = given.default_undo_window,
-            Self::MaxUndoWindow => workflow.max_undo_window = given.max_undo_window,
-            Self::ProtectInherited => workflow.protect_inherited = given.protect_inherited,
-            Self::AutoUndo => workflow.auto_undo = given.auto_undo,
+            Self::Publish => workflow.publish = publish,
+            Self::Rollback => workflow.rollback = rollback,
+            Self::Channels => workflow.channels = channels,
+            Self::MaxKeysPerRequest => workflow.max_keys_per_request = max_keys_per_request,
+            Self::Warnings => workflow.warnings = warnings,
+            Self::DefaultUndoWindow => workflow.default_undo_window = default_undo_window,
+            Self::MaxUndoWindow => workflow.max_undo_window = max_undo_window,
+            Self::ProtectInherited => workflow.protect_inherited = protect_inherited,
+            Self::AutoUndo => workflow.auto_undo = auto_undo,
             Self::ApproverRule(rule) => {
                 let rules = &mut to.review_rules.approvers;
                 rules.retain(|other| other != rule);
-                rules.extend(from.review_rules.approvers.contains(rule).then(|| rule.clone()));
+                rules.extend(approvers.contains(rule).then(|| rule.clone()));
             }
-            Self::PullRequests => to
-                .review_rules
-                .pull_requests
-                .clone_from(&from.review_rules.pull_requests),
+            Self::PullRequests => to.review_rules.pull_requests.clone_from(pull_requests),
             Self::HistoryRetention => to.history_retention = from.history_retention,
             Self::GoesWithObject => to.goes_with_object = from.goes_with_object,
             Self::Freeze => to.freeze.clone_from(&from.freeze),
@@ -146,8 +140,7 @@ impl NamespaceSettings {
         let both = [&self.governance, &other.governance];
         let subjects = both.iter().flat_map(|it| it.roles.values().flatten());
         let rules = both.iter().flat_map(|it| &it.review_rules.approvers);
-        let fields = SettingsField::SINGLE
-            .into_iter()
+        let fields = SettingsField::iter()
             .chain(subjects.cloned().map(SettingsField::Roles))
             .chain(rules.cloned().map(SettingsField::ApproverRule));
         fields.filter(|it| self.only([it]) != other.only([it])).collect()

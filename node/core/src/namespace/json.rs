@@ -51,18 +51,32 @@ impl Default for WorkflowSettings {
 
 impl WorkflowSettings {
     fn new(workflow: Workflow, rules: ReviewRules) -> Self {
+        let Workflow {
+            require_approval,
+            min_approvers,
+            publish,
+            rollback,
+            channels,
+            max_keys_per_request,
+            warnings,
+            default_undo_window,
+            max_undo_window,
+            protect_inherited,
+            auto_undo,
+            omitted,
+        } = workflow;
         Self {
-            require_approval: (workflow.omitted != OmittedFields::Both).then_some(workflow.require_approval),
-            min_approvers: (workflow.omitted == OmittedFields::None).then_some(workflow.min_approvers),
-            publish: workflow.publish,
-            rollback: workflow.rollback,
-            channels: workflow.channels,
-            max_keys_per_request: workflow.max_keys_per_request,
-            warnings: workflow.warnings,
-            default_undo_window: workflow.default_undo_window,
-            max_undo_window: workflow.max_undo_window,
-            protect_inherited: workflow.protect_inherited,
-            auto_undo: workflow.auto_undo,
+            require_approval: (omitted != OmittedFields::Both).then_some(require_approval),
+            min_approvers: (omitted == OmittedFields::None).then_some(min_approvers),
+            publish,
+            rollback,
+            channels,
+            max_keys_per_request,
+            warnings,
+            default_undo_window,
+            max_undo_window,
+            protect_inherited,
+            auto_undo,
             approvers: rules.approvers,
             pull_requests: rules.pull_requests,
         }

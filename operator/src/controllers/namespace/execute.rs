@@ -65,18 +65,36 @@ pub(super) async fn execute(
 /// Among the fields that `spec` sets, returns the one that needs the highest cluster version, with that version. Older
 /// nodes cannot parse the field.
 fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
-    let workflow_has = |is_set: fn(&Workflow) -> bool| spec.workflow.as_ref().is_some_and(is_set);
+    let unset = Workflow::default();
+    let Workflow {
+        max_keys_per_request,
+        warnings,
+        default_undo_window,
+        max_undo_window,
+        protect_inherited,
+        auto_undo,
+        approvers,
+        pull_requests,
+        // Every cluster version has these.
+        require_approval: _,
+        min_approvers: _,
+        publish: _,
+        rollback: _,
+        channels: _,
+        // `execute` checks these in the translated settings.
+        omits_require_approval: _,
+        omits_min_approvers: _,
+    } = spec.workflow.as_ref().unwrap_or(&unset);
     let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
     let rollouts = spec.projections.iter().flat_map(|projection| &projection.rollout);
     let mut stages = rollouts.flat_map(|rollout| &rollout.stages);
     let has_checks = stages.any(|stage| !stage.checks.is_empty());
-    let protects_inherited = workflow_has(|it| it.protect_inherited.is_some());
-    let has_default_window = workflow_has(|it| it.default_undo_window.is_some());
-    let has_key_limit = workflow_has(|it| it.max_keys_per_request.is_some());
-    let has_approvers = workflow_has(|it| !it.approvers.is_empty());
-    let has_machines = workflow_has(|workflow| workflow.approvers.iter().any(|rule| rule.machines));
-    let has_pull_requests = workflow_has(|it| it.pull_requests.is_some());
-    let has_values_path = workflow_has(|it| it.pull_requests.as_ref().is_some_and(|it| it.values_path.is_some()));
+    let has_default_window = default_undo_window.is_some();
+    let has_key_limit = max_keys_per_request.is_some();
+    let has_approvers = !approvers.is_empty();
+    let has_machines = approvers.iter().any(|rule| rule.machines);
+    let has_pull_requests = pull_requests.is_some();
+    let has_values_path = pull_requests.as_ref().is_some_and(|it| it.values_path.is_some());
     let has_all_copies = spec.history_retention.as_ref().is_some_and(|it| it.all_copies);
     let stage_has =
         |is_set: fn(&ReaderStage) -> bool| spec.rollout.iter().flat_map(|rollout| &rollout.stages).any(is_set);
@@ -91,22 +109,18 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         (4, "spec.historyRetention.allCopies", has_all_copies),
         (4, "spec.workflow.pullRequests.valuesPath", has_values_path),
         (4, "spec.rollout", spec.rollout.is_some()),
-        (4, "spec.workflow.autoUndo", workflow_has(|it| it.auto_undo.is_some())),
+        (4, "spec.workflow.autoUndo", auto_undo.is_some()),
         (3, "spec.workflow.approvers", has_approvers),
         (3, "spec.workflow.pullRequests", has_pull_requests),
         (3, "spec.watch", spec.watch.is_some()),
         (3, "spec.projections[].rollout.stages[].checks", has_checks),
-        (3, "spec.workflow.protectInherited", protects_inherited),
+        (3, "spec.workflow.protectInherited", protect_inherited.is_some()),
         (3, "spec.webhooks[].values", has_values),
         (2, "spec.freeze", spec.freeze.is_some()),
         (2, "spec.workflow.defaultUndoWindow", has_default_window),
-        (
-            2,
-            "spec.workflow.maxUndoWindow",
-            workflow_has(|it| it.max_undo_window.is_some()),
-        ),
+        (2, "spec.workflow.maxUndoWindow", max_undo_window.is_some()),
         (2, "spec.workflow.maxKeysPerRequest", has_key_limit),
-        (2, "spec.workflow.warnings", workflow_has(|it| it.warnings.is_some())),
+        (2, "spec.workflow.warnings", warnings.is_some()),
     ];
     let mut fields = newest_first.into_iter();
     fields.find_map(|(version, field, is_set)| is_set.then_some((version, field)))

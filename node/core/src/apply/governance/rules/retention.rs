@@ -1,0 +1,32 @@
+//! The limits of history retention, and the changes that shorten it.
+
+use crate::apply::context::invalid_field;
+use crate::namespace::HistoryRetention;
+use crate::outcome::Rejection;
+
+pub(crate) fn check_retention(field: &str, retention: Option<HistoryRetention>) -> Result<(), Rejection> {
+    let min = HistoryRetention::MIN_VERSIONS;
+    if retention.is_some_and(|retention| retention.versions < min) {
+        let field = format!("{field}.versions");
+        return Err(invalid_field(&field, format!("it must be at least {min}")));
+    }
+    Ok(())
+}
+
+/// Describes the change if it shortens the effective retention. `None` as a retention means forever.
+pub(crate) fn retention_loosening(before: Option<HistoryRetention>, after: Option<HistoryRetention>) -> Option<String> {
+    let after = after?;
+    let HistoryRetention {
+        versions,
+        days,
+        all_copies,
+    } = after;
+    let is_shorter = before
+        .is_none_or(|before| versions < before.versions || days < before.days || (all_copies && !before.all_copies));
+    let copies = if all_copies {
+        ", and with allCopies also those of idle and deleted keys, the values of closed requests, and all that deleted namespaces have left, whatever their own retention was"
+    } else {
+        ""
+    };
+    is_shorter.then(|| format!("historyRetention drops all but {versions} versions after {days} days{copies}"))
+}

@@ -1,0 +1,275 @@
+//! The limits of a workflow, the floor that its ancestors set, and the changes that loosen it.
+//!
+//! Each rule destructures `Workflow` without `..`, so that a new field does not compile until the rule covers it.
+
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, invalid_field};
+use crate::cluster::ClusterRecord;
+use crate::ids::NamespacePath;
+use crate::namespace::{
+    Channels, Governance, OmittedFields, PublishMode, RollbackMode, WarningMode, Workflow, effective_channels,
+    effective_workflow, iter_lineage,
+};
+use crate::outcome::Rejection;
+use crate::state::StateView;
+
+pub(crate) fn check_workflow(field: &str, workflow: Workflow) -> Result<(), Rejection> {
+    let Workflow {
+        min_approvers,
+        channels,
+        max_keys_per_request,
+        default_undo_window,
+        max_undo_window,
+        // Every value of these is valid.
+        require_approval: _,
+        publish: _,
+        rollback: _,
+        warnings: _,
+        protect_inherited: _,
+        auto_undo: _,
+        omitted: _,
+    } = workflow;
+    let limit = Workflow::MAX_APPROVERS;
+    if channels.is_some_and(|channels| !channels.kubernetes && !channels.http) {
+        return Err(invalid_field(&format!("{field}.channels"), "at least one must be open"));
+    }
+    if max_keys_per_request == Some(0) {
+        return Err(invalid_field(
+            &format!("{field}.maxKeysPerRequest"),
+            "it must be 1 or more",
+        ));
+    }
+    if max_undo_window > Some(Workflow::MAX_UNDO_WINDOW) {
+        let detail = format!("it must be at most {}", Workflow::MAX_UNDO_WINDOW);
+        return Err(invalid_field(&format!("{field}.maxUndoWindow"), detail));
+    }
+    if default_undo_window > Some(workflow.effective_max_undo_window()) {
+        let detail = format!(
+            "it must be at most maxUndoWindow ({})",
+            workflow.effective_max_undo_window()
+        );
+        return Err(invalid_field(&format!("{field}.defaultUndoWindow"), detail));
+    }
+    if (1..=limit).contains(&min_approvers) {
+        return Ok(());
+    }
+    let detail = format!("{min_approvers} given, it must be 1 to {limit}");
+    Err(invalid_field(&format!("{field}.minApprovers"), detail))
+}
+
+/// Checks that `workflow` is at least as strict as its `ancestors` (nearest first), and leaves every descendant an open
+/// channel. What it shares with the workflow `before` is not checked.
+pub(crate) fn check_workflow_in_hierarchy<V: StateView>(
+    context: &Context<'_, V>,
+    path: &NamespacePath,
+    before: Option<Workflow>,
+    workflow: Option<Workflow>,
+    ancestors: &Lineage,
+) -> ApplyResult<(), V> {
+    let workflow = workflow.map(|workflow| workflow.changes_since(before));
+    check_workflow_floor(workflow, ancestors)?;
+    let Some(open) = workflow.and_then(|workflow| workflow.channels) else {
+        return Ok(());
+    };
+    for descendant in context.view.namespaces_below(path).map_err(ApplyError::Storage)? {
+        let lineage = context.lineage(&descendant.path)?;
+        let own = descendant.own_workflow().and_then(|workflow| workflow.channels);
+        // A descendant without configured channels uses only the channel that manages it, and the new setting must
+        // leave that one open.
+        let is_unset = effective_workflow(iter_lineage(&lineage)).channels.is_none();
+        let own = own.or_else(|| is_unset.then(|| effective_channels(iter_lineage(&lineage))));
+        if own.is_some_and(|own| !((own.kubernetes && open.kubernetes) || (own.http && open.http))) {
+            let detail = format!(
+                "none would be left open in {}; change its channels first",
+                descendant.path
+            );
+            Err(invalid_field("workflow.channels", detail))?;
+        }
+    }
+    Ok(())
+}
+
+/// Rejects a workflow that is looser than the floor, the minimum that each ancestor's workflow sets.
+fn check_workflow_floor(workflow: Option<Workflow>, ancestors: &Lineage) -> Result<(), Rejection> {
+    let Some(own) = workflow else {
+        return Ok(());
+    };
+    let Workflow {
+        require_approval,
+        min_approvers,
+        publish,
+        rollback,
+        channels,
+        max_keys_per_request,
+        warnings,
+        default_undo_window,
+        max_undo_window,
+        protect_inherited,
+        omitted,
+        // An ancestor sets only a default for this.
+        auto_undo: _,
+    } = own;
+    for ancestor in iter_lineage(ancestors) {
+        let Some(floor) = ancestor.own_workflow() else {
+            continue;
+        };
+        if floor.require_approval && !require_approval {
+            return Err(below_floor_rejection(
+                "workflow.requireApproval",
+                "true",
+                &ancestor.path,
+            ));
+        }
+        if omitted == OmittedFields::None && min_approvers < floor.min_approvers {
+            let min = floor.min_approvers.to_string();
+            return Err(below_floor_rejection("workflow.minApprovers", &min, &ancestor.path));
+        }
+        if floor.publish == Some(PublishMode::Manual) && publish == Some(PublishMode::Automatic) {
+            return Err(below_floor_rejection("workflow.publish", "manual", &ancestor.path));
+        }
+        if floor.rollback == Some(RollbackMode::Reviewed) && rollback == Some(RollbackMode::Instant) {
+            return Err(below_floor_rejection("workflow.rollback", "reviewed", &ancestor.path));
+        }
+        if floor.protect_inherited == Some(true) && protect_inherited == Some(false) {
+            return Err(below_floor_rejection(
+                "workflow.protectInherited",
+                "true",
+                &ancestor.path,
+            ));
+        }
+        if floor.denies_warnings() && warnings == Some(WarningMode::Warn) {
+            return Err(below_floor_rejection("workflow.warnings", "deny", &ancestor.path));
+        }
+        if let Some(max) = floor
+            .max_keys_per_request
+            .filter(|max| max_keys_per_request > Some(*max))
+        {
+            return Err(below_floor_rejection(
+                "workflow.maxKeysPerRequest",
+                &max.to_string(),
+                &ancestor.path,
+            ));
+        }
+        for (field, own) in [
+            ("maxUndoWindow", max_undo_window),
+            ("defaultUndoWindow", default_undo_window),
+        ] {
+            if own > Some(floor.effective_max_undo_window()) {
+                let max = floor.effective_max_undo_window().to_string();
+                return Err(below_floor_rejection(
+                    &format!("workflow.{field}"),
+                    &max,
+                    &ancestor.path,
+                ));
+            }
+        }
+        let (Some(open), Some(requested)) = (floor.channels, channels) else {
+            continue;
+        };
+        if (requested.kubernetes && !open.kubernetes) || (requested.http && !open.http) {
+            return Err(below_floor_rejection(
+                "workflow.channels",
+                "what is open there",
+                &ancestor.path,
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn below_floor_rejection(field: &str, floor: &str, ancestor: &NamespacePath) -> Rejection {
+    Rejection::BelowFloor {
+        field: field.to_owned(),
+        floor: floor.to_owned(),
+        ancestor: ancestor.clone(),
+    }
+}
+
+/// Describes the first way in which a new namespace's workflow is looser than the inherited one, if any. Values below
+/// an ancestor's floor are rejected separately, by `check_workflow_floor`.
+pub(crate) fn find_inherited_workflow_loosening(
+    new: &Governance,
+    ancestors: &Lineage,
+    cluster: &ClusterRecord,
+) -> Option<String> {
+    let inherited = effective_workflow(iter_lineage(ancestors));
+    let effective = new.workflow.map_or(inherited, |own| own.merge_strictest(inherited));
+    let opens = match (inherited.channels, effective.channels) {
+        (Some(old_channels), Some(new_channels)) => channel_loosenings(old_channels, new_channels).next(),
+        // By default only the managing channel is open, so opening both is a loosening.
+        (None, Some(new_channels)) => (new_channels.kubernetes && new_channels.http)
+            .then(|| "workflow.channels opens more than where it is managed from".to_owned()),
+        (Some(_) | None, None) => None,
+    };
+    workflow_loosenings(inherited, effective, cluster)
+        .next()
+        .or(opens)
+        .or_else(|| {
+            new.workflow
+                .filter(|own| own.rollback == Some(RollbackMode::Instant) && !inherited.allows_instant_rollback())
+                .map(|_| "workflow.rollback becomes instant".to_owned())
+        })
+}
+
+pub(super) fn workflow_loosenings(
+    before: Workflow,
+    after: Workflow,
+    cluster: &ClusterRecord,
+) -> impl Iterator<Item = String> + use<> {
+    let Workflow {
+        require_approval,
+        min_approvers,
+        rollback,
+        max_keys_per_request,
+        // These are compared below, through methods that apply their defaults.
+        publish: _,
+        warnings: _,
+        default_undo_window: _,
+        max_undo_window: _,
+        protect_inherited: _,
+        auto_undo: _,
+        // The default depends on the namespace, so callers use `channel_loosenings`.
+        channels: _,
+        // An effective workflow omits nothing.
+        omitted: _,
+    } = after;
+    let (from, to) = (before.min_approvers, min_approvers);
+    let is_unreviewed = before.require_approval && !require_approval;
+    let is_automatic = before.waits_for_publisher() && !after.waits_for_publisher();
+    let is_instant = !before.allows_instant_rollback() && after.allows_instant_rollback();
+    let is_unset = before.rollback == Some(RollbackMode::Reviewed) && rollback.is_none();
+    let max_keys = |workflow: Workflow| workflow.max_keys_per_request.map_or(usize::MAX, usize::from);
+    let more_keys = match max_keys_per_request {
+        Some(max) => format!("workflow.maxKeysPerRequest rises to {max}"),
+        None => "workflow.maxKeysPerRequest is removed".to_owned(),
+    };
+    let undo_window = after.effective_max_undo_window();
+    let looser = [
+        (max_keys(after) > max_keys(before)).then_some(more_keys),
+        is_unreviewed.then(|| "workflow.requireApproval is switched off".to_owned()),
+        (to < from).then(|| format!("workflow.minApprovers goes from {from} to {to}")),
+        is_automatic.then(|| "workflow.publish becomes automatic".to_owned()),
+        is_instant.then(|| "workflow.rollback becomes instant".to_owned()),
+        is_unset.then(|| "workflow.rollback may be instant below".to_owned()),
+        (before.denies_warnings() && !after.denies_warnings()).then(|| "workflow.warnings becomes warn".to_owned()),
+        (undo_window > before.effective_max_undo_window())
+            .then(|| format!("workflow.maxUndoWindow rises to {undo_window}")),
+        (cluster.protects_inherited(before) && !cluster.protects_inherited(after))
+            .then(|| "workflow.protectInherited is turned off".to_owned()),
+        (after.auto_undo_window() < before.auto_undo_window()).then(|| match after.auto_undo_window() {
+            Some(window) => format!("workflow.autoUndo ends after {window}"),
+            None => "workflow.autoUndo is turned off".to_owned(),
+        }),
+    ];
+    looser.into_iter().flatten()
+}
+
+pub(super) fn channel_loosenings(before: Channels, after: Channels) -> impl Iterator<Item = String> {
+    let opened = [
+        (after.kubernetes && !before.kubernetes).then_some("kubernetes"),
+        (after.http && !before.http).then_some("http"),
+    ];
+    opened
+        .into_iter()
+        .flatten()
+        .map(|channel| format!("workflow.channels opens {channel}"))
+}
