@@ -18,10 +18,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-pub use confman_core::audit::{AuditAction, AuditDetail, AuditKind, ChainError, OpaqueEvent, VerifiedChain};
+pub use confman_core::audit::{
+    AuditAction, AuditDetail, AuditKind, AuditResource as AuditResourceSchema, AuditWorkflow as AuditWorkflowSchema,
+    ChainError, OpaqueEvent, VerifiedChain,
+};
 
 pub use self::bookmark::{AuditBookmark, InvalidBookmark};
-pub(crate) use self::detail::AuditDetailSchema;
 pub use self::detail::AuditEventWithDetail;
 pub use self::values::{ActorType, AuditEventWithValues, AuditValue, OmissionReason};
 pub use crate::compat::audit::*;
@@ -204,6 +206,8 @@ pub struct BrokenView {
     pub detail: String,
 }
 
+// The core's types cannot give the next three schemas: responses add members that are not hashed.
+
 /// One event of the audit log.
 #[derive(ToSchema)]
 #[schema(as = AuditEvent, rename_all = "camelCase")]
@@ -231,7 +235,7 @@ pub struct AuditEventSchema {
     /// With `values=true`: the old and new settings, from cluster version 4 on. Not hashed.
     settings: Option<SettingsDiffView>,
     /// With `detail=true`: what the event records. Not hashed.
-    detail: Option<AuditDetailSchema>,
+    detail: Option<AuditDetail>,
     /// The actor's comment.
     comment: Option<String>,
     /// W3C trace ID of the request that caused the event.
@@ -257,17 +261,6 @@ pub struct AuditActorSchema {
     stamp_key_id: Option<String>,
     /// The client's IP address, if known.
     ip: Option<String>,
-}
-
-/// The namespace and key that an audit event is about.
-#[derive(ToSchema)]
-#[schema(as = AuditResource)]
-#[expect(dead_code, reason = "only its schema is used")]
-pub struct AuditResourceSchema {
-    /// The config namespace that the event is about.
-    namespace: String,
-    /// The key that the event is about, if any.
-    key: Option<String>,
 }
 
 /// The change that an audit event records.
@@ -302,80 +295,4 @@ pub struct AuditChangeSchema {
     new_type: Option<String>,
     /// With `values=true`: why `newValue` is absent although a value was published.
     new_value_omitted: Option<OmissionReason>,
-}
-
-/// The publish request that an audit event belongs to.
-#[derive(ToSchema)]
-#[schema(as = AuditWorkflow, rename_all = "camelCase")]
-#[expect(dead_code, reason = "only its schema is used")]
-pub struct AuditWorkflowSchema {
-    /// ID of the publish request.
-    request_id: String,
-    /// State of the request after the event.
-    state: String,
-    /// Content digest that was submitted, approved or rejected.
-    digest: String,
-    /// The operation that the request performs on its key.
-    operation: Option<String>,
-    /// The key's live version when the request was submitted; 0 if there was none.
-    base_version: Option<u64>,
-    /// The version that a rollback restores.
-    to_version: Option<u64>,
-    /// Number of approvals that the request needs.
-    required_approvals: Option<u8>,
-    /// Contributors to the change, whose approval does not count.
-    contributors: Option<Vec<String>>,
-    /// Number of keys that the change set changes.
-    set_size: Option<u32>,
-    /// Position in the change set of the key that this event publishes, starting at 1.
-    set_position: Option<u32>,
-    /// The request's `undoWindow`, `autoUndo` and `publishAt`.
-    #[schema(value_type = Option<Object>)]
-    terms: Option<()>,
-    /// In a `request.approved` event by `user:system:confman-node`: one verified pull request behind the request. The
-    /// pull requests of one log entry replace those of earlier entries.
-    pull_request: Option<AuditPullRequestSchema>,
-}
-
-/// A merged pull request with its authors and approvers.
-#[derive(ToSchema)]
-#[schema(as = AuditPullRequest, rename_all = "camelCase")]
-#[expect(dead_code, reason = "only its schema is used")]
-pub(crate) struct AuditPullRequestSchema {
-    /// Name of the forge in the cluster's identity settings.
-    forge: String,
-    /// The repository, as `OWNER/NAME`.
-    repository: String,
-    /// The repository's numeric ID.
-    repository_id: u64,
-    /// The pull request's number.
-    number: u32,
-    /// The https URL of the pull request's page.
-    url: String,
-    /// The pull request's last commit.
-    commit: String,
-    /// The commit that the merge put on the branch.
-    merge_commit: String,
-    /// Time of the merge.
-    #[schema(format = DateTime)]
-    merged_at: String,
-    /// Those who wrote its change: their forge logins, and the people that those map to.
-    contributors: Vec<String>,
-    /// True if everyone who pushed its change is a person. A machine's request then needs no extra approval.
-    has_human_author: bool,
-    /// The approvals that counted at verification. May be empty.
-    approvals: Vec<AuditForgeApprovalSchema>,
-}
-
-/// An approval of a pull request.
-#[derive(ToSchema)]
-#[schema(as = AuditForgeApproval)]
-#[expect(dead_code, reason = "only its schema is used")]
-pub(crate) struct AuditForgeApprovalSchema {
-    /// The person that `login` mapped to.
-    principal: String,
-    /// The account on the forge, as `user:FORGE/NUMERIC_ID`.
-    login: String,
-    /// The person's groups, from the forge's settings and teams.
-    groups: Option<Vec<String>>,
 }

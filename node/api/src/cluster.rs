@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use confman_core::cluster::StampKey;
+pub use confman_core::cluster::StampKey as StampKeySchema;
 use confman_core::ids::{ClusterId, Timestamp};
 use garde::Validate;
 use serde::{Deserialize, Serialize};
@@ -229,20 +230,5 @@ pub struct BackupsView {
 #[serde(rename_all = "camelCase")]
 pub struct StampKeysView {
     /// All stamp keys, including expired and retired ones.
-    #[schema(value_type = Vec<StampKeySchema>)]
     pub items: Vec<StampKey>,
-}
-
-/// A public key that verifies the stamps of the admission service.
-#[derive(ToSchema)]
-#[schema(as = StampKey, rename_all = "camelCase")]
-#[expect(dead_code, reason = "only its schema is used")]
-pub struct StampKeySchema {
-    /// ID of the key: 1 to 64 characters of `[A-Za-z0-9._-]`.
-    key_id: String,
-    /// Ed25519 public key (RFC 8032): 32 bytes in standard base64.
-    public_key: String,
-    /// Stamps made after this time are rejected. At most 90 days in the future when the key is added.
-    #[schema(value_type = String, format = DateTime)]
-    not_after: String,
 }

@@ -15,7 +15,6 @@ use utoipa::ToSchema;
 
 pub use crate::compat::config::*;
 use crate::version_failure::FailureView;
-use crate::warning_schema::WarningSchema;
 
 /// One published value with its metadata.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
@@ -243,7 +242,6 @@ pub struct WrittenView {
     pub position: LogPosition,
     /// Warnings about the write's effect on descendants: `UnprotectedDescendant` and `SecretInDescendant`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }
 

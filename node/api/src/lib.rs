@@ -76,7 +76,6 @@ mod terms;
 pub mod tolerant;
 pub mod validation;
 mod version_failure;
-mod warning_schema;
 pub mod watch;
 pub mod webhook;
 pub mod whoami;

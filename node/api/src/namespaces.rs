@@ -2,7 +2,6 @@
 //! sub-resources such as `:roles`.
 
 mod document;
-mod safeguards;
 pub mod settings;
 
 use std::sync::Arc;
@@ -24,7 +23,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::approval_status::EffectiveRuleView;
-use crate::warning_schema::WarningSchema;
 
 /// One config namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -92,7 +90,6 @@ pub struct EffectiveSettingsView {
     /// The rules that the people with roles here cannot meet and, when a single namespace is read, the keywords of its
     /// schema that do not apply. Each warning's key names the setting.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }
 
@@ -292,7 +289,6 @@ pub struct NamespaceWrittenView {
     /// Warnings about rules that nobody can meet, requests that the change withdrew, and values in plain text that the
     /// schema now marks as encrypted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }
 
@@ -308,6 +304,5 @@ pub struct PendingView {
     pub request_id: RequestId,
     /// Warnings about rules that nobody can meet meanwhile, and requests that the change withdrew.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }

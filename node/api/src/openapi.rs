@@ -2,6 +2,7 @@
 //! committed as `openapi.json`.
 
 mod components;
+mod core_types;
 mod headers;
 mod problems;
 mod responses;

@@ -8,7 +8,6 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::merge::ConflictedFile;
-use crate::publish_request::WarningSchema;
 
 /// Media type of a problem.
 pub const PROBLEM_JSON: &str = "application/problem+json";
@@ -213,7 +212,6 @@ pub struct Problem {
     pub violations: Vec<Violation>,
     /// The warnings that caused the rejection under `workflow.warnings: deny`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
     /// The files that keep a revert from being merged. Send them back as `resolved`, without the conflict markers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

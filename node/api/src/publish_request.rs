@@ -30,7 +30,7 @@ use crate::erasure::RequestErasureView;
 pub use crate::request_object::ObjectView;
 use crate::temporary::TemporaryView;
 use crate::terms::with_terms;
-pub use crate::warning_schema::WarningSchema;
+pub use confman_core::warning::Warning as WarningSchema;
 
 // Re-exported for admission and clients: the content that stamps and approvals are bound to.
 pub use crate::compat::publish_request::*;
@@ -163,7 +163,6 @@ with_terms! {
         pub review: Option<ReviewView>,
         /// Likely mistakes, checked against the current values while the request is open: at most 50.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        #[schema(value_type = Vec<WarningSchema>)]
         pub warnings: Vec<Warning>,
         /// The paths of terms and changes that come from a newer release, as [`Self::decode`] found them. A tool that
         /// shows requests to reviewers must not approve one that has any.

@@ -9,8 +9,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use crate::warning_schema::WarningSchema;
-
 /// One revision of a stored schema.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -88,7 +86,6 @@ pub struct SchemaReport {
     pub requests: Vec<BrokenRequestView>,
     /// The keywords that would not apply. For roles, the standby changes that would return to review.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Vec<WarningSchema>)]
     pub warnings: Vec<Warning>,
 }
 

@@ -7,8 +7,6 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::namespaces::settings::WebhookTargetSchema;
-
 pub use crate::compat::webhook::*;
 pub use confman_core::webhook::{
     AddressClass, Network, SecretSource, TargetName, WebhookError, WebhookEvent, WebhookFormat, WebhookHeaders,
@@ -22,7 +20,6 @@ pub use confman_core::webhook::{
 #[garde(allow_unvalidated)]
 pub struct WebhooksView {
     /// The targets as configured.
-    #[schema(value_type = Vec<WebhookTargetSchema>)]
     pub webhooks: Vec<WebhookTarget>,
     /// The delivery status of each target, in the same order.
     #[serde(default)]

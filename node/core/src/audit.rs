@@ -112,12 +112,17 @@ pub struct AuditActor {
     pub ip: Option<String>,
 }
 
+/// The namespace and key that an audit event is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AuditResource {
+    /// The config namespace that the event is about.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub namespace: NamespacePath,
-    /// `None` for events about the namespace or about several keys.
+    /// The key that the event is about, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
     pub key: Option<ConfigKey>,
 }
 
@@ -173,39 +178,53 @@ impl AuditChange {
 /// The publish request that an audit event belongs to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AuditWorkflow {
+    /// ID of the publish request.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub request_id: RequestId,
-    /// The request's state after the event.
+    /// State of the request after the event.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub state: RequestState,
     /// Content digest that was submitted, approved or rejected.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub digest: Digest,
-    /// The operation on the key. An input of `digest`.
+    /// The operation that the request performs on its key.
+    // An input of `digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
     pub operation: Option<Operation>,
-    /// The base version at submission, 0 for none. An input of `digest`.
+    /// The key's live version when the request was submitted; 0 if there was none.
+    // An input of `digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub base_version: Option<u64>,
-    /// The version that a rollback restores. An input of `digest`.
+    /// The version that a rollback restores.
+    // An input of `digest`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub to_version: Option<u64>,
-    /// Approvals required, by the stricter of the policies at submission and at this event.
+    /// Number of approvals that the request needs.
+    // By the stricter of the policies at submission and at this event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub required_approvals: Option<u8>,
-    /// The principals who may not approve: the requester and every author of the content.
+    /// Contributors to the change, whose approval does not count.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Vec<String>>))]
     pub contributors: BTreeSet<Principal>,
-    /// For a change set, the number of keys that it changes.
+    /// Number of keys that the change set changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_size: Option<u32>,
-    /// For the event that publishes one key of a change set, that key's position, from 1 to `set_size`.
+    /// Position in the change set of the key that this event publishes, starting at 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_position: Option<u32>,
-    /// The request's terms. An input of `digest`.
+    /// The request's `undoWindow`, `autoUndo` and `publishAt`.
+    // An input of `digest`.
     #[serde(default, skip_serializing_if = "Terms::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Object>))]
     pub terms: Terms,
-    /// In a `request.approved` event of the nodes: one verified pull request, with its approvals, if any. The pull
-    /// requests of one log entry replace those of earlier entries.
+    /// In a `request.approved` event by `user:system:confman-node`: one verified pull request behind the request. The
+    /// pull requests of one log entry replace those of earlier entries.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<PullRequestRecord>))]
     pub pull_request: Option<Box<PullRequestRecord>>,
 }
 

@@ -185,16 +185,19 @@ impl RecoveryCause {
     }
 }
 
-/// A public key that admission signs stamps with. Keys overlap during rotation, and each one expires.
+/// A public key that verifies the stamps of the admission service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StampKey {
-    /// Stable name of the key, 1 to 64 characters of `[A-Za-z0-9._-]`.
+    /// ID of the key: 1 to 64 characters of `[A-Za-z0-9._-]`.
     pub key_id: String,
-    /// Ed25519 public key (RFC 8032), 32 bytes, standard base64 in JSON.
+    /// Ed25519 public key (RFC 8032): 32 bytes in standard base64.
     #[serde(with = "crate::base64_bytes")]
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub public_key: Vec<u8>,
-    /// Stamps proposed after this time are rejected. At most 90 days after registration.
+    /// Stamps made after this time are rejected. At most 90 days in the future when the key is added.
+    #[cfg_attr(feature = "openapi", schema(value_type = String, format = DateTime))]
     pub not_after: Timestamp,
 }
 

@@ -41,6 +41,8 @@ pub mod loosening;
 pub mod memory;
 pub mod namespace;
 pub mod obstacles;
+#[cfg(feature = "openapi")]
+pub mod openapi;
 pub mod outcome;
 pub mod principal;
 pub mod proposal;

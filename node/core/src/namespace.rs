@@ -49,16 +49,20 @@ pub const SOAK_LABEL: &str = "confman.io/soak";
 
 pub type RoleAssignments = BTreeMap<Role, BTreeSet<Principal>>;
 
-/// How long superseded versions are kept. A version is dropped only once both limits are exceeded. The live version,
-/// the one before it and pinned versions are always kept.
+/// Retention of old versions. A version is deleted only when it exceeds both the `versions` and the `days` limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct HistoryRetention {
-    /// Minimum versions to keep per key; 2 or more.
+    /// Minimum number of versions to keep per key: 2 or more.
+    // The live version, the one before it and pinned versions are always kept.
+    #[cfg_attr(feature = "openapi", schema(minimum = 2))]
     pub versions: u32,
-    /// Minimum days to keep a version.
+    /// Minimum number of days to keep a version.
     pub days: u32,
-    /// Whether the leader applies the limits by itself, to deleted keys and the values of closed requests too.
+    /// Whether the leader applies the limits every hour, also to deleted keys and namespaces, and removes the values of
+    /// requests that closed more than `days` ago, unless a retained version has them. Turning it on needs approval.
+    /// Needs cluster version 4. Default: false, which applies the limits only when a key is published.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_copies: bool,
 }
@@ -73,23 +77,26 @@ impl HistoryRetention {
     }
 }
 
-/// The schema that a namespace's values, taken as one JSON object, must satisfy.
+/// A namespace's JSON Schema: either `inline`, or a reference to a `stored` one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub enum SchemaBinding {
-    /// JSON text of the schema itself, at most [`crate::schema::max_schema_bytes`].
+    /// JSON text of the schema itself.
     Inline(String),
-    /// One revision of a stored schema.
+    /// One revision of a schema that is stored under `/api/v1/schemas`.
     Stored(SchemaReference),
 }
 
-/// A reference to an immutable revision of a stored schema.
+/// One revision of a stored schema.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct SchemaReference {
-    /// The schema's path, as it follows `/schemas` in URLs. [`crate::schema_access::schema_owner`] says who owns it.
+    /// Path of the schema under `/api/v1/schemas`.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub path: NamespacePath,
-    /// The revision number, which counts up from 1 for each path.
+    /// Revision of the schema, counted from 1.
     pub revision: u64,
 }
 
@@ -126,27 +133,36 @@ pub struct NamespaceSettings {
     pub safeguards_cache: SafeguardsCache,
 }
 
-/// The governance fields of a namespace. Omitted fields default to [`Governance::inherited`].
+/// The rules of a namespace: roles, workflow, schema, inheritance, retention and freeze. Loosening them needs the
+/// approval of other admins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "GovernanceJson", into = "GovernanceJson")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(rename_all = "camelCase"))]
 pub struct Governance {
-    /// Contact of the owning team, at most 256 bytes.
+    /// Contact details of the team that owns the namespace: at most 256 bytes.
     pub owner: Option<String>,
-    /// Whether the ancestors' roles, values and schemas also apply here. The workflow floor is inherited either way.
+    /// Whether the namespace inherits roles, schemas and values from its ancestors. The ancestors' workflow applies
+    /// even if this is false.
+    #[cfg_attr(feature = "openapi", schema(required = false, default = true))]
     pub inherit: bool,
-    /// Role assignments, at most 256 subjects in all.
+    /// Role assignments.
+    #[cfg_attr(feature = "openapi", schema(value_type = crate::openapi::RolesSchema, required = false))]
     pub roles: RoleAssignments,
-    /// The namespace's own workflow. With `None`, the strictest rules of its ancestors apply.
+    /// Approval rules for changes. Default: inherited from the ancestors.
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<WorkflowSettings>))]
     pub workflow: Option<Workflow>,
     /// The rest of the workflow. Must be empty if `workflow` is `None`.
+    #[cfg_attr(feature = "openapi", schema(ignore = true))]
     pub review_rules: ReviewRules,
-    /// The schema for this namespace's values. With `None`, only inherited schemas apply.
+    /// JSON Schema that validates the values, in addition to the ancestors' schemas.
     pub schema: Option<SchemaBinding>,
-    /// How long superseded versions are kept. `None` uses the nearest ancestor's setting, or else keeps them forever.
+    /// Retention of old versions. Default: that of the nearest ancestor that sets one, else keep all.
     pub history_retention: Option<HistoryRetention>,
-    /// Whether deleting the `ConfigNamespace` object also deletes the namespace, provided that it is empty.
+    /// For a namespace that a `ConfigNamespace` object manages: whether it is deleted with the object, provided that it
+    /// is empty.
+    #[cfg_attr(feature = "openapi", schema(required = false))]
     pub goes_with_object: bool,
-    /// A period during which nothing is published here or in descendants.
+    /// A period during which nothing is published in the namespace or its descendants.
     pub freeze: Option<Freeze>,
 }
 

@@ -34,18 +34,25 @@ pub struct ReviewRules {
     pub pull_requests: Option<PullRequestSource>,
 }
 
-/// Requires `count` of a change's approvers to be among `subjects`, if it changes a key that matches one of `keys`.
+/// Requires approvals from certain people or machines for certain keys.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ApproverRule {
-    /// Patterns in which `*` matches any text.
+    /// 1 to 16 key patterns, such as `db.*`; `*` matches any text. They also match other spellings, and
+    /// the settings inside objects and Spring files.
     pub keys: Vec<String>,
-    /// A rule grants no role, so people must also be publishers, and machines viewers.
+    /// 1 to 32 subjects, such as `group:dba`. People also need the role `publisher`.
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub subjects: BTreeSet<Principal>,
+    /// How many of the approvers must be among `subjects`.
     #[serde(default = "default_count")]
+    #[cfg_attr(feature = "openapi", schema(default = 1, minimum = 1, maximum = 16))]
     pub count: u8,
-    /// Whether machines meet this rule instead of people. Their approvals count for nothing else.
+    /// Whether machines meet the rule instead of people, such as `serviceaccount:ci/lint` or `key:lint`. They need only the
+    /// role `viewer`, and never count towards `minApprovers`. Needs cluster version 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(feature = "openapi", schema(default = false))]
     pub machines: bool,
 }
 
@@ -53,29 +60,34 @@ const fn default_count() -> u8 {
     1
 }
 
-/// The files in Git that define a namespace's values. Approvals of pull requests that change them count in Confman.
+/// The files in Git that define the namespace's values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct PullRequestSource {
-    /// The name of a forge in the cluster's identity settings.
+    /// Name of a forge in the cluster's identity settings.
     pub forge: String,
-    /// `OWNER/NAME`.
+    /// The repository, as `OWNER/NAME`.
     pub repository: String,
-    /// Pins the repository, whose name someone else could take after a rename or deletion. With 0, the ID that
-    /// the first verification finds is pinned.
+    /// The repository's numeric ID, which pins it. If absent or 0, the ID that the first verification finds is pinned.
+    // Someone else could take the repository's name after a rename or deletion.
     #[serde(default)]
     pub repository_id: u64,
+    /// The branch that pull requests are merged into.
     pub branch: String,
-    /// A `ConfigSet` manifest, followed by its patches, or Helm values files. Later files take precedence.
+    /// 1 to 16 paths: a `ConfigSet` manifest, followed by its patches, or Helm values files. Later files take
+    /// precedence.
     pub files: Vec<String>,
-    /// The `ConfigSet`'s name in the first file. Needed only if that file has several.
+    /// Name of the `ConfigSet` in the first file, if that has several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub config_set: Option<String>,
-    /// Makes `files` Helm values files, and names the mapping in them that holds the values; see [`Self::values_keys`].
+    /// Makes `files` Helm values files, and names the mapping in them that holds the values, such as `confman.values`.
+    /// Needs cluster version 4.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values_path: Option<String>,
     /// How many approvals must be given in Confman, whatever the pull requests got.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(default = 0, maximum = 16))]
     pub min_native_approvals: u8,
 }
 

@@ -50,55 +50,79 @@ pub struct Safeguards {
     pub rollout: Option<ReaderRules>,
 }
 
+/// Staged delivery of a projection.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct RolloutRules {
-    /// The stages, in rollout order.
+    /// The stages, in order: at least one.
+    #[cfg_attr(feature = "openapi", schema(inline))]
     pub stages: Vec<StageRules>,
-    /// How long health is still checked after the change has reached every pod. Default: [`DEFAULT_BAKE`].
+    /// How long a change can still fail after it has reached every reader. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$"))]
     pub bake: Option<Period>,
 }
 
+/// A stage of a projection's rollout.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct StageRules {
-    /// The stage's name, unique in its rollout.
+    /// Name of the stage, unique in its rollout: 1 to 63 bytes of printable text.
     pub name: String,
+    /// Name of the `ConfigMap` that the stage's workloads use.
     pub config_map: String,
-    /// How long the stage must stay healthy before the rollout continues. Default: at least [`DEFAULT_SOAK`].
+    /// How long the stage must stay healthy. Default: at least `2m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$"))]
     pub soak: Option<Period>,
+    /// What must stay healthy.
+    #[cfg_attr(feature = "openapi", schema(inline))]
     pub health: HealthRules,
 }
 
-/// The health watch for workloads that read over HTTP.
+/// The health watch after a publish.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct WatchRules {
-    /// How long health is still checked after the change has reached every pod. Default: [`DEFAULT_BAKE`].
+    /// How long a change can still fail after it has reached every reader. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$"))]
     pub bake: Option<Period>,
+    /// What must stay healthy.
+    #[cfg_attr(feature = "openapi", schema(inline))]
     pub health: HealthRules,
 }
 
 /// The workloads and metrics whose failure can undo a change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", default)]
+#[serde(rename_all = "camelCase")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct HealthRules {
-    /// The watched workloads, each as kind and name, such as `Deployment shop`.
+    /// Workloads, each as kind and name, such as `Deployment shop`.
+    #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub workloads: BTreeSet<String>,
-    /// The metric checks, keyed by name.
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    /// Metric checks, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(inline))]
     pub checks: BTreeMap<String, CheckRule>,
-    /// How long a pod may stay unready. Default: [`DEFAULT_HEALTH_DEADLINE`].
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// How long a pod may stay unready. Default: `10m`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$"))]
     pub deadline: Option<Period>,
 }
 
+/// A metric check.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct CheckRule {
+    /// A Prometheus query.
     pub query: String,
+    /// The limit of its result.
+    #[cfg_attr(feature = "openapi", schema(value_type = crate::openapi::ThresholdSchema, inline))]
     pub threshold: Threshold,
 }
 

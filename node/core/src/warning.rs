@@ -5,12 +5,21 @@ use serde::{Deserialize, Serialize};
 use crate::ids::ConfigKey;
 use crate::setting_name::show_keys;
 
-/// A change to a key that is allowed but probably a mistake. Never contains a secret's value.
+/// A likely mistake in the change of one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Warning {
-    /// One of the constants of this type. A string, so that clients can read the codes of later versions.
+    /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
+    /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort`,
+    /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary`,
+    /// `DisarmsStandby`, `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
+    #[cfg_attr(feature = "openapi", schema(example = "InvalidSyntax"))]
     pub code: String,
+    /// The key that the warning is about.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub key: ConfigKey,
+    /// Human-readable description.
+    // Never contains a secret's value.
     pub message: String,
 }
 

@@ -46,28 +46,38 @@ pub enum WebhookError {
     Header { name: String, detail: &'static str },
 }
 
-/// An endpoint that receives a namespace's events.
+/// A webhook that receives the events of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct WebhookTarget {
-    /// The target's name, unique in its namespace.
+    /// Name of the webhook, unique in the namespace.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub name: TargetName,
-    /// The URL to post to. `{secret}` in its path or query is replaced with the token from the secret file.
+    /// An `https` URL. `{secret}` in it is replaced by the token from the secret file.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub url: WebhookUrl,
+    /// Payload format: `generic` (default), `slack` or `teams`.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = String, example = "generic"))]
     pub format: WebhookFormat,
-    /// The events to send. An empty set subscribes to all events.
+    /// Event types to send: `submitted`, `approved`, `rejected`, `commented`, `published`, `rolledBack` and
+    /// `rotationDue`. Default: all.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub events: BTreeSet<WebhookEvent>,
-    /// The file with the secret that signs payloads.
+    /// Name of the secret file in each node's `--webhook-secrets-dir`.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub secret: SecretSource,
-    /// Whether events of descendant namespaces are sent too.
+    /// Whether to also send the events of descendant namespaces.
     #[serde(default)]
     pub recursive: bool,
-    /// Extra headers to send, in addition to Confman's own.
+    /// Extra HTTP headers: at most 16.
     #[serde(default, skip_serializing_if = "WebhookHeaders::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, String>))]
     pub headers: WebhookHeaders,
-    /// Whether payloads include old and new values, except secrets. `None` uses the cluster's default.
+    /// Whether messages about requests include old and new values; secrets are never included. Default: true in a
+    /// cluster created at cluster version 3 or later, false in an upgraded one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<bool>,
 }

@@ -3,7 +3,6 @@
 use confman_core::audit::{AuditDetail, AuditEvent};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use utoipa::ToSchema;
 
 use crate::tolerant;
 
@@ -45,36 +44,6 @@ impl From<AuditEventWithDetail> for Map<String, Value> {
     fn from(detailed: AuditEventWithDetail) -> Self {
         detailed.members
     }
-}
-
-/// What an audit event records. It is derived from the hashed members.
-#[derive(ToSchema)]
-#[schema(as = AuditDetail, rename_all = "camelCase")]
-#[expect(dead_code, reason = "only its schema is used")]
-pub(crate) struct AuditDetailSchema {
-    /// The action, or something more specific such as `approval.dismissed`. Later releases add kinds.
-    kind: String,
-    /// The part of the comment that a person wrote.
-    text: Option<String>,
-    /// A cause or summary that the nodes or the operator wrote.
-    note: Option<String>,
-    /// The ID of the attestation, if an erasure has removed the end of the comment or all of it.
-    erased_in: Option<String>,
-    /// The person whose approval was dismissed.
-    approver: Option<String>,
-    /// The version that an instant rollback restored.
-    to_version: Option<u64>,
-    /// For the outcome of a rollout, the log index of the publish.
-    revision: Option<u64>,
-    /// For the outcome of a rollout: `projection NAME`, `watch` or `HTTP readers`.
-    target: Option<String>,
-    /// For the outcome of a rollout, when it ended.
-    #[schema(format = DateTime)]
-    ended_at: Option<String>,
-    /// For an attestation, the ID of the event whose comment was erased.
-    erased_event: Option<String>,
-    /// The number of copies that a finished erasure or re-encryption had to leave.
-    remaining_copies: Option<u64>,
 }
 
 #[cfg(test)]

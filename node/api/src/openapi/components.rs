@@ -3,6 +3,7 @@
 use utoipa::openapi::security::{ApiKey, ApiKeyValue, Http, HttpAuthScheme, SecurityScheme};
 use utoipa::openapi::{ComponentsBuilder, ObjectBuilder, Ref, Schema};
 
+use super::core_types::core_schemas;
 use super::{API_KEY_SCHEME, BASIC_SCHEME, BEARER_SCHEME, problems};
 use crate::activity::{ActivityKey, ActivityRequest, ActivityValue, ActivityView};
 use crate::api_keys::{ApiKeyView, IssueKeyBody, KeyIssuedView};
@@ -12,15 +13,14 @@ use crate::approval_status::{
 };
 use crate::attention::AttentionView;
 use crate::audit::{
-    ActorType, AuditActorSchema, AuditChangeSchema, AuditDetailSchema, AuditEventSchema, AuditForgeApprovalSchema,
-    AuditHeadView, AuditPullRequestSchema, AuditResourceSchema, AuditVerifyView, AuditWorkflowSchema, BrokenView,
+    ActorType, AuditActorSchema, AuditChangeSchema, AuditEventSchema, AuditHeadView, AuditVerifyView, BrokenView,
     OmissionReason,
 };
 use crate::change_set::{ChangeSetBody, KeyChangeBody, KeyChangeView};
 use crate::cluster::{
     BackupView, BackupsView, ClusterMemberView, ClusterStatusView, DiskView, LeaderView, MemberReportView,
-    MembershipBody, MembershipState, MembershipView, SnapshotView, StampKeySchema, StampKeysView, TimeResetBody,
-    TimeResetView, TransferBody,
+    MembershipBody, MembershipState, MembershipView, SnapshotView, StampKeysView, TimeResetBody, TimeResetView,
+    TransferBody,
 };
 use crate::comment::{CommentBody, CommentView};
 use crate::config::{ConfigValueView, KeyView, MetaPatch, PositionView, WrittenView};
@@ -38,11 +38,7 @@ use crate::history::{FailureView, VersionDiffView, VersionView};
 use crate::internal::MemberRole;
 use crate::listing::Pagination;
 use crate::merge::{ConflictedFile, MergeBody, MergeOutcome, MergeView};
-use crate::namespaces::settings::{
-    ApproverRuleSchema, ChannelsSchema, FreezeSchema, GovernanceSchema, HistoryRetentionSchema,
-    NamespaceSettingsSchema, PullRequestSourceSchema, RolesSchema, SchemaBindingSchema, SchemaReferenceSchema,
-    WebhookTargetSchema, WorkflowSchema,
-};
+use crate::namespaces::settings::RolesSchema;
 use crate::namespaces::{
     CreateNamespaceBody, EffectiveSettingsView, FreezeSettingView, FreezeView, NamespaceView, NamespaceWrittenView,
     PendingView, RolesView, SchemaBindingView, WorkflowView,
@@ -57,7 +53,6 @@ use crate::publish_request::{ConflictView, UnsettledView};
 use crate::publish_request::{
     DecisionBody, DismissalBody, ImpactView, NamedRollbackBody, ObjectView, OpenRequestBody, PublishRequestItem,
     PublishRequestView, RefusalView, RefusalsView, ReviewView, RollbackBody, StepView, UndoneView, WaitingView,
-    WarningSchema,
 };
 use crate::readers::{Protocol, ReaderView, ReadersView};
 use crate::revision::{KeyDiffView, RevisionDiffView, RevisionView, RevisionsView};
@@ -85,7 +80,6 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<PositionView>()
         .schema_from::<PublishRequestView>()
         .schema_from::<StepView>()
-        .schema_from::<WarningSchema>()
         .schema_from::<ObjectView>()
         .schema_from::<OpenRequestBody>()
         .schema_from::<ChangeSetBody>()
@@ -136,20 +130,9 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<RolesView>()
         .schema_from::<SchemaBindingView>()
         .schema_from::<WorkflowView>()
-        .schema_from::<NamespaceSettingsSchema>()
-        .schema_from::<GovernanceSchema>()
         .schema_from::<RolesSchema>()
-        .schema_from::<WorkflowSchema>()
-        .schema_from::<ApproverRuleSchema>()
-        .schema_from::<PullRequestSourceSchema>()
-        .schema_from::<FreezeSchema>()
         .schema_from::<FreezeSettingView>()
         .schema_from::<FreezeView>()
-        .schema_from::<ChannelsSchema>()
-        .schema_from::<SchemaBindingSchema>()
-        .schema_from::<SchemaReferenceSchema>()
-        .schema_from::<HistoryRetentionSchema>()
-        .schema_from::<WebhookTargetSchema>()
         .schema_from::<WebhooksView>()
         .schema_from::<WebhookStatusView>()
         .schema_from::<SchemaView>()
@@ -158,13 +141,8 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<SchemaReport>()
         .schema_from::<BrokenRequestView>()
         .schema_from::<AuditEventSchema>()
-        .schema_from::<AuditDetailSchema>()
         .schema_from::<AuditActorSchema>()
-        .schema_from::<AuditResourceSchema>()
         .schema_from::<AuditChangeSchema>()
-        .schema_from::<AuditWorkflowSchema>()
-        .schema_from::<AuditPullRequestSchema>()
-        .schema_from::<AuditForgeApprovalSchema>()
         .schema_from::<ActorType>()
         .schema_from::<OmissionReason>()
         .schema_from::<AuditVerifyView>()
@@ -177,7 +155,6 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<ResetReason>()
         .schema_from::<ClosedView>()
         .schema_from::<ClosedReason>()
-        .schema_from::<StampKeySchema>()
         .schema_from::<StampKeysView>()
         .schema_from::<MembershipBody>()
         .schema_from::<MembershipView>()
@@ -270,6 +247,7 @@ pub(super) fn build_components() -> ComponentsBuilder {
         .schema_from::<SearchMatch>()
         .schema_from::<ConflictView>()
         .schema_from::<UnsettledView>()
+        .schemas_from_iter(core_schemas())
         .responses_from_iter(problems::response_components())
         .schema("KeyPage", page_schema("KeyView"))
         .schema("EffectivePage", page_schema("EffectiveValueView"))

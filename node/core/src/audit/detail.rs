@@ -31,11 +31,14 @@ const REMARKS: [(&str, AuditKind); 7] = [
     ("the standby change can be activated again", AuditKind::StandbyUnblocked),
 ];
 
-/// What an event records, with the facts that its other members lack. It is neither stored nor hashed.
+/// What an audit event records. It is derived from the hashed members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 #[non_exhaustive]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct AuditDetail {
+    /// The action, or something more specific such as `approval.dismissed`. Later releases add kinds.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub kind: AuditKind,
     /// The part of the comment that a person wrote.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -48,6 +51,7 @@ pub struct AuditDetail {
     pub erased_in: Option<String>,
     /// The person whose approval was dismissed.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
     pub approver: Option<Principal>,
     /// The version that an instant rollback restored.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -60,6 +64,7 @@ pub struct AuditDetail {
     pub target: Option<String>,
     /// For the outcome of a rollout, when it ended.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, format = DateTime))]
     pub ended_at: Option<Timestamp>,
     /// For an attestation, the ID of the event whose comment was erased.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -14,26 +14,41 @@ use crate::digest::Digest;
 use crate::safeguards::{InvalidSafeguards, SAFEGUARDS_LABEL, SafeguardsCache, UncheckedSafeguards};
 use crate::webhook::WebhookTarget;
 
-/// The JSON form of [`NamespaceSettings`] under `/api/v1/namespaces`.
+/// The settings of a namespace, which its admins control.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = NamespaceSettings))]
 pub struct SettingsDocument {
+    /// Human-readable name: at most 128 bytes.
     #[serde(default)]
     display_name: Option<String>,
+    /// Free-form description: at most 2 KiB.
     #[serde(default)]
     description: Option<String>,
+    /// Labels: at most 64, with names of up to 63 bytes and values of up to 256 bytes.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     labels: BTreeMap<String, String>,
+    /// Webhooks that receive the namespace's events: at most 16.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     webhooks: Vec<WebhookTarget>,
+    /// The namespace's roles, workflow, schema, inheritance, retention and freeze.
     governance: Governance,
+    /// Staged delivery to HTTP readers. Weakening it needs approval.
     #[serde(default, skip_serializing_if = "Value::is_null")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::safeguards::ReaderRules>, inline))]
     rollout: Value,
+    /// The rollouts of projections, by `configMapName`. The operator sets them.
     #[serde(default, skip_serializing_if = "Value::is_null")]
+    #[cfg_attr(feature = "openapi", schema(value_type = BTreeMap<String, crate::safeguards::RolloutRules>, inline))]
     rollouts: Value,
+    /// The health watch after a publish. The operator sets it.
     #[serde(default, skip_serializing_if = "Value::is_null")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::safeguards::WatchRules>, inline))]
     watch: Value,
+    /// Digest of `rollout`, `rollouts` and `watch` as they were read. The label `confman.io/safeguards` repeats those
+    /// fields as JSON text; send the digest back unchanged, and the form that you edited or removed takes effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>))]
     safeguards_digest: Option<Digest>,
 }
 

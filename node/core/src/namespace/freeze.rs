@@ -4,18 +4,22 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Timestamp;
 
-/// A change freeze. Approved requests wait for its end and direct writes are rejected, but undo still works.
+/// A change freeze: approved requests wait, direct writes are rejected, and undo still works. Lifting it early needs
+/// approval.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Freeze {
-    /// When the freeze starts. `None` starts it immediately.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Start of the freeze. Default: now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, format = DateTime))]
     pub from: Option<Timestamp>,
-    /// When the freeze ends. With `None`, it lasts until it is lifted.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// End of the freeze. Default: when it is lifted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, format = DateTime))]
     pub until: Option<Timestamp>,
-    /// The reason for the freeze, shown to users whose changes it blocks.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Reason for the freeze: at most 256 bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
 

@@ -11,35 +11,61 @@ use super::{
 use crate::ids::Period;
 use crate::review_rules::{ApproverRule, PullRequestSource, ReviewRules};
 
-/// A [`Workflow`] with its [`ReviewRules`], as users write them.
+/// The approval rules that a change must satisfy before it is published.
 #[derive(Serialize, Deserialize)]
-#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = Workflow))]
 pub struct WorkflowSettings {
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Whether changes need approval. If false, the role `publisher` can write directly. Default: true on `/` or with
+    /// `minApprovers`, else inherited.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = bool))]
     require_approval: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// How many other people must approve, 1 to 16. Default: inherited, else 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = u8, minimum = 1, maximum = 16))]
     min_approvers: Option<u8>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// How an approved request is published: `automatic` (by the last approval) or `manual` (by a reviewer).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, example = "manual"))]
     publish: Option<PublishMode>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// How a rollback works: `instant` (a reviewer does it directly) or `reviewed` (through a publish request).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, example = "reviewed"))]
     rollback: Option<RollbackMode>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The channels through which requests can be submitted and reviewed. Default: the channel that manages the
+    /// namespace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     channels: Option<Channels>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Maximum number of keys that one request may change; 1 forbids change sets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(minimum = 1))]
     max_keys_per_request: Option<u16>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The effect of a warning about a change: `warn` (the default) shows it, and `deny` rejects the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, example = "deny"))]
     warnings: Option<WarningMode>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The undo window of a request that does not set one. Default: inherited, else no undo.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1h"))]
     default_undo_window: Option<Period>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// The longest undo window; `0s` forbids undo. Default: inherited, else `7d`, which is also the limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$", example = "1d"))]
     max_undo_window: Option<Period>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Whether this namespace's approvals and freezes also apply to changes of the values that it inherits. Default: inherited,
+    /// else true in a cluster created at cluster version 3 or later, and false in an upgraded one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     protect_inherited: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Whether the operator may undo any change but a secret's if its rollout or watch fails, within `defaultUndoWindow` or
+    /// else an hour. Turning it off needs approval. Default: inherited, else false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     auto_undo: Option<bool>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    /// Approver rules: at most 32. Every rule that matches a changed key applies, as do those of the ancestors.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     approvers: Vec<ApproverRule>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    /// Counts the approvals of the merged pull requests behind a request. Not inherited. Default: off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pull_requests: Option<PullRequestSource>,
 }
 

@@ -96,13 +96,14 @@ pub enum RollbackMode {
     Reviewed,
 }
 
-/// The channels through which requests and reviews may arrive. At least one is open.
+/// The channels through which requests can be submitted and reviewed. At least one must be enabled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct Channels {
-    /// Kubernetes objects, stamped by admission.
+    /// Allows submitting and reviewing through Kubernetes objects.
     pub kubernetes: bool,
-    /// The nodes' HTTP API, with its own authentication.
+    /// Allows submitting and reviewing through this HTTP API.
     pub http: bool,
 }
 

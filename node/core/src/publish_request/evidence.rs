@@ -69,36 +69,53 @@ pub struct CoveringPullRequest {
     pub members: BTreeMap<Principal, BTreeSet<Principal>>,
 }
 
-/// A merged pull request with its authors and approvers, as the audit log records it.
+/// A merged pull request with its authors and approvers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = AuditPullRequest))]
 pub struct PullRequestRecord {
+    /// Name of the forge in the cluster's identity settings.
     pub forge: String,
+    /// The repository, as `OWNER/NAME`.
     pub repository: String,
+    /// The repository's numeric ID.
     pub repository_id: u64,
+    /// The pull request's number.
     pub number: u32,
-    /// Built from the cluster's settings rather than taken from the forge, so it is always an https URL.
+    /// The https URL of the pull request's page.
+    // Built from the cluster's settings, never taken from the forge.
     pub url: String,
     /// The pull request's last commit.
     pub commit: String,
+    /// The commit that the merge put on the branch.
     pub merge_commit: String,
+    /// Time of the merge.
+    #[cfg_attr(feature = "openapi", schema(value_type = String, format = DateTime))]
     pub merged_at: Timestamp,
     /// Those who wrote its change: their forge logins, and the people that those map to.
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub contributors: BTreeSet<Principal>,
     /// True if everyone who pushed its change is a person. A machine's request then needs no extra approval.
     pub has_human_author: bool,
-    /// The approvals that counted at verification.
+    /// The approvals that counted at verification. May be empty.
     pub approvals: Vec<ForgeApproval>,
 }
 
+/// An approval of a pull request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema), schema(as = AuditForgeApproval))]
 pub struct ForgeApproval {
-    /// The person that `login` mapped to. For the member of a team who has no alias, `login` itself.
+    /// The person that `login` mapped to.
+    // For the member of a team who has no alias, `login` itself.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub principal: Principal,
-    /// `user:FORGE/NUMERIC_ID`.
+    /// The account on the forge, as `user:FORGE/NUMERIC_ID`.
+    #[cfg_attr(feature = "openapi", schema(value_type = String))]
     pub login: Principal,
+    /// The person's groups, from the forge's settings and teams.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<Vec<String>>))]
     pub groups: BTreeSet<Principal>,
 }
 

@@ -10,45 +10,59 @@ use crate::ids::{NamespacePath, Period};
 use crate::loosening::Loosening;
 use crate::principal::Principal;
 
-/// `spec.rollout`, as the user wrote it.
+/// Staged delivery to HTTP readers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReaderRules {
-    /// The stages, in order. Each adds to the readers of those before it.
+    /// The stages, in order: at least one.
+    #[cfg_attr(feature = "openapi", schema(inline))]
     pub stages: Vec<ReaderStageRules>,
-    /// How long a change can still fail after it has reached every reader. Default: [`super::DEFAULT_BAKE`].
+    /// How long a change can still fail after it has reached every reader. Default: `10m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$"))]
     pub bake: Option<Period>,
 }
 
+/// A stage, which adds to the readers of those before it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[expect(clippy::struct_excessive_bools, reason = "they are independent settings")]
+#[cfg_attr(feature = "openapi", derive(utoipa::ToSchema))]
 pub struct ReaderStageRules {
+    /// Name of the stage, unique in its rollout: 1 to 63 bytes of printable text.
     pub name: String,
-    /// How many pods of the stage's workloads get the change. Default: all, unless the stage selects in another way.
+    /// How many pods of the stage's workloads get the change. Default: all, unless it has `readers` or `namespaces`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<crate::openapi::PodCountSchema>, inline))]
     pub pods: Option<PodCount>,
-    /// Whether `pods` counts for each workload, rather than for all of them together.
+    /// Whether `pods` counts for each workload, rather than for all of them together. Needs cluster version 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub per_workload: bool,
-    /// Whether the stage's workloads read only at start-up, so that their pods must be replaced.
+    /// Whether the stage's workloads read only at start-up, so that their pods are replaced. Needs cluster version 5.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restart: bool,
+    /// Subjects that get the change, such as `key:canary`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub readers: BTreeSet<Principal>,
-    /// Descendants that get the change.
+    /// Descendant namespaces that get the change.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Vec<String>))]
     pub namespaces: BTreeSet<NamespacePath>,
-    /// Whether the checks of those descendants count against the change, as their pods do.
+    /// Whether the checks of those descendants count against the change.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accepts_checks: bool,
+    /// How long the stage must stay healthy. Default: at least `2m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[cfg_attr(feature = "openapi", schema(value_type = Option<String>, pattern = "^([0-9]+[dhms])+$"))]
     pub soak: Option<Period>,
-    /// Whether the stage waits for a publisher after its soak.
+    /// Whether the stage waits for a reviewer after its soak.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_manual: bool,
+    /// What must stay healthy.
     #[serde(default)]
+    #[cfg_attr(feature = "openapi", schema(inline))]
     pub health: HealthRules,
 }
 
