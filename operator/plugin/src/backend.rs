@@ -3,10 +3,11 @@
 
 pub(crate) mod http_api;
 pub(crate) mod kubernetes;
+pub(crate) mod lookup;
 
 use std::time::Duration;
 
-use confman_api::ids::{NamespacePath, RequestId};
+use confman_api::ids::NamespacePath;
 use confman_api::publish_request::PublishRequestView;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
 use tokio::time::timeout;
@@ -15,7 +16,7 @@ use crate::change::proposal::Proposal;
 use crate::change::sensitive;
 use crate::change::value::RequestArgs;
 use crate::change::view::EffectiveView;
-use crate::client::connection::{Connection, Options, is_uid};
+use crate::client::connection::{Connection, Options};
 use crate::client::credential;
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
@@ -203,25 +204,6 @@ async fn is_in_kubernetes(connection: &Connection, target: Target<'_>) -> Result
 fn is_http_id(name: &str) -> bool {
     name.strip_prefix("pr-")
         .is_some_and(|index| index.parse::<u64>().is_ok())
-}
-
-/// Asks the nodes for a request that is named by its ID, such as an erasure or one whose object was deleted. `None` if
-/// `name` is not an ID, is the name of an object, or is unknown to the nodes.
-pub(crate) async fn find_request_by_id(
-    connection: &Connection,
-    name: &str,
-) -> Result<Option<(NodeConnection, PublishRequestView)>, Failure> {
-    let Some(id) = RequestId::parse(name).ok().filter(|_| is_uid(name) || is_http_id(name)) else {
-        return Ok(None);
-    };
-    // An admin needs no access to these objects.
-    if matches!(connection.find::<PublishRequest>(name).await, Ok(Some(_))) {
-        return Ok(None);
-    }
-    let nodes = Box::pin(NodeConnection::connect(connection, None)).await?;
-    let found = nodes.client.get_publish_request(&id).await;
-    let found = found.map_err(|error| nodes.to_failure(&format!("read request {name}"), &error))?;
-    Ok(found.map(|request| (nodes, request)))
 }
 
 /// Resolves a key or namespace to read, by default the topmost one, and connects to its nodes in either mode.

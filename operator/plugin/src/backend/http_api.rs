@@ -178,8 +178,15 @@ pub(crate) async fn send_decision(
     Ok(decided)
 }
 
-/// Returns the ID of the one request on which the caller can make `decision`. Fails if there are none or several.
-pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decision) -> Result<String, Failure> {
+/// Returns the request called `name`, or without a name the only one on which the caller can make `decision`.
+pub(crate) async fn find_request_to_decide(
+    nodes: &NodeConnection,
+    name: Option<&str>,
+    decision: Decision,
+) -> Result<PublishRequestView, Failure> {
+    if let Some(name) = name {
+        return get_request(nodes, name).await;
+    }
     if decision == Decision::Undo {
         let filter = RequestFilter {
             state: Some(RequestState::Published),
@@ -188,7 +195,7 @@ pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decisi
         let mut items = inbox::list(nodes, &filter).await?;
         items.retain(|item| item.undo_until.is_some() && !item.undone);
         let advice = format!("`{KUBECTL_CONFMAN} history KEY` shows the earlier values, which you can submit");
-        return exactly_one(&items, "can be undone", &advice);
+        return get_only(nodes, &items, "can be undone", &advice).await;
     }
     let mut filter = RequestFilter::default();
     let description = if decision == Decision::Withdraw {
@@ -205,11 +212,17 @@ pub(crate) async fn find_only_candidate(nodes: &NodeConnection, decision: Decisi
     };
     items.retain(|item| decision == Decision::Withdraw || awaits_publisher(item) == (decision == Decision::Publish));
     let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
-    exactly_one(&items, description, &advice)
+    get_only(nodes, &items, description, &advice).await
 }
 
-/// Returns the ID of the only open request. An approved standby change does not count.
-pub(crate) async fn find_only_open(nodes: &NodeConnection) -> Result<String, Failure> {
+/// Returns the request called `name`, or without a name the only open one. An approved standby change must be named.
+pub(super) async fn find_open_request(
+    nodes: &NodeConnection,
+    name: Option<&str>,
+) -> Result<PublishRequestView, Failure> {
+    if let Some(name) = name {
+        return get_request(nodes, name).await;
+    }
     let mut items = inbox::list_open(nodes, RequestFilter::default()).await?;
     items.retain(|item| {
         let is_standby = item
@@ -218,12 +231,17 @@ pub(crate) async fn find_only_open(nodes: &NodeConnection) -> Result<String, Fai
             .is_some_and(|temporary| temporary.standby.is_some());
         !(is_standby && item.state == RequestState::Approved)
     });
-    exactly_one(&items, "is open", "Name a closed one by its ID")
+    get_only(nodes, &items, "is open", "Name a closed one by its ID").await
 }
 
-fn exactly_one(items: &[PublishRequestItem], description: &str, advice: &str) -> Result<String, Failure> {
+async fn get_only(
+    nodes: &NodeConnection,
+    items: &[PublishRequestItem],
+    description: &str,
+    advice: &str,
+) -> Result<PublishRequestView, Failure> {
     match items {
-        [only] => Ok(only.id.to_string()),
+        [only] => get_request(nodes, only.id.as_str()).await,
         [] => Err(FailureKind::NotFound.with_message(format!("no request {description}.\n{advice}"))),
         several => Err(FailureKind::Usage.with_message(format!(
             "more than one request {description}: name one of {}",

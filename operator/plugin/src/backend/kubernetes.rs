@@ -30,6 +30,16 @@ const ACCEPT_TIMEOUT: Duration = Duration::from_secs(30);
 /// Limit on the numbered names tried for one change while its earlier request objects still exist.
 const MAX_IDENTICAL_REQUESTS: u32 = 100;
 
+/// Connects to the nodes that have the request of `object`, and returns its ID there.
+pub(crate) async fn nodes_of_object(
+    connection: &Connection,
+    object: &PublishRequest,
+) -> Result<(NodeConnection, String), Failure> {
+    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
+    let nodes = Box::pin(NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref))).await?;
+    Ok((nodes, object.uid().unwrap_or_default()))
+}
+
 /// Checks a request as the API server and then the nodes would, without creating it.
 pub(super) async fn dry_run(
     connection: &Connection,

@@ -12,9 +12,9 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::to_json;
 
-use super::comment::connect_to_request;
 use super::edit::{is_blank, parse_changes};
 use super::ui::kubernetes::build_object;
+use crate::backend::lookup::connect_to_request;
 use crate::backend::{Backend, Target, http_api, kubernetes};
 use crate::change::editor::Editor;
 use crate::change::merge;

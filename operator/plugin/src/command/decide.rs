@@ -19,7 +19,7 @@ use kube::ResourceExt as _;
 use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
-use crate::backend::{self, Backend, Target, http_api};
+use crate::backend::{Backend, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, NamespacedObject, Options};
 use crate::client::nodes::NodeConnection;
@@ -138,20 +138,23 @@ impl DecisionInput<'_> {
 }
 
 pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(), Failure> {
-    let connection = match Backend::select(options, input.name.map_or(Target::Any, Target::Request)).await? {
-        Backend::Direct(nodes) => return Box::pin(run_direct(options, *nodes, &input)).await,
-        Backend::Kubernetes(connection) => connection,
-    };
+    let backend = Backend::for_request(options, input.name).await?;
     if let Some(name) = input.name
-        && let Some((nodes, request)) = Box::pin(backend::find_request_by_id(&connection, name)).await?
+        && let Some((nodes, request)) = Box::pin(backend.find_outside_kubernetes(name)).await?
         && (body_of(&request).is_some() || (input.decision == Decision::Undo && request.object.is_none()))
     {
         return Box::pin(run_on_nodes(options, &nodes, request, &input)).await;
     }
-    if input.decision == Decision::Withdraw {
-        return Box::pin(withdraw::run(&connection, &input)).await;
+    match &backend {
+        Backend::Direct(nodes) => {
+            let request = Box::pin(http_api::find_request_to_decide(nodes, input.name, input.decision)).await?;
+            Box::pin(run_on_nodes(options, nodes, request, &input)).await
+        }
+        Backend::Kubernetes(connection) if input.decision == Decision::Withdraw => {
+            Box::pin(withdraw::run(connection, &input)).await
+        }
+        Backend::Kubernetes(connection) => Box::pin(run_in_kubernetes(connection, &input)).await,
     }
-    Box::pin(run_in_kubernetes(&connection, &input)).await
 }
 
 /// Decides on a `PublishRequest` or on a pending governance change.
@@ -212,16 +215,6 @@ async fn name_waiting_governance(connection: &Connection, failure: Failure) -> F
         "{}.\nTo decide on a governance change that awaits you, give its name: {names}",
         failure.message
     ))
-}
-
-async fn run_direct(options: &Options, nodes: NodeConnection, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let decision = input.decision;
-    let name = match input.name {
-        Some(name) => name.to_owned(),
-        None => http_api::find_only_candidate(&nodes, decision).await?,
-    };
-    let request = http_api::get_request(&nodes, &name).await?;
-    Box::pin(run_on_nodes(options, &nodes, request, input)).await
 }
 
 /// Sends the decision straight to the nodes: in direct mode, and for a request that has no object.

@@ -9,7 +9,8 @@ use clap_complete::engine::ArgValueCandidates;
 use serde_json::json;
 
 use super::key_path::{self, Purpose};
-use crate::backend::{Backend, Target, http_api};
+use crate::backend::lookup::FoundRequest;
+use crate::backend::{Backend, Target};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
@@ -76,11 +77,10 @@ pub(crate) async fn run(options: &Options, args: &Diff) -> Result<(), Failure> {
         return diff_manifests(&Connection::open(options)?, args).await;
     };
     if !target.contains('/') {
-        let difference = match Backend::select(options, Target::Request(target)).await? {
-            Backend::Direct(nodes) => RequestDiff::from_response(&http_api::get_request(&nodes, target).await?),
-            Backend::Kubernetes(connection) => {
-                RequestDiff::load(&connection, &connection.get_request(target).await?).await
-            }
+        let backend = Backend::select(options, Target::Request(target)).await?;
+        let difference = match backend.find_request(Some(target.as_str())).await? {
+            FoundRequest::Object(connection, object) => RequestDiff::load(connection, &object).await,
+            FoundRequest::OnNodes(_, request) => RequestDiff::from_response(&request),
         };
         return output.print(&json!({"diff": difference.text}), || difference.render());
     }

@@ -4,7 +4,7 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::principal::Principal;
 use confman_api::publish_request::DismissalBody;
 
-use super::comment::connect_to_request;
+use crate::backend::lookup::connect_to_request;
 use crate::candidates;
 use crate::client::connection::Options;
 use crate::failure::Failure;

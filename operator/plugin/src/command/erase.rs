@@ -8,8 +8,8 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::erasure::{ErasureBody, ErasureSearchBody, ErasureTarget};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 
-use super::comment::connect_to_request;
 use super::key_path;
+use crate::backend::lookup::connect_to_request;
 use crate::backend::{self, http_api};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};

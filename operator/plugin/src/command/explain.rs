@@ -12,10 +12,10 @@ use confman_crds::{PublishRequest, PublishRequestStatus, RecordedStep};
 use kube::ResourceExt as _;
 use serde::Serialize;
 
-use crate::backend::{Backend, Target, http_api};
+use crate::backend::Backend;
+use crate::backend::lookup::FoundRequest;
 use crate::candidates;
-use crate::client::connection::{Connection, Options};
-use crate::client::nodes::NodeConnection;
+use crate::client::connection::Options;
 use crate::failure::Failure;
 use crate::objects::conditions;
 use crate::output::actions;
@@ -25,8 +25,8 @@ use crate::request::approvals::ApprovalDetails;
 use crate::request::outcome::{published_message, was_already_live};
 use crate::request::view::{amend_advice, outdated_reason, status_line};
 use crate::request::{
-    admin_clause, delivery, format_approvals, hold_reason, is_undoable, outdated_message, requester, select,
-    stalled_message, standby, state, state_name, waiting,
+    admin_clause, delivery, format_approvals, hold_reason, is_undoable, outdated_message, requester, stalled_message,
+    standby, state, state_name, waiting,
 };
 use crate::text::sanitize;
 
@@ -49,37 +49,44 @@ struct Explanation {
 }
 
 pub(crate) async fn run(options: &Options, args: &Explain) -> Result<(), Failure> {
-    let target = args.name.as_deref().map_or(Target::Any, Target::Request);
-    let explanation = match Backend::select(options, target).await? {
-        Backend::Direct(nodes) => Box::pin(explain_on_nodes(&nodes, args)).await?,
-        Backend::Kubernetes(connection) => Box::pin(explain_object(&connection, args)).await?,
+    let name = args.name.as_deref();
+    let backend = Backend::for_request(options, name).await?;
+    let (mut explanation, waits) = match backend.find_request(name).await? {
+        FoundRequest::Object(connection, object) => (
+            build_explanation(&object),
+            Box::pin(waiting::for_object(connection, &object)).await,
+        ),
+        FoundRequest::OnNodes(nodes, request) => {
+            let waits = Box::pin(waiting::for_readers(
+                nodes,
+                &request.namespace,
+                Some(request.id.as_str()),
+            ))
+            .await;
+            (explain_response(&request), waits)
+        }
     };
+    let lines = waits.iter().map(String::as_str).map(waiting::to_line);
+    explanation.facts.extend(lines);
     options.output.print(&explanation, || render(&explanation))
 }
 
-async fn explain_on_nodes(nodes: &NodeConnection, args: &Explain) -> Result<Explanation, Failure> {
-    let id = match &args.name {
-        Some(name) => name.clone(),
-        None => http_api::find_only_open(nodes).await?,
-    };
-    let request = http_api::get_request(nodes, &id).await?;
+fn explain_response(request: &PublishRequestView) -> Explanation {
     let mut facts = Vec::new();
     for step in &request.steps {
         let verb = format!("{:?}", step.kind).to_lowercase();
         let kind = if step.machine { "the machine " } else { "" };
         facts.push(format!("{} {verb} by {kind}{}", step.at, step.actor));
     }
-    facts.extend(ApprovalDetails::from_response(&request).into_lines());
+    facts.extend(ApprovalDetails::from_response(request).into_lines());
     if let Some(progress) = request.delivery.as_ref().filter(|_| request.state == Published) {
         facts.push(progress.message.clone());
     }
-    let waits = Box::pin(waiting::for_readers(nodes, &request.namespace, Some(id.as_str()))).await;
-    facts.extend(waits.iter().map(String::as_str).map(waiting::to_line));
-    Ok(Explanation {
-        why: status_line(&request),
+    Explanation {
+        why: status_line(request),
         facts,
-        next: next_step(&request),
-    })
+        next: next_step(request),
+    }
 }
 
 const AWAITS_MACHINE: &str = "Only a machine's approval is missing. Check that its program is running.";
@@ -105,16 +112,6 @@ fn next_step(request: &PublishRequestView) -> String {
                 .unwrap_or_default()
         }
     }
-}
-
-async fn explain_object(connection: &Connection, args: &Explain) -> Result<Explanation, Failure> {
-    let object = select::find_open_request(connection, args.name.as_deref(), "is open", |_, _| true).await?;
-    let mut explanation = build_explanation(&object);
-    let waits = Box::pin(waiting::for_object(connection, &object)).await;
-    explanation
-        .facts
-        .extend(waits.iter().map(String::as_str).map(waiting::to_line));
-    Ok(explanation)
 }
 
 fn build_explanation(object: &PublishRequest) -> Explanation {

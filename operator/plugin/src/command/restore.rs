@@ -8,7 +8,8 @@ use confman_api::internal::Rejection;
 use kube::ResourceExt as _;
 
 use super::submit::ChangeSetArgs;
-use crate::backend::{Backend, Target, find_request_by_id, http_api, parse_namespace};
+use crate::backend::lookup::FoundRequest;
+use crate::backend::{Backend, Target, parse_namespace};
 use crate::change::editor::Editor;
 use crate::change::proposal::Proposal;
 use crate::change::terms::parse_past_time;
@@ -88,24 +89,18 @@ pub(crate) async fn revert(options: &Options, args: &Revert) -> Result<(), Failu
 
 /// Returns the ID and the namespace of a request.
 pub(super) async fn locate_request(backend: &Backend, name: &str) -> Result<(RequestId, ConfigLocation), Failure> {
-    match backend {
-        Backend::Direct(nodes) => {
-            let request = http_api::get_request(nodes, name).await?;
-            Ok((request.id, without_object(request.namespace)))
-        }
-        Backend::Kubernetes(connection) => {
-            let object = match connection.get_request(name).await {
-                Ok(object) => object,
-                Err(failure) => {
-                    let (_, request) = Box::pin(find_request_by_id(connection, name)).await?.ok_or(failure)?;
-                    return Ok((request.id, without_object(request.namespace)));
-                }
-            };
+    match backend.find_request(Some(name)).await {
+        Ok(FoundRequest::OnNodes(_, request)) => Ok((request.id, without_object(request.namespace))),
+        Ok(FoundRequest::Object(connection, object)) => {
             let namespace_name = &object.spec.namespace_ref.name;
             let namespace = connection.get_config_namespace(namespace_name).await?;
             let id = RequestId::parse(&object.uid().unwrap_or_default())
                 .map_err(|error| FailureKind::Runtime.with_message(format!("{name}: {error}")))?;
             Ok((id, ConfigLocation::resolve(&[namespace], namespace_name)?))
+        }
+        Err(failure) => {
+            let (_, request) = Box::pin(backend.find_outside_kubernetes(name)).await?.ok_or(failure)?;
+            Ok((request.id, without_object(request.namespace)))
         }
     }
 }

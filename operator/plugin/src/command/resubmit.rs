@@ -10,8 +10,8 @@ use kube::api::{Patch, PatchParams};
 use serde_json::json;
 
 use super::amend::{self, Amend};
-use super::comment::connect_to_request;
 use crate::backend::http_api;
+use crate::backend::lookup::connect_to_request;
 use crate::change::merge;
 use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};

@@ -10,7 +10,8 @@ use jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::json;
 
-use crate::backend::{self, Backend, Target, http_api};
+use crate::backend::Backend;
+use crate::backend::lookup::FoundRequest;
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
@@ -41,24 +42,31 @@ pub(crate) struct Review {
 }
 
 pub(crate) async fn run(options: &Options, args: &Review) -> Result<(), Failure> {
-    match Backend::select(options, args.name.as_deref().map_or(Target::Any, Target::Request)).await? {
-        Backend::Direct(nodes) => Box::pin(run_direct(options, *nodes, args)).await,
-        Backend::Kubernetes(connection) => Box::pin(run_in_kubernetes(&connection, args)).await,
+    let backend = Backend::for_request(options, args.name.as_deref()).await?;
+    match (&args.name, &backend) {
+        (Some(name), _) => Box::pin(show(options, &backend, name)).await,
+        (None, Backend::Kubernetes(connection)) => Box::pin(list_objects(connection, args)).await,
+        (None, Backend::Direct(nodes)) => Box::pin(list_on_nodes(options.output, nodes, args)).await,
     }
 }
 
-async fn run_in_kubernetes(connection: &Connection, args: &Review) -> Result<(), Failure> {
-    let options = &connection.options;
-    if let Some(name) = &args.name {
-        if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(connection, name)).await? {
-            return Box::pin(show_response(options, &nodes, &request)).await;
-        }
-        return match GovernedRef::parse(name)? {
-            None => show_request(connection, name).await,
-            Some(GovernedRef::Namespace(name)) => show_governance::<ConfigNamespace>(connection, &name).await,
-            Some(GovernedRef::Cluster(name)) => show_governance::<ConfmanCluster>(connection, &name).await,
+async fn show(options: &Options, backend: &Backend, name: &str) -> Result<(), Failure> {
+    if let Some((nodes, request)) = Box::pin(backend.find_outside_kubernetes(name)).await? {
+        return Box::pin(show_response(options, &nodes, &request)).await;
+    }
+    if let Some((connection, governed)) = backend.parse_governed(name)? {
+        return match governed {
+            GovernedRef::Namespace(name) => show_governance::<ConfigNamespace>(connection, &name).await,
+            GovernedRef::Cluster(name) => show_governance::<ConfmanCluster>(connection, &name).await,
         };
     }
+    match backend.find_request(Some(name)).await? {
+        FoundRequest::Object(connection, object) => show_object(connection, name, &object).await,
+        FoundRequest::OnNodes(nodes, request) => Box::pin(show_response(options, nodes, &request)).await,
+    }
+}
+
+async fn list_objects(connection: &Connection, args: &Review) -> Result<(), Failure> {
     let mut inbox = if args.all {
         None
     } else {
@@ -87,17 +95,12 @@ async fn run_in_kubernetes(connection: &Connection, args: &Review) -> Result<(),
     })
 }
 
-async fn run_direct(options: &Options, nodes: NodeConnection, args: &Review) -> Result<(), Failure> {
-    let output = options.output;
-    if let Some(name) = &args.name {
-        let request = http_api::get_request(&nodes, name).await?;
-        return Box::pin(show_response(options, &nodes, &request)).await;
-    }
+async fn list_on_nodes(output: Format, nodes: &NodeConnection, args: &Review) -> Result<(), Failure> {
     let filter = RequestFilter {
         waiting_for_me: !args.all,
         ..RequestFilter::default()
     };
-    let items = crate::request::inbox::list_open(&nodes, filter).await?;
+    let items = crate::request::inbox::list_open(nodes, filter).await?;
     output.print(&json!({"items": items}), || match (items.is_empty(), args.all) {
         (true, true) => "No request is open.\n".to_owned(),
         (true, false) => "No request awaits your review. --all lists all open requests.\n".to_owned(),
@@ -142,22 +145,21 @@ async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Re
     details::print_for_object(connection, &object.cluster_ref(), &pending.request_id, Comments::All).await
 }
 
-async fn show_request(connection: &Connection, name: &str) -> Result<(), Failure> {
-    let object = connection.get_request(name).await?;
+async fn show_object(connection: &Connection, name: &str, object: &PublishRequest) -> Result<(), Failure> {
     match connection.options.output {
-        format @ (Format::Json | Format::Yaml) => return format.print(&object, String::new),
+        format @ (Format::Json | Format::Yaml) => return format.print(object, String::new),
         Format::Table | Format::Wide | Format::Markdown | Format::Github => {}
     }
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     let unknown_content = Box::pin(unknown::in_object(connection, &object.name_any())).await?;
     unknown::warn(name, &unknown_content);
-    view::print_object(connection, &object, &namespace, Comments::All).await?;
+    view::print_object(connection, object, &namespace, Comments::All).await?;
     // Do not recompute the digest of a finished request: it was checked at decision time, under the rules of that time.
     // Unknown terms are part of the digest, so a mismatch would be a false alarm.
-    if is_final(&object) || !unknown_content.is_empty() {
+    if is_final(object) || !unknown_content.is_empty() {
         Ok(())
     } else {
-        verify_digest(&object, &namespace).map(drop)
+        verify_digest(object, &namespace).map(drop)
     }
 }
 

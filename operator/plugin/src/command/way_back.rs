@@ -6,11 +6,10 @@ use std::time::Duration;
 use confman_api::delivery::{ActionKind, ActionView};
 use confman_api::ids::RequestId;
 use confman_api::publish_request::PublishRequestView;
-use kube::ResourceExt as _;
 use tokio::time::timeout;
 
 use super::decide::{self, DecisionInput};
-use crate::backend::{self, Target};
+use crate::backend::{self, Target, kubernetes};
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
@@ -66,9 +65,7 @@ async fn connect(options: &Options, name: &str) -> Result<(NodeConnection, Strin
             name.to_owned(),
         ));
     };
-    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    let nodes = Box::pin(NodeConnection::connect(&connection, Some(&namespace.spec.cluster_ref))).await?;
-    Ok((nodes, object.uid().unwrap_or_default()))
+    Box::pin(kubernetes::nodes_of_object(&connection, &object)).await
 }
 
 /// Prints the ways back. It fails instead if the user would be asked to confirm an undo that cannot work.

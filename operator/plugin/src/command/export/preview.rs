@@ -6,7 +6,6 @@ use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::publish_request::PublishRequestView;
 use confman_api::reading::Consistency;
 use confman_api::warning::Warning;
-use kube::ResourceExt as _;
 
 use crate::backend::{self, Backend, Target, http_api};
 use crate::change::view::is_from_older_node;
@@ -105,19 +104,12 @@ async fn add_failures(
 }
 
 async fn find_request(backend: &Backend, name: &str) -> Result<(NodeConnection, PublishRequestView), Failure> {
-    let Some(connection) = backend.kubernetes() else {
-        let nodes = up_to_date(backend.nodes(None).await?);
-        let request = http_api::get_request(&nodes, name).await?;
-        return Ok((nodes, request));
-    };
-    if let Some((nodes, request)) = Box::pin(backend::find_request_by_id(connection, name)).await? {
+    if let Some((nodes, request)) = Box::pin(backend.find_outside_kubernetes(name)).await? {
         return Ok((up_to_date(nodes), request));
     }
-    let object = connection.get_request(name).await?;
-    let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    let nodes = Box::pin(NodeConnection::connect(connection, Some(&namespace.spec.cluster_ref))).await?;
+    let (nodes, id) = Box::pin(backend.nodes_of_request(name)).await?;
     let nodes = up_to_date(nodes);
-    let request = http_api::get_request(&nodes, &object.uid().unwrap_or_default()).await?;
+    let request = http_api::get_request(&nodes, &id).await?;
     Ok((nodes, request))
 }
 
