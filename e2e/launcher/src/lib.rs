@@ -8,4 +8,5 @@ mod compat;
 pub mod node;
 pub mod ports;
 pub mod processes;
+pub mod timer;
 pub mod wait;

@@ -5,7 +5,7 @@ use reqwest::Method;
 use serde_json::json;
 
 use crate::http::{HttpRequest, HttpResponse};
-use crate::inheritance::tree::{Tree, encrypted, field_values, frozen, scheduled, unfrozen};
+use crate::inheritance::tree::{Tree, changes, encrypted, field_values, frozen, unfrozen};
 use crate::metrics::wait_metric;
 use crate::views::AppsTree;
 use crate::watching::redeclare;
@@ -124,7 +124,7 @@ async fn index_rises_exactly_when_view_changes() {
     }
     tree.delete(child, "a").await.assert_status(200);
     expect("4").await;
-    tree.wait_finished(&tree.submit_and_approve(parent, scheduled(json!({"a": 5}))).await)
+    tree.wait_finished(&tree.schedule(parent, changes(json!({"a": 5}))).await)
         .await;
     expect("5").await;
     for (inherit, value) in [(false, ""), (true, "5")] {

@@ -1,7 +1,6 @@
 //! Tests stalled disks: the healthy nodes keep working, and the stalled node reports itself unready.
 
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 use confman_api::cluster::{MembershipBody, TransferBody};
 use confman_launcher::processes::Process;
@@ -10,7 +9,6 @@ use futures::future::join_all;
 
 use crate::catch_up::try_write;
 use crate::cluster::{Cluster, Settings};
-use crate::http::HttpResponse;
 use crate::metrics::metric;
 use crate::pressure::assert_overloaded;
 use crate::workflow::read_value;
@@ -39,13 +37,6 @@ impl HungDisk {
     }
 }
 
-/// Also returns the latency.
-async fn put(cluster: &Cluster, node: u8, key: &str, value: &str) -> (HttpResponse, Duration) {
-    let started = Instant::now();
-    let response = try_write(cluster, node, key, value).await;
-    (response, started.elapsed())
-}
-
 async fn wait_written(cluster: &Cluster, node: u8, key: &str, value: &str) {
     let path = format!("/config/apps/{key}");
     cluster.api(node).put_text(&path, value).retry_until(200, "").await;
@@ -67,14 +58,14 @@ async fn leader_with_hung_disk_sheds_writes_and_is_replaced() {
     let disk = HungDisk::attach(&mut cluster, leader).await;
     // The followers commit entries that the leader has only queued in memory.
     let large = "v".repeat(1 << 20);
-    let (rejected, elapsed) = eventually("a write is refused", async || {
-        let responses = join_all((0..8).map(|_| put(&cluster, leader, "large", &large))).await;
-        let rejected = responses.into_iter().find(|(response, _)| response.status != 200);
+    let rejected = eventually("a write is refused", async || {
+        let responses = join_all((0..8).map(|_| try_write(&cluster, leader, "large", &large))).await;
+        let rejected = responses.into_iter().find(|response| response.status != 200);
         let queued = metric(&cluster, leader, "confman_log_queued_bytes").await;
         rejected.ok_or(queued)
     })
     .await;
-    assert_overloaded(&rejected, elapsed);
+    assert_overloaded(&rejected);
     let stale = read_value(&cluster, leader, "colour", "stale").await;
     assert_eq!(stale, None, "reads go on");
     // Followers forward writes to the leader, so a successful write implies a new leader.
@@ -148,7 +139,7 @@ async fn reads_continue_when_every_disk_hangs() {
         disks.push(HungDisk::attach(&mut cluster, node).await);
     }
     // This write waits longer than the disk stall threshold.
-    let (unknown, _) = put(&cluster, leader, "colour", "green").await;
+    let unknown = try_write(&cluster, leader, "colour", "green").await;
     unknown.assert_status(504);
     let mut ready = 0;
     for node in 0..3 {

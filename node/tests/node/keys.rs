@@ -2,7 +2,8 @@
 
 use confman_api::listing::Paging;
 use confman_api::problem::ProblemType;
-use confman_core::ids::Timestamp;
+use confman_core::ids::{Period, Timestamp};
+use confman_launcher::timer::ahead_of_timer;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
@@ -72,13 +73,17 @@ async fn read_only_key_cannot_write_despite_roles() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn key_is_rejected_after_expiry() {
-    let dev = setup().await;
-    let expiry = Timestamp::from_millis(now().as_millis() + 4_000);
-    let key = dev.issue("bot", json!({}), Some(expiry)).await;
-    let bot = dev.api.with_key(&key);
-    let before = bot.get("/whoami").await;
-    before.assert_status(200);
-    assert_eq!(before.json()["expiresAt"], json!(expiry));
+    let (dev, bot, expiry) = ahead_of_timer(4, async |timer| {
+        let dev = setup().await;
+        let expiry = Period::from_secs(timer.start_seconds()).end_from(now());
+        let key = dev.issue("bot", json!({}), Some(expiry)).await;
+        let bot = dev.api.with_key(&key);
+        let before = bot.get("/whoami").await;
+        before.assert_status(200);
+        assert_eq!(before.json()["expiresAt"], json!(expiry));
+        (dev, bot, expiry)
+    })
+    .await;
     let expired = bot.get("/whoami").retry_until(401, "").await;
     assert!(expired.problem().detail.contains("expired"), "{}", expired.text);
     let body = json!({"name": "late", "environment": "test", "expiresAt": expiry});

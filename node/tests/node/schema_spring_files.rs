@@ -1,5 +1,6 @@
 //! Tests that an undo, expiry or activation treats a setting in a Spring file like a key, once a schema refuses it.
 
+use confman_launcher::timer::ahead_of_timer;
 use serde_json::{Value, json};
 
 use crate::inheritance::tree::{Tree, assert_violates, reviewed, schema, undoable, warnings};
@@ -53,11 +54,15 @@ async fn exact_undo_restores_a_violation_but_no_plain_secret() {
 }
 
 async fn assert_expiry_waits((key, bad, good): (&str, &str, &str)) {
-    let tree = Tree::parent(json!({})).await;
-    tree.publish(&tree.parent, json!({key: bad})).await;
-    let body = with_terms(json!({key: good}), json!({"expiresAfter": "5s"}));
-    let request = tree.publish_body(&tree.parent, body).await;
-    tree.govern(&tree.parent, short_user()).await;
+    let (tree, request) = ahead_of_timer(5, async |timer| {
+        let tree = Tree::parent(json!({})).await;
+        tree.publish(&tree.parent, json!({key: bad})).await;
+        let body = with_terms(json!({key: good}), json!({"expiresAfter": timer.start()}));
+        let request = tree.publish_body(&tree.parent, body).await;
+        tree.govern(&tree.parent, short_user()).await;
+        (tree, request)
+    })
+    .await;
     let failure = wait_for(&tree, &request, "/temporary/failure").await;
     assert!(failure.to_string().contains("violates the schema"), "{failure}");
     assert_eq!(tree.effective(&tree.parent, key).await, good);

@@ -1,7 +1,5 @@
 //! A minimal server-sent events client that reads one raw connection, so that tests can disconnect at any point.
 
-use std::time::Duration;
-
 use confman_launcher::wait::DEADLINE;
 use reqwest::Response;
 use serde_json::json;
@@ -107,12 +105,10 @@ impl EventStream {
         true
     }
 
-    pub(crate) async fn wait_heartbeat(&mut self) -> Duration {
-        let started = std::time::Instant::now();
+    pub(crate) async fn wait_heartbeat(&mut self) {
         while !self.text.contains(":\n\n") {
             assert!(self.read_chunk().await, "the stream has ended");
         }
-        started.elapsed()
     }
 }
 

@@ -1,6 +1,7 @@
 //! Tests urgent, expiring and standby changes with the leader's real timers.
 
 use confman_api::problem::ProblemType;
+use confman_launcher::timer::ahead_of_timer;
 use confman_launcher::wait::eventually;
 use serde_json::{Value, json};
 
@@ -29,19 +30,23 @@ pub(crate) async fn wait_for(tree: &Tree, request: &Value, pointer: &str) -> Val
 
 #[tokio::test(flavor = "multi_thread")]
 async fn change_expires_during_freeze_and_leaves_republished_key_alone() {
-    let tree = Tree::parent(json!({"workflow": {"minApprovers": 1, "maxUndoWindow": "0s"}})).await;
-    tree.publish(&tree.parent, json!({"level": "info", "size": 1})).await;
-    let body = with_terms(
-        json!({"level": "debug", "size": 2, "new": true}),
-        json!({"expiresAfter": "4s"}),
-    );
-    let request = tree.publish_body(&tree.parent, body).await;
-    let value = tree.user("pat").get(&format!("/config{}/level", tree.parent)).await;
-    assert!(value.json()["expiresAt"].is_string(), "{}", value.text);
-    assert_eq!(value.json()["expiresAt"], request["temporary"]["expiresAt"]);
-    // The same value, now for good.
-    tree.publish(&tree.parent, json!({"size": 2})).await;
-    tree.govern(&tree.parent, frozen()).await;
+    let (tree, request) = ahead_of_timer(4, async |timer| {
+        let tree = Tree::parent(json!({"workflow": {"minApprovers": 1, "maxUndoWindow": "0s"}})).await;
+        tree.publish(&tree.parent, json!({"level": "info", "size": 1})).await;
+        let body = with_terms(
+            json!({"level": "debug", "size": 2, "new": true}),
+            json!({"expiresAfter": timer.start()}),
+        );
+        let request = tree.publish_body(&tree.parent, body).await;
+        let value = tree.user("pat").get(&format!("/config{}/level", tree.parent)).await;
+        assert!(value.json()["expiresAt"].is_string(), "{}", value.text);
+        assert_eq!(value.json()["expiresAt"], request["temporary"]["expiresAt"]);
+        // The same value, now for good.
+        tree.publish(&tree.parent, json!({"size": 2})).await;
+        tree.govern(&tree.parent, frozen()).await;
+        (tree, request)
+    })
+    .await;
     wait_for(&tree, &request, "/undone").await;
     for (key, value) in [("level", json!("info")), ("size", json!(2)), ("new", Value::Null)] {
         assert_eq!(tree.effective(&tree.parent, key).await, value, "{key}");
@@ -50,15 +55,19 @@ async fn change_expires_during_freeze_and_leaves_republished_key_alone() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn expiry_that_violates_schema_alerts_until_it_succeeds() {
-    let tree = Tree::parent(json!({})).await;
-    tree.publish(&tree.parent, json!({"port": 1})).await;
-    let body = with_terms(json!({"host": "db"}), json!({"expiresAfter": "5s"}));
-    let request = tree.publish_body(&tree.parent, body).await;
-    let rules = schema(json!({"dependentRequired": {"port": ["host"]}}));
-    tree.user("ada")
-        .put(&format!("/namespaces{}:schema", tree.parent), rules)
-        .await
-        .assert_status(200);
+    let (tree, request) = ahead_of_timer(5, async |timer| {
+        let tree = Tree::parent(json!({})).await;
+        tree.publish(&tree.parent, json!({"port": 1})).await;
+        let body = with_terms(json!({"host": "db"}), json!({"expiresAfter": timer.start()}));
+        let request = tree.publish_body(&tree.parent, body).await;
+        let rules = schema(json!({"dependentRequired": {"port": ["host"]}}));
+        tree.user("ada")
+            .put(&format!("/namespaces{}:schema", tree.parent), rules)
+            .await
+            .assert_status(200);
+        (tree, request)
+    })
+    .await;
     let failure = wait_for(&tree, &request, "/temporary/failure").await;
     assert!(failure.to_string().contains("violates the schema"), "{failure}");
     wait_metric(tree.cluster(), 0, "confman_expiries_overdue", |count| count > 0).await;
@@ -172,22 +181,29 @@ async fn standby_change_that_later_value_invalidates_is_reported_at_once() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn activation_ends_across_leader_change() {
-    let tokens = TokenIssuer::new();
-    let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
-    let leader = cluster.leader().await;
-    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, (leader + 1) % 3, name));
-    let body = with_terms(
-        json!({"payments": false}),
-        json!({"namespace": "/", "standby": "payments-off"}),
-    );
-    let standby = ada.post("/publish-requests", body).await.json();
-    bob.decide(&standby, "approve").await.assert_status(200);
-    let activation = ada.post(&format!("{}/activate", request_path(&standby)), json!({"for": "3s"}));
-    activation.await.assert_status(200);
-    ada.get("/config/payments?consistency=linearizable")
-        .await
-        .assert_status(200);
-    cluster.kill(leader);
+    let (_cluster, ada) = ahead_of_timer(3, async |timer| {
+        let tokens = TokenIssuer::new();
+        let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
+        let leader = cluster.leader().await;
+        let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, (leader + 1) % 3, name));
+        let body = with_terms(
+            json!({"payments": false}),
+            json!({"namespace": "/", "standby": "payments-off"}),
+        );
+        let standby = ada.post("/publish-requests", body).await.json();
+        bob.decide(&standby, "approve").await.assert_status(200);
+        let activation = ada.post(
+            &format!("{}/activate", request_path(&standby)),
+            json!({"for": timer.start()}),
+        );
+        activation.await.assert_status(200);
+        ada.get("/config/payments?consistency=linearizable")
+            .await
+            .assert_status(200);
+        cluster.kill(leader);
+        (cluster, ada)
+    })
+    .await;
     ada.get("/config/payments").retry_until(404, "").await;
 }
 

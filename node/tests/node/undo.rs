@@ -2,7 +2,8 @@
 
 use confman_api::problem::ProblemType;
 use confman_api::projection::FailedRollout;
-use confman_core::ids::{NamespacePath, Timestamp};
+use confman_core::ids::{NamespacePath, Period};
+use confman_launcher::timer::ahead_of_timer;
 use confman_launcher::wait::eventually;
 use confman_node::time::now;
 use serde_json::{Value, json};
@@ -27,10 +28,6 @@ async fn wait_for_state(api: &ApiClient, request: &Value, state: &str) -> Value 
         if found["state"] == state { Ok(found) } else { Err(found) }
     });
     found.await
-}
-
-fn in_seconds(seconds: i64) -> Timestamp {
-    Timestamp::from_millis(now().as_millis() + seconds * 1000)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,18 +89,22 @@ async fn undo_bypasses_freeze_and_held_request_publishes_afterwards() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn new_leader_revalidates_and_publishes_scheduled_requests_once() {
-    let tokens = TokenIssuer::new();
-    let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
-    let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, follower, name));
-    ada.put_namespace("/app", json!({})).await;
-    let body = |key| json!({"namespace": "/app", "key": key, "value": 1, "publishAt": in_seconds(5)});
-    let good = submit_and_approve(&ada, &bob, body("good")).await;
-    let broken = submit_and_approve(&ada, &bob, body("broken")).await;
-    let schema = json!({"schema": {"inline": json!({"properties": {"broken": false}}).to_string()}});
-    ada.put("/namespaces/app:schema", schema).await.assert_status(200);
-    cluster.kill(leader);
-
+    let (_cluster, ada, good, broken) = ahead_of_timer(5, async |timer| {
+        let tokens = TokenIssuer::new();
+        let mut cluster = cluster_with_settings(&tokens, Settings::nodes(3).fast_elections()).await;
+        let (leader, follower) = (cluster.leader().await, cluster.follower().await);
+        let [ada, bob] = ["ada", "bob"].map(|name| tokens.api_for_node(&cluster, follower, name));
+        ada.put_namespace("/app", json!({})).await;
+        let due = Period::from_secs(timer.start_seconds()).end_from(now());
+        let body = |key| json!({"namespace": "/app", "key": key, "value": 1, "publishAt": due});
+        let good = submit_and_approve(&ada, &bob, body("good")).await;
+        let broken = submit_and_approve(&ada, &bob, body("broken")).await;
+        let schema = json!({"schema": {"inline": json!({"properties": {"broken": false}}).to_string()}});
+        ada.put("/namespaces/app:schema", schema).await.assert_status(200);
+        cluster.kill(leader);
+        (cluster, ada, good, broken)
+    })
+    .await;
     let published = wait_for_state(&ada, &good, "Published").await;
     let at = published["steps"][2]["at"].as_str();
     assert!(at >= good["publishAt"].as_str(), "{published}");

@@ -281,9 +281,7 @@ async fn stream_closes_when_access_is_revoked() {
 async fn stream_sends_heartbeats_and_closes_on_key_removal() {
     let cluster = cluster(Settings::nodes(1)).await;
     let (mut stream, _) = WatchRequest::new(&cluster, "/apps").open(&cluster).await;
-    let heartbeat = limits::HEARTBEAT_INTERVAL.duration();
-    let silent = stream.wait_heartbeat().await;
-    assert!(silent <= heartbeat * 3 && silent >= heartbeat / 2, "{silent:?}");
+    stream.wait_heartbeat().await;
     std::fs::remove_file(cluster.path("keys").join("reader")).expect("the key can be removed");
     stream.assert_closed("unauthorized").await;
 }

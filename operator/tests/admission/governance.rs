@@ -63,22 +63,32 @@ async fn governance_change_gets_stamp_chained_to_applied_one() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn edit_made_while_previous_edit_is_applied_is_chained_to_it() {
-    let world = World::new().await;
-    let api = world.api::<ConfigNamespace>("platform").await;
-    let operator = world.operator_api::<ConfigNamespace>().await;
-    let status = |generation: i64, stamp: Digest| json!({"status": {"observedGeneration": generation, "signedGovernanceStamp": stamp}});
-    let approvers = |count: u32| json!({"spec": {"workflow": {"minApprovers": count}}});
-    let first = status(1, Digest::of(b"first"));
-    operator.merge_status(NAME, &first).await.expect("the operator may");
-    api.merge(NAME, &approvers(2)).await.expect("platform may");
+    let edited = Box::pin(eventually("the status arrives in time", async || {
+        let world = World::new().await;
+        let api = world.api::<ConfigNamespace>("platform").await;
+        let operator = world.operator_api::<ConfigNamespace>().await;
+        let status = |generation: i64, stamp: Digest| {
+            let status = json!({"observedGeneration": generation, "signedGovernanceStamp": stamp});
+            json!({"status": status})
+        };
+        let approvers = |count: u32| json!({"spec": {"workflow": {"minApprovers": count}}});
+        let first = status(1, Digest::of(b"first"));
+        operator.merge_status(NAME, &first).await.expect("the operator may");
+        api.merge(NAME, &approvers(2)).await.expect("platform may");
 
-    let (edit, applied) = (approvers(3), status(2, Digest::of(b"second")));
-    let report_late = async {
-        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-        operator.merge_status(NAME, &applied).await
-    };
-    let (edited, reported) = tokio::join!(api.merge(NAME, &edit), report_late);
-    reported.expect("the operator may");
+        let (edit, applied) = (approvers(3), status(2, Digest::of(b"second")));
+        let started = std::time::Instant::now();
+        let report_late = async {
+            tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+            let reported = operator.merge_status(NAME, &applied).await;
+            reported.map(|_| started.elapsed())
+        };
+        let (edited, reported) = tokio::join!(api.merge(NAME, &edit), report_late);
+        let delay = reported.expect("the operator may");
+        // Admission waits three seconds, so a later status proves nothing.
+        ensure(delay.as_secs() < 3, delay).map(|()| edited)
+    }))
+    .await;
     let stamp = governance_stamp(&edited.expect("platform may"));
     assert_eq!(stamp.statement.previous, Some(Digest::of(b"second")));
 }

@@ -91,11 +91,19 @@ async fn run_tools(shop: &Shop) -> Vec<ToolRun> {
 }
 
 async fn assert_no_new_complaint(history: impl AsyncFn(&Shop)) {
+    assert_no_new_complaint_about(async |binary| {
+        let shop = Shop::start(binary).await;
+        Box::pin(history(&shop)).await;
+        shop
+    })
+    .await;
+}
+
+/// For a history that starts its own shop from the given node binary.
+async fn assert_no_new_complaint_about(history: impl AsyncFn(Option<PathBuf>) -> Shop) {
     let directory = PathBuf::from(std::env::var_os("CONFMAN_BASELINE").expect("CONFMAN_BASELINE is set"));
-    let baseline = Shop::start(Some(directory.join("confman-node"))).await;
-    let current = Shop::start(None).await;
-    Box::pin(history(&baseline)).await;
-    Box::pin(history(&current)).await;
+    let baseline = Box::pin(history(Some(directory.join("confman-node")))).await;
+    let current = Box::pin(history(None)).await;
     let known = run_tools(&baseline).await;
     for (run, known) in run_tools(&current).await.iter().zip(&known) {
         assert!(run.is_no_worse_than(known), "{run:#?}\nOn the baseline: {known:#?}");

@@ -117,10 +117,13 @@ async fn unreachable_issuer_reports_keys_unavailable() {
     ] {
         server.set_behavior(behavior);
         let trusted = issuers(server.settings(), short_wait);
-        let started = std::time::Instant::now();
         assert_eq!(log_in(&trusted, &token).await, Err(unavailable.clone()), "{behavior:?}");
-        assert!(started.elapsed() < Duration::from_secs(4), "{behavior:?}");
     }
+    // A fetch holds this lock, so only `wait_timeout` can end the login.
+    let stuck = issuers(server.settings(), short_wait);
+    let _endless_fetch = stuck.list[0].last_attempt.lock().await;
+    let login = tokio::time::timeout(confman_launcher::wait::DEADLINE, log_in(&stuck, &token));
+    assert_eq!(login.await.expect("it gives up"), Err(unavailable.clone()));
     server.set_behavior(Behavior::Serving);
     let mut settings = server.settings();
     settings.ca_pem = Some(Server::start(&[]).await.ca_pem);

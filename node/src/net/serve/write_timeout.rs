@@ -91,17 +91,17 @@ mod tests {
         let limit = Duration::from_millis(400);
         let (near, mut far) = duplex(4);
         let mut near = WriteTimeout::new(near, limit);
-        let slow = tokio::spawn(async move {
+        let slow = async {
             let mut byte = [0];
             for _ in 0..4 {
                 // A slow client, well within the timeout.
                 sleep(limit / 4).await;
                 far.read_exact(&mut byte).await.expect("a byte comes");
             }
-            far
-        });
-        near.write_all(b"12345678").await.expect("a slow client is waited for");
-        let _far = slow.await.expect("it reads");
+        };
+        // The reader is polled first, so it wins even if a busy machine lets both timers fire together.
+        let ((), written) = futures::future::join(slow, near.write_all(b"12345678")).await;
+        written.expect("a slow client is waited for");
         let began = Instant::now();
         let error = near.write_all(b"12345678").await.expect_err("nobody reads");
         assert_eq!(error.kind(), io::ErrorKind::TimedOut);

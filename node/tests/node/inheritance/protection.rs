@@ -4,9 +4,7 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
-use super::tree::{
-    Tree, assert_rejected, changes, field_values, frozen, merged, reviewed, scheduled, unfrozen, users, warnings,
-};
+use super::tree::{Tree, assert_rejected, changes, field_values, frozen, merged, reviewed, unfrozen, users, warnings};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn direct_write_above_reviewed_child_is_rejected() {
@@ -107,10 +105,10 @@ async fn approved_and_scheduled_requests_wait_for_child_freeze() {
     tree.govern(&tree.child, frozen()).await;
     let at_once = tree.submit_and_approve(&tree.parent, changes(json!({"a": 1}))).await;
     assert_eq!(at_once["state"], "Approved");
-    let later = tree.submit_and_approve(&tree.parent, scheduled(json!({"b": 1}))).await;
+    let later = tree.schedule(&tree.parent, changes(json!({"b": 1}))).await;
     // This request is due after the previous one and does not affect the child.
-    let body = scheduled(json!({"overridden": 1}));
-    let control = tree.submit_and_approve(&tree.parent, body).await;
+    let body = changes(json!({"overridden": 1}));
+    let control = tree.schedule(&tree.parent, body).await;
     assert_eq!(tree.wait_finished(&control).await["state"], "Published");
     for request in [&at_once, &later] {
         let held = tree.read(request).await;

@@ -3,9 +3,7 @@
 use confman_api::problem::ProblemType;
 use serde_json::{Value, json};
 
-use super::tree::{
-    Tree, assert_violates, changes, field_values, frozen, merged, reviewed, scheduled, schema, unfrozen,
-};
+use super::tree::{Tree, assert_violates, changes, field_values, frozen, merged, reviewed, schema, unfrozen};
 
 fn small_pool() -> Value {
     schema(json!({"properties": {"pool": {"maximum": 10}}}))
@@ -207,8 +205,8 @@ async fn schema_bound_during_review_applies_at_publish() {
 async fn schedule_violating_child_schema_is_superseded_without_details() {
     // The freeze delays publishing until the schema is bound, however slow the machine is.
     let tree = Tree::new(frozen(), json!({})).await;
-    let body = scheduled(json!({"pool": 999}));
-    let request = tree.submit_and_approve(&tree.parent, body).await;
+    let body = changes(json!({"pool": 999}));
+    let request = tree.schedule(&tree.parent, body).await;
     tree.govern(&tree.child, small_pool()).await;
     tree.govern(&tree.parent, unfrozen()).await;
     let ended = tree.wait_finished(&request).await;

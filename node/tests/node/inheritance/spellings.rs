@@ -57,9 +57,9 @@ async fn descendants_rule_matches_inside_inherited_secret_file() {
     let refused = write("db.url: evil").await;
     refused.assert_problem(ProblemType::ApprovalRequired);
     refused.assert_omits("evil");
-    let scheduled = super::tree::scheduled(json!({"application.yml": "db.url: next"}));
+    let scheduled = changes(json!({"application.yml": "db.url: next"}));
     let request = tree
-        .submit_and_approve(&tree.parent, merged(scheduled, json!({"undoWindow": "1h"})))
+        .schedule(&tree.parent, merged(scheduled, json!({"undoWindow": "1h"})))
         .await;
     assert_eq!(request["approvers"], users(&["pat", "pam", "pia"]));
     assert_eq!(tree.wait_finished(&request).await["state"], "Published");

@@ -204,6 +204,22 @@ impl Tree {
         self.approve_by(&request, &["pat", "pam", "pia"]).await
     }
 
+    /// Like `submit_and_approve`, with a `publishAt` that is about to come, or has come on a slow machine.
+    pub(crate) async fn schedule(&self, namespace: &str, body: Value) -> Value {
+        let submitted = loop {
+            let soon = Timestamp::from_millis(now().as_millis() + 3000);
+            let scheduled = merged(body.clone(), json!({"publishAt": soon}));
+            let response = self.submit(namespace, scheduled).await;
+            let is_too_late = (400..500).contains(&response.status) && now() >= soon;
+            if !is_too_late {
+                break response;
+            }
+        };
+        submitted.assert_status(201);
+        let request = self.read(&submitted.json()).await;
+        self.approve_by(&request, &["pat", "pam", "pia"]).await
+    }
+
     pub(crate) async fn publish_body(&self, namespace: &str, body: Value) -> Value {
         let request = self.submit_and_approve(namespace, body).await;
         assert_eq!(request["state"], "Published", "{request}");
@@ -273,11 +289,6 @@ pub(crate) fn merged(mut base: Value, fields: Value) -> Value {
 
 pub(crate) fn undoable(values: Value) -> Value {
     merged(changes(values), json!({"undoWindow": "7d"}))
-}
-
-pub(crate) fn scheduled(values: Value) -> Value {
-    let soon = Timestamp::from_millis(now().as_millis() + 3000);
-    merged(changes(values), json!({"publishAt": soon}))
 }
 
 pub(crate) fn reviewed(approvers: u8) -> Value {

@@ -1,6 +1,7 @@
 //! Urgent and expiring changes in a rollout.
 
 use confman_api::rollout::{RolloutChangeState, RolloutStep};
+use confman_launcher::timer::ahead_of_timer;
 use serde_json::{Value, json};
 
 use super::{Staged, fail};
@@ -41,13 +42,17 @@ async fn baking_change_stays_while_urgent_one_passes_or_fails() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn temporary_value_ends_for_readers_although_its_replacement_is_held() {
-    let staged = Staged::new(json!({})).await;
-    let body = with_terms(json!({"colour": "red"}), json!({"expiresAfter": "5s"}));
-    let temporary = staged.tree.publish_body(&staged.path, body).await;
-    staged.step(RolloutStep::Start).await;
-    staged.finish().await;
-    staged.start(json!({"colour": "green"})).await;
-    staged.step(fail()).await;
+    let (staged, temporary) = ahead_of_timer(5, async |timer| {
+        let staged = Staged::new(json!({})).await;
+        let body = with_terms(json!({"colour": "red"}), json!({"expiresAfter": timer.start()}));
+        let temporary = staged.tree.publish_body(&staged.path, body).await;
+        staged.step(RolloutStep::Start).await;
+        staged.finish().await;
+        staged.start(json!({"colour": "green"})).await;
+        staged.step(fail()).await;
+        (staged, temporary)
+    })
+    .await;
     wait_for(&staged.tree, &temporary, "/undone").await;
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
 }

@@ -1,6 +1,7 @@
 //! Laws 3 and 6: a failed change returns only when people ask for it, and never stands in the way of a fix.
 
 use confman_api::rollout::RolloutStep;
+use confman_launcher::timer::ahead_of_timer;
 use serde_json::json;
 
 use super::site::{PARENT, PROD, Site, assert_warns, refused_for, temporary, urgent};
@@ -9,11 +10,14 @@ use crate::temporary::{wait_for, with_terms};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn expiry_above_aborted_value_returns_to_last_good_one() {
-    let site = Site::staged(json!({"mode": "good"}), json!({})).await;
-    let bad = site.publish_and_abort(PARENT, json!({"mode": "bad"})).await;
-    let body = with_terms(json!({"mode": "fix"}), json!({"expiresAfter": "6s"}));
-    let fix = site.publish_and_deliver(PARENT, body).await;
-
+    let (site, bad, fix) = ahead_of_timer(6, async |timer| {
+        let site = Site::staged(json!({"mode": "good"}), json!({})).await;
+        let bad = site.publish_and_abort(PARENT, json!({"mode": "bad"})).await;
+        let body = with_terms(json!({"mode": "fix"}), json!({"expiresAfter": timer.start()}));
+        let fix = site.publish_and_deliver(PARENT, body).await;
+        (site, bad, fix)
+    })
+    .await;
     wait_for(&site.tree, &fix, "/undone").await;
     assert_eq!(site.served("mode").await, ["good", "good"]);
     site.follow(&refused_for(site.try_decide(PARENT, "promote", &bad).await, &bad))

@@ -8,7 +8,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_core::webhook::{DeliveryResult, FailureCause, WebhookHeaders, WebhookUrl};
 use confman_launcher::ports::ReservedPort;
-use confman_launcher::wait::DEADLINE;
+use confman_launcher::wait::{DEADLINE, ensure, eventually};
 use confman_node::egress::EgressProxy;
 use confman_node::tasks::webhooks::address::AddressRules;
 use confman_node::tasks::webhooks::resolve::DnsResolver;
@@ -159,10 +159,16 @@ async fn redirect_is_rejection_and_not_followed() {
 
 #[tokio::test]
 async fn hung_receiver_times_out() {
-    let receiver = Receiver::tls(Behaviour::Hang).await;
-    let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(3));
-    assert_eq!(send(&sender, &url(&receiver)).await, failed(FailureCause::TimedOut));
-    assert_eq!(receiver.requests().len(), 1);
+    // On a busy machine, an attempt can time out before its request is sent.
+    let count = eventually("a request arrives", async || {
+        let receiver = Receiver::tls(Behaviour::Hang).await;
+        let sender = loopback_sender(&receiver.roots).with_timeout(Duration::from_secs(3));
+        assert_eq!(send(&sender, &url(&receiver)).await, failed(FailureCause::TimedOut));
+        let count = receiver.requests().len();
+        ensure(count > 0, count).map(|()| count)
+    })
+    .await;
+    assert_eq!(count, 1);
 }
 
 #[tokio::test]

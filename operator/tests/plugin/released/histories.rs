@@ -2,11 +2,12 @@
 //!
 //! The baseline skips the steps that its node refuses, so those may add no complaint at all.
 
+use confman_launcher::timer::ahead_of_timer;
 use confman_operator_testing::wait::{ensure, eventually};
 use serde_json::{Value, json};
 
-use super::assert_no_new_complaint;
 use super::shop::{Person, Shop};
+use super::{assert_no_new_complaint, assert_no_new_complaint_about};
 
 const IMITATIONS: [&str; 6] = [
     "dismissed the approval of user:bob",
@@ -83,15 +84,21 @@ async fn no_new_complaint_about_expiry() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binaries, which `make upgrades` builds"]
 async fn no_new_complaint_about_overlapping_temporary_changes() {
-    assert_no_new_complaint(async |shop: &Shop| {
-        let earlier = shop
-            .submit_and_approve(json!({"value": "red", "expiresAfter": "5s"}))
-            .await;
-        let later = shop
-            .submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
-            .await;
-        wait_until_expired(shop, &earlier).await;
+    assert_no_new_complaint_about(async |binary| {
+        let (shop, earlier, later) = ahead_of_timer(5, async |timer| {
+            let shop = Shop::start(binary.clone()).await;
+            let earlier = shop
+                .submit_and_approve(json!({"value": "red", "expiresAfter": timer.start()}))
+                .await;
+            let later = shop
+                .submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
+                .await;
+            (shop, earlier, later)
+        })
+        .await;
+        wait_until_expired(&shop, &earlier).await;
         shop.ada.decide(&later, "undo").await;
+        shop
     })
     .await;
 }
@@ -255,22 +262,32 @@ async fn no_new_complaint_about_activation_over_unfinished_change() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the released binaries, which `make upgrades` builds"]
 async fn no_new_complaint_about_ending_a_covered_change() {
-    assert_no_new_complaint(async |shop: &Shop| {
-        let period = if shop.is_baseline { "5s" } else { "1h" };
-        let earlier = shop
-            .submit_and_approve(json!({"value": "red", "expiresAfter": period}))
-            .await;
-        let later = shop
-            .submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
-            .await;
+    assert_no_new_complaint_about(async |binary| {
+        let (shop, earlier, later) = ahead_of_timer(5, async |timer| {
+            let shop = Shop::start(binary.clone()).await;
+            let period = if shop.is_baseline {
+                timer.start()
+            } else {
+                "1h".to_owned()
+            };
+            let earlier = shop
+                .submit_and_approve(json!({"value": "red", "expiresAfter": period}))
+                .await;
+            let later = shop
+                .submit_and_approve(json!({"value": "green", "expiresAfter": "1h"}))
+                .await;
+            (shop, earlier, later)
+        })
+        .await;
         // The baseline can close a covered change only at its expiry.
         if shop.is_baseline {
-            wait_until_expired(shop, &earlier).await;
+            wait_until_expired(&shop, &earlier).await;
         } else {
             shop.ada.decide(&earlier, "undo").await;
-            wait_for_event(shop, "ended early by").await;
+            wait_for_event(&shop, "ended early by").await;
         }
         shop.ada.decide(&later, "undo").await;
+        shop
     })
     .await;
 }
