@@ -89,7 +89,7 @@ verify: lint-all ## Check format, lints, links, dependencies, imports and genera
 
 # The part of `verify` that the test suites do not cover.
 .PHONY: lint-all
-lint-all: prepare lint
+lint-all: prepare lint actionlint
 	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
 	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
 	@$(STEP) "tests on real pods: go vet" e2e/scripts/go -C e2e/gitops vet ./pods/...
@@ -101,6 +101,10 @@ lint-all: prepare lint
 	@$(STEP) "cargo-deny: bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
 	@$(STEP) "lock file of the fuzzers" cargo update --workspace --locked --quiet --manifest-path node/fuzz/Cargo.toml
 	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
+
+.PHONY: actionlint
+actionlint: ## Check the GitHub workflows
+	@$(STEP) "actionlint" e2e/scripts/tool actionlint -shellcheck "$$(e2e/scripts/tool --path shellcheck)"
 
 .PHONY: rustdoc
 rustdoc: prepare ## Build the Rust documentation, and fail on a broken link in a doc comment
@@ -380,14 +384,35 @@ many-requests: prepare ## Decide many PublishRequests at once; measure time, mem
 
 ##@ Release
 
+.PHONY: check-release
+check-release:
+	@$(STEP) "release checks" e2e/scripts/check-release
+
 .PHONY: release
 release: override OUT = target/release-$(WORKSPACE_VERSION)$(if $(filter 1,$(DRY_RUN)),-dry-run)
-release: ## Check version and changelog, then write images and dist to target/release-VERSION (REGISTRY= DOWNLOAD_URL=; DRY_RUN=1 rehearses)
-	@$(STEP) "release checks" e2e/scripts/check-release
+release: check-release ## Check version and changelog, then write images and dist to target/release-VERSION (REGISTRY= DOWNLOAD_URL=; DRY_RUN=1 rehearses)
 	@rm -rf "$(OUT)"
 	@# In this order, so that the checksums cover the images.
 	@$(MAKE) --jobs 1 images dist OUT="$(OUT)"
 	@$(if $(filter 1,$(DRY_RUN)),echo "This was a dry run: do not publish $(OUT).",echo "To publish $(OUT): docs/development/releasing.md")
+
+.PHONY: release-plugin
+release-plugin: ## Write only the plugin and its krew manifest to target/release-VERSION, as on macOS (DOWNLOAD_URL=)
+ifeq ($(CONFMAN_BINARIES),)
+	@e2e/scripts/prepare node
+	@$(STEP) "release build" cargo build --workspace --release --locked --bin kubectl-confman
+endif
+	@$(STEP) "packages" e2e/scripts/dist "$(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release)" target/release-$(WORKSPACE_VERSION) krew
+
+.PHONY: publish
+publish: ## Push and sign the images and charts in target/platforms/OS-ARCH, and write signed downloads to target/downloads (REGISTRY= SIGNING_KEY=)
+	@rm -rf target/downloads
+	@$(STEP) "merge the platforms" e2e/scripts/merge-platforms target/platforms target/downloads
+	@$(STEP) "push, sign and verify" e2e/scripts/publish target/platforms target/downloads
+
+.PHONY: rehearse-release
+rehearse-release: $(if $(CONFMAN_BINARIES),,prepare build) ## Push, sign, verify and install with a registry on loopback (debug build, or CONFMAN_BINARIES=DIR; as root)
+	@$(STEP) "release rehearsal" e2e/scripts/rehearse-release "$(or $(CONFMAN_BINARIES),$(BINARIES))" $(METHODS)
 
 # What `images` and `dist` package: a release build, a debug build with PROFILE=debug, or what is in CONFMAN_BINARIES.
 PACKAGED = $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/$(if $(filter debug,$(PROFILE)),debug,release))
@@ -418,6 +443,13 @@ dist: packaged-binaries ## Write binary archives, charts, install.yaml, JSON Sch
 .PHONY: krew
 krew: build ## Package the plugin for krew, for this platform
 	@e2e/scripts/dist "$(BINARIES)" "$(BINARIES)/krew" krew
+
+# For .github/workflows.
+.PHONY: ci ci-container ci-suites ci-destinations ci-login ci-release
+ci:
+	@.ci/run
+ci-container ci-suites ci-destinations ci-login ci-release:
+	@e2e/scripts/github-actions $(@:ci-%=%)
 
 # Aliases for the target names of earlier releases.
 .PHONY: proofs mistakes damage readers profile pgo-profile screens

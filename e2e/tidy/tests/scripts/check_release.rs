@@ -83,7 +83,7 @@ fn unpublishable_parameters_fail() {
     for name in ["REGISTRY", "DOWNLOAD_URL"] {
         assert_contains(&check(&checkout, &format!("{name}="), 1), name);
     }
-    for name in ["PROFILE", "TAG", "CONFMAN_BINARIES"] {
+    for name in ["PROFILE", "TAG", "GIT_TAG", "CONFMAN_BINARIES"] {
         assert_contains(&check(&checkout, &format!("{name}=debug"), 1), name);
     }
 }

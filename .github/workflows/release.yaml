@@ -1,0 +1,87 @@
+name: Release
+
+on:
+  push:
+    tags: ["v[0-9]*"]
+
+permissions:
+  contents: read
+
+concurrency: release-${{ github.ref }}
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v6
+        with: { fetch-depth: 0, persist-credentials: false }
+      - run: make ci-destinations
+      - run: make check-release
+
+  linux:
+    needs: check
+    strategy:
+      matrix:
+        include:
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    # The images take their libraries from here, and the binaries need this glibc or a later one.
+    container:
+      image: rust:1-bookworm
+      options: --init
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - run: make ci-container ci-destinations
+      - uses: actions/setup-go@v6
+        with: { go-version: stable, cache: false }
+      - run: make release
+      - uses: actions/upload-artifact@v6
+        with:
+          name: linux-${{ matrix.arch }}
+          path: ${{ env.RELEASE_DIR }}
+          if-no-files-found: error
+
+  macos:
+    needs: check
+    strategy:
+      matrix:
+        include:
+          - { arch: amd64, runner: macos-15-intel }
+          - { arch: arm64, runner: macos-15 }
+    runs-on: ${{ matrix.runner }}
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - run: make ci-destinations
+      - run: make release-plugin
+      - uses: actions/upload-artifact@v6
+        with:
+          name: darwin-${{ matrix.arch }}
+          path: ${{ env.RELEASE_DIR }}
+          if-no-files-found: error
+
+  publish:
+    needs: [linux, macos]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    permissions:
+      contents: write # The GitHub release.
+      packages: write # Images, charts and their signatures.
+      id-token: write # Keyless signing.
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - uses: actions/setup-go@v6
+        with: { go-version: stable, cache: false }
+      - uses: actions/download-artifact@v7
+        with: { path: target/platforms }
+      - run: make ci-destinations
+      - run: make ci-login
+        env:
+          GH_TOKEN: ${{ github.token }}
+      - run: make publish
+      - run: make ci-release
+        env:
+          GH_TOKEN: ${{ github.token }}
