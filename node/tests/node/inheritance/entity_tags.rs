@@ -4,8 +4,10 @@
 use serde_json::json;
 
 use super::tree::{Tree, encrypted, schema, users};
-use crate::cluster::Settings;
-use crate::recovery::{assert_succeeded, back_up, new_cluster, put, run_node_command, start, start_with_backups};
+use crate::harness::cluster::Settings;
+use crate::storage::recovery::{
+    assert_succeeded, back_up, new_cluster, put, run_node_command, start, start_with_backups,
+};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn tag_and_long_poll_ignore_changes_that_reader_does_not_get() {

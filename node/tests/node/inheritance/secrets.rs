@@ -8,7 +8,7 @@ use serde_json::json;
 use super::tree::{
     Tree, assert_rejected, assert_violates, changes, encrypted, field_values, schema, summaries, warnings,
 };
-use crate::http::HttpResponse;
+use crate::harness::http::HttpResponse;
 
 fn is_stored(path: &Path, text: &str) -> bool {
     if let Ok(entries) = std::fs::read_dir(path) {

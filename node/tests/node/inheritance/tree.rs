@@ -14,10 +14,10 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-pub(crate) use crate::bodies::{changes, request_path, schema};
-use crate::cluster::{Cluster, Settings};
-use crate::http::{ApiClient, HttpRequest, HttpResponse};
-use crate::identity::{TokenIssuer, cluster_with_settings};
+use crate::access::identity::{TokenIssuer, cluster_with_settings};
+pub(crate) use crate::harness::bodies::{changes, request_path, schema};
+use crate::harness::cluster::{Cluster, Settings};
+use crate::harness::http::{ApiClient, HttpRequest, HttpResponse};
 
 static SHARED_NODE: Mutex<Weak<(TokenIssuer, Cluster)>> = Mutex::const_new(Weak::new());
 static NEXT_TREE_ID: AtomicU32 = AtomicU32::new(0);

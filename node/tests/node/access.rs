@@ -1,0 +1,17 @@
+//! Tests logins, permissions, TLS and the protection of secrets.
+
+mod canary;
+mod certificate_logins;
+mod dead_ends;
+mod egress;
+mod https;
+pub(crate) mod identity;
+mod keys;
+mod kubernetes_logins;
+mod login;
+pub(crate) mod renewal;
+mod routes;
+mod secret_marker;
+mod secrets;
+mod tokens;
+mod trust;

@@ -1,0 +1,13 @@
+//! Tests publish requests from submission to approval.
+
+mod approver_rules;
+pub(crate) mod attention;
+mod backlog;
+mod change_sets;
+mod comments;
+mod inbox;
+mod previews;
+pub(crate) mod pull_requests;
+mod revisions;
+mod warnings;
+pub(crate) mod workflow;

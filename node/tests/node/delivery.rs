@@ -1,0 +1,8 @@
+//! Tests how approved changes reach readers, and how they end.
+
+pub(crate) mod permanent_values;
+mod projection;
+mod rollouts;
+pub(crate) mod temporary;
+mod undo;
+mod unsettled;

@@ -1,0 +1,123 @@
+//! `workflow.autoUndo`, and how an undo reaches held readers.
+
+use confman_api::client::ClientError;
+use confman_api::rollout::RolloutStep;
+use confman_core::ids::RequestId;
+use confman_core::proposal::FailedRollout;
+use serde_json::{Value, json};
+
+use super::{Staged, assert_refused, fail, parse};
+use crate::inheritance::tree::{changes, encrypted, merged, warnings};
+
+fn auto_undo(require_approval: bool) -> Value {
+    json!({"workflow": {"requireApproval": require_approval, "autoUndo": true}})
+}
+
+/// Undoes the running changes as the operator does after a failure, and returns their number.
+async fn undo_running(staged: &Staged) -> usize {
+    let undos = staged.state().await.undos;
+    staged.step(fail()).await;
+    for undo in &undos {
+        let body = json!({"id": undo.id, "digest": undo.digest});
+        undo_as_operator(staged, &body).await.expect("it is undone");
+    }
+    undos.len()
+}
+
+async fn undo_as_operator(staged: &Staged, request: &Value) -> Result<(), ClientError> {
+    let id = RequestId::parse(request["id"].as_str().expect("an ID")).expect("it is valid");
+    let failure = FailedRollout {
+        namespace: parse(&staged.path),
+        digest: serde_json::from_value(request["digest"].clone()).expect("a digest"),
+        cause: "pod web-0 crashes".to_owned(),
+    };
+    let operator = staged.tree.cluster().operator_client(0);
+    operator.undo_after_failed_rollout(&id, failure).await.map(drop)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_is_undone_by_default_and_resubmission_is_warned() {
+    let staged = Staged::new(auto_undo(true)).await;
+    staged.start(json!({"colour": "red"})).await;
+    assert_eq!(undo_running(&staged).await, 1);
+    assert_eq!(staged.tree.effective(&staged.path, "colour").await, "blue");
+    assert_eq!(staged.state().await.view.changes, []);
+    assert_eq!(
+        crate::approval::attention::attention(&staged.tree).await[0]["kind"],
+        "undone"
+    );
+    let again = staged.tree.dry_run(&staged.path, changes(json!({"colour": "red"})));
+    assert_eq!(warnings(&again.await.json()), ["FailedBefore"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reviewers_can_approve_opting_out() {
+    let staged = Staged::new(auto_undo(true)).await;
+    let body = merged(changes(json!({"colour": "red"})), json!({"undoWindow": "0s"}));
+    let request = staged.tree.publish_body(&staged.path, body).await;
+    staged.step(RolloutStep::Start).await;
+    assert_eq!(undo_running(&staged).await, 0);
+    assert_refused(undo_as_operator(&staged, &request).await, "undo");
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn direct_write_is_undone_only_with_auto_undo() {
+    for (governance, count, live) in [(auto_undo(false), 1, "blue"), (json!({}), 0, "red")] {
+        let staged = Staged::new(governance).await;
+        let written = staged.tree.write(&staged.path, "colour", json!("red")).await;
+        staged.step(RolloutStep::Start).await;
+        assert_eq!(undo_running(&staged).await, count);
+        let named = json!({"id": format!("write-{}", written.index()), "digest": format!("sha256:{}", "0".repeat(64))});
+        if count == 0 {
+            assert_refused(undo_as_operator(&staged, &named).await, "autoUndo is off");
+        }
+        assert_eq!(staged.tree.effective(&staged.path, "colour").await, live);
+        assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn secret_is_never_restored_automatically() {
+    let staged = Staged::new(merged(auto_undo(true), encrypted("colour"))).await;
+    let request = staged.start(json!({"colour": "red"})).await;
+    staged.step(fail()).await;
+    assert!(undo_as_operator(&staged, &request).await.is_err());
+    assert_eq!(staged.tree.effective(&staged.path, "colour").await, "red");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_of_good_change_passes_unproven_one() {
+    let staged = Staged::new(auto_undo(true)).await;
+    let request = staged.start(json!({"colour": "red"})).await;
+    staged.finish().await;
+    staged.start(json!({"size": 1})).await;
+    staged.tree.undo(&request).await.assert_status(200);
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+    assert_eq!(staged.served("size").await, [json!(1), Value::Null]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn turning_auto_undo_off_needs_approval_and_released_client_keeps_it() {
+    let staged = Staged::new(auto_undo(true)).await;
+    let (ada, path) = (staged.tree.user("ada"), format!("/namespaces{}", staged.path));
+    let released = ada.get(&path).header("user-agent", "confman-client/0.3.0").await;
+    released.assert_omits("autoUndo");
+    let mut settings = released.json()["settings"].take();
+    settings["description"] = json!("the shop");
+    let update = ada.put(&path, &settings).header("user-agent", "confman-client/0.3.0");
+    update.await.assert_status(200);
+    ada.get(&path).await.assert_contains("autoUndo");
+    settings["governance"]["workflow"]["autoUndo"] = json!(false);
+    ada.put(&path, &settings).await.assert_status(202);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn undo_does_not_reveal_value_that_no_stage_has_tested() {
+    let staged = Staged::new(auto_undo(true)).await;
+    staged.tree.publish(&staged.path, json!({"colour": "untested"})).await;
+    let request = staged.start(json!({"colour": "red"})).await;
+    staged.step(RolloutStep::Advance).await;
+    staged.tree.undo(&request).await.assert_status(200);
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+}

@@ -1,0 +1,9 @@
+//! Tests volumes, backups and retention.
+
+mod hung_disks;
+mod object_storage;
+mod old_volumes;
+pub(crate) mod recovery;
+mod retention_setting;
+mod room;
+pub(crate) mod sweeps;

@@ -1,0 +1,147 @@
+//! Searches a node's files for a marker, as bytes and decoded.
+//!
+//! Each search has a blind spot that the other covers. The bytes show replaced rows, but not the text in a table that
+//! Zstandard has compressed; the store's API shows every current row, but no replaced one. The store's own tests check
+//! that no compacted table has a replaced row.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, URL_SAFE_NO_PAD};
+use confman_core::sweep::{Row, Table};
+use confman_launcher::wait::{ensure, eventually};
+use confman_store::{Options, PageBudget, Store};
+use openraft::storage::RaftStateMachine as _;
+use openraft::{EntryPayload, RaftLogReader as _};
+use sha2::{Digest as _, Sha256};
+
+use crate::harness::cluster::Cluster;
+
+/// A multiple of three, so that the base64 form of half a marker starts that of the whole.
+const HALF: usize = 18;
+const TABLES: [Table; 7] = [
+    Table::Versions,
+    Table::Requests,
+    Table::Drafts,
+    Table::Comments,
+    Table::Audit,
+    Table::Idempotency,
+    Table::Settings,
+];
+const PAGE: PageBudget = PageBudget {
+    items: 1000,
+    bytes: PageBudget::DEFAULT_BYTES,
+};
+
+/// Returns a text without repetitions, which LZ4 keeps as it is.
+pub(super) fn marker(name: &str) -> String {
+    let mut text = URL_SAFE_NO_PAD.encode(Sha256::digest(name));
+    text.truncate(2 * HALF);
+    text
+}
+
+/// Returns `marker` followed by enough noise to go into a blob file, and for Zstandard to keep it as it is.
+pub(super) fn large_value(marker: &str) -> Vec<u8> {
+    let noise = (0..=u8::MAX).flat_map(|number| Sha256::digest([number]).to_vec());
+    marker.bytes().chain(noise).collect()
+}
+
+fn list_files(dir: &Path) -> Vec<PathBuf> {
+    // A running node deletes files meanwhile.
+    let paths = fs::read_dir(dir).into_iter().flatten().flatten().map(|it| it.path());
+    paths
+        .flat_map(|path| if path.is_dir() { list_files(&path) } else { vec![path] })
+        .collect()
+}
+
+/// Lists the files below `dir` that have one of `markers`. Half of one is enough, since a block may end within it.
+pub(super) fn files_with(dir: &Path, markers: &[String]) -> Vec<PathBuf> {
+    let forms = markers.iter().flat_map(|marker| {
+        let (first, second) = marker.split_at(HALF);
+        [first.to_owned(), second.to_owned(), STANDARD.encode(first)]
+    });
+    let forms: Vec<String> = forms.collect();
+    let has_marker = |path: &PathBuf| {
+        let bytes = fs::read(path).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        forms.iter().any(|form| text.contains(form.as_str()))
+    };
+    list_files(dir).into_iter().filter(has_marker).collect()
+}
+
+/// Waits until a file of `dir` with `extension` has `marker`, which shows that the search can find it there.
+pub(super) async fn wait_stored(dir: &Path, extension: &str, marker: &str) {
+    let what = format!("a .{extension} file in {} has {marker}", dir.display());
+    eventually(&what, async || {
+        let found = files_with(dir, &[marker.to_owned()]);
+        let is_stored = found.iter().any(|it| it.extension().is_some_and(|it| it == extension));
+        ensure(is_stored, found)
+    })
+    .await;
+}
+
+/// Waits until no running node has a file with one of `markers`. Replaced files are deleted in the background.
+pub(super) async fn wait_gone(cluster: &Cluster, markers: &[String]) {
+    for node in cluster.running_nodes() {
+        eventually(&format!("the files of node {node} lack the markers"), async || {
+            let found = files_with(&cluster.data_dir(node), markers);
+            ensure(found.is_empty(), found)
+        })
+        .await;
+    }
+}
+
+/// The rows of a volume's state and snapshot, and its log entries, in their `Debug` form.
+pub(super) struct Decoded(String);
+
+impl Decoded {
+    /// Reads a copy of the volume of `node`, which must be stopped.
+    pub(super) async fn volume(cluster: &Cluster, node: u8) -> Self {
+        let temp = tempfile::tempdir().expect("a temporary folder");
+        cluster.copy_volume(node, &temp.path().join("copy"));
+        let open = |name: &str| confman_store::open(&temp.path().join(name), &Options::default());
+        let mut store = open("copy").expect("the copy opens");
+        let mut records = decode_rows(&store);
+        for entry in store.log.try_get_log_entries(0..u64::MAX).await.expect("the log") {
+            if let EntryPayload::Normal(proposal) = entry.payload {
+                records.push(format!("{:?}", proposal.decode().expect("a proposal")));
+            }
+        }
+        let snapshot = store.state_machine.get_current_snapshot().await;
+        let snapshot = snapshot.expect("a read").expect("a snapshot");
+        let mut other = open("snapshot").expect("an empty store opens");
+        let installed = other.state_machine.install_snapshot(&snapshot.meta, snapshot.snapshot);
+        installed.await.expect("the snapshot can be installed");
+        records.extend(decode_rows(&other));
+        Self(records.concat())
+    }
+
+    /// Finds `part` in a text, or in the bytes of a value.
+    pub(super) fn has(&self, part: &str) -> bool {
+        let bytes = format!("{:?}", part.as_bytes());
+        self.0.contains(part) || self.0.contains(bytes.trim_matches(['[', ']']))
+    }
+}
+
+fn decode_rows(store: &Store) -> Vec<String> {
+    let mut records = Vec::new();
+    for table in TABLES {
+        let mut after = None;
+        loop {
+            let page = store.reader.read(|view| view.list_rows(table, after.take(), PAGE));
+            let page = page.expect("the rows can be read");
+            for row in page.items {
+                if let Row::Version(version) = &row {
+                    // A small live value has a second row.
+                    let live = store.reader.get_live_version(&version.namespace, &version.key);
+                    records.push(format!("{:?}", live.expect("the live row can be read")));
+                }
+                records.push(format!("{row:?}"));
+            }
+            let Some(next) = page.next else { break };
+            after = Some(next);
+        }
+    }
+    records
+}
