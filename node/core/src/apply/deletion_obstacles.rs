@@ -3,7 +3,9 @@
 
 use super::context::{ApplyError, ApplyResult, Context};
 use super::unsettled::find_returning_key;
+use crate::access::Action;
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
+use crate::namespace::{is_authorized, iter_lineage};
 use crate::principal::Actor;
 use crate::state::StateView;
 
@@ -33,6 +35,16 @@ fn list<V: StateView>(
     admin: Option<&Actor>,
     path: &NamespacePath,
 ) -> ApplyResult<Vec<String>, V> {
+    let mut obstacles = describe_content(context, admin, path)?;
+    obstacles.extend(describe_descendants(context, admin, path)?);
+    Ok(obstacles)
+}
+
+fn describe_content<V: StateView>(
+    context: &Context<'_, V>,
+    admin: Option<&Actor>,
+    path: &NamespacePath,
+) -> ApplyResult<Vec<String>, V> {
     let mut obstacles = describe_requests(context, admin, path)?;
     if let Some((key, deletion)) = find_returning_key(context, path)? {
         obstacles.push(if admin.is_some() {
@@ -56,7 +68,6 @@ fn list<V: StateView>(
     if context.view.has_drafts(path).map_err(ApplyError::Storage)? {
         obstacles.push(format!("drafts: run `kubectl confman delete {path} --drafts`"));
     }
-    obstacles.extend(describe_descendants(context, admin, path)?);
     Ok(obstacles)
 }
 
@@ -96,8 +107,9 @@ fn describe_descendants<V: StateView>(
 ) -> ApplyResult<Vec<String>, V> {
     let descendants = context.view.namespaces_below(path).map_err(ApplyError::Storage)?;
     let (mut obstacles, mut has_hidden) = (Vec::new(), false);
+    let mut named = 0;
     for descendant in descendants.iter().rev() {
-        let Some(admin) = admin.filter(|_| obstacles.len() < MAX_NAMED) else {
+        let Some(admin) = admin.filter(|_| named < MAX_NAMED) else {
             let more = if obstacles.is_empty() { "" } else { "more " };
             obstacles.push(format!("{more}namespaces below it: see `kubectl confman tree {path}`"));
             break;
@@ -107,13 +119,14 @@ fn describe_descendants<V: StateView>(
             has_hidden = true;
             continue;
         }
-        let delete = format!("kubectl confman delete {child}");
-        let keys = context.view.list_keys(child, 1).map_err(ApplyError::Storage)?;
-        obstacles.push(if keys.is_empty() {
-            format!("the namespace {child}: run `{delete}`")
+        named += 1;
+        if is_authorized(iter_lineage(&context.lineage(child)?), admin, Action::DeleteNamespace) {
+            let inside = describe_content(context, Some(admin), child)?;
+            obstacles.extend(inside.iter().map(|obstacle| format!("in {child}, {obstacle}")));
+            obstacles.push(format!("the namespace {child}: run `kubectl confman delete {child}`"));
         } else {
-            format!("the namespace {child} with its keys: run `{delete} --all`, then `{delete}`")
-        });
+            obstacles.push(format!("the namespace {child}: ask its admins to delete it"));
+        }
     }
     if has_hidden {
         obstacles.push("a namespace below it that you may not read: ask an admin of /".to_owned());

@@ -5,7 +5,10 @@ use confman_core::apply::list_deletion_obstacles;
 use confman_core::ids::Timestamp;
 use confman_core::namespace::Governance;
 use confman_core::principal::{Actor, Principal};
-use confman_testing::builders::{UNREVIEWED, governance, path, put_entry_command, put_namespace_command, settings};
+use confman_core::proposal::{Command, Precondition, PutDraft};
+use confman_testing::builders::{
+    UNREVIEWED, governance, key, path, put_entry_command, put_namespace_command, settings, value,
+};
 use confman_testing::world::World;
 
 #[test]
@@ -27,14 +30,26 @@ fn all_obstacles_are_listed_and_only_readable_ones_named() {
     for at in ["/shop", "/shop/eu"] {
         world.apply(put_entry_command("ann", at, "rate", "1")).expect("a value");
     }
+    let draft = Command::PutDraft(PutDraft {
+        actor: Actor::new(Principal::user("ann")),
+        namespace: path("/shop/eu"),
+        key: key("rate"),
+        value: value("2"),
+        is_deletion: false,
+        expected_version: None,
+        expected: Precondition::Any,
+        verdict: None,
+    });
+    world.apply(draft).expect("a draft");
     let list = |admin: Option<&Actor>| {
         list_deletion_obstacles(&world.state, Timestamp::from_millis(0), admin, &path("/shop")).expect("a list")
     };
     let named = [
         "keys (rate): run `kubectl confman delete /shop --all`",
         "the namespace /shop/eu/de: run `kubectl confman delete /shop/eu/de`",
-        "the namespace /shop/eu with its keys: run `kubectl confman delete /shop/eu --all`, then \
-         `kubectl confman delete /shop/eu`",
+        "in /shop/eu, keys (rate): run `kubectl confman delete /shop/eu --all`",
+        "in /shop/eu, drafts: run `kubectl confman delete /shop/eu --drafts`",
+        "the namespace /shop/eu: run `kubectl confman delete /shop/eu`",
         "a namespace below it that you may not read: ask an admin of /",
     ];
     assert_eq!(list(Some(&Actor::new(Principal::user("ann")))), named);
