@@ -297,6 +297,34 @@ fn delivery_cell(item: &ActivityView) -> Cell {
 pub(super) fn describe_change(key: &ActivityKey, is_wide: bool) -> String {
     let before = describe_value(key.before.as_ref());
     let after = describe_value(key.after.as_ref());
+    let in_file = if is_wide {
+        None
+    } else {
+        describe_first_changed_line(before, after)
+    };
+    in_file.unwrap_or_else(|| describe_pair(before, after, is_wide))
+}
+
+/// Returns `None` unless both sides are the JSON of a file, and one of their lines differs.
+fn describe_first_changed_line(before: &str, after: &str) -> Option<String> {
+    let parse = |json: &str| {
+        serde_json::from_str::<String>(json)
+            .ok()
+            .filter(|text| text.trim_end().contains('\n'))
+    };
+    let (before, after) = parse(before).zip(parse(after))?;
+    let (index, (old, new)) = before
+        .lines()
+        .zip(after.lines())
+        .enumerate()
+        .find(|(_, (old, new))| old != new)?;
+    let number = index + 1;
+    let is_only_change = before.lines().skip(number).eq(after.lines().skip(number));
+    let place = if is_only_change { "line" } else { "from line" };
+    Some(format!("{place} {number}: {}", describe_pair(old, new, false)))
+}
+
+fn describe_pair(before: &str, after: &str, is_wide: bool) -> String {
     let common = before
         .chars()
         .zip(after.chars())
@@ -344,6 +372,13 @@ mod tests {
             describe(&file(50), &file(1)),
             "…ééééééé pool: 50\" → …ééééééé pool: 1\""
         );
+    }
+
+    #[test]
+    fn file_shows_its_first_changed_line() {
+        let file = |text: &str| json!({"namespace": "/a", "version": 1, "value": text});
+        assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nx\nc\n")), "line 2: b → x");
+        assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nx\ny\n")), "from line 2: b → x");
     }
 
     #[test]
