@@ -27,7 +27,9 @@ pub fn parse_json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonE
     check_numbers(&document)?;
     deduplicate(&mut document, Path::Root(""), &options, &mut report);
     if serde_json::from_str::<serde::de::IgnoredAny>(text).is_err() {
-        report.add(Message::warning("comments and trailing commas are dropped"));
+        report.add(Message::warning(
+            "comments and trailing commas are dropped, and line breaks in strings are escaped",
+        ));
     }
     report.add_if_some(check_order(&document));
     let mut resolver = ValueResolver {
