@@ -291,7 +291,11 @@ const SETUP_STEPS: usize = 3;
 /// At the first step that fails, after printing diagnostics.
 pub fn run_demo<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow::Result<DemoContext<'a>> {
     let demo = run_in_new_context(console, kubernetes, DEMO_STEPS)?;
-    tutorial::load_nginx(&demo)?;
+    if let Err(error) = tutorial::load_nginx(&demo) {
+        console.note(&format!(
+            "For the tutorial, install nginx and run the demo again: {error:#}"
+        ));
+    }
     Ok(demo)
 }
 

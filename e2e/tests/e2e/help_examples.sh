@@ -1,4 +1,6 @@
+#!/usr/bin/env bash
 # Runs one example of the plugin's --help in the quick start's shell, after creating the request or file that it names.
+set -euo pipefail
 
 field() { sed -n "s/^  \"$1\": \"\(.*\)\",\$/\1/p" request.json; }
 
@@ -15,7 +17,7 @@ approved() {
 }
 
 approved_but_unpublished() {
-  curl -fsS -H "$ADA" -H 'Content-Type: application/json' "$url/namespaces" \
+  curl -fsS -H "$ADA" -H 'Content-Type: application/json' "${url:?}/namespaces" \
     -d '{"path": "/'"$1"'", "settings": {"governance": {"workflow": {"minApprovers": 1, "publish": "manual"}}}}'
   approved "/$1/limit" 1
 }
@@ -30,7 +32,7 @@ watch_until_change() {
 }
 
 example() {
-  local user=ada REQUEST= name="example-$$"
+  local user=ada REQUEST='' name="example-$$"
   # Changes the first number of each line that is not a comment.
   echo '/^#/!s/ [0-9][0-9]*/ 2/' >edit.sed
   export KUBE_EDITOR='sed -i -f edit.sed'

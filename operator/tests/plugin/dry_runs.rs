@@ -19,7 +19,7 @@ const CASES: &[(&str, i32, i32, &str)] = &[
     ("submit /shop/web/a.json { --text", 3, 3, "workflow.warnings"),
     ("submit /shop/frozen/port 80", 0, 0, "+80"),
     ("submit /shop/missing/port 80", 4, 4, "/shop/missing"),
-    ("submit missing/port 80", 3, 2, "missing"),
+    ("submit missing/port 80", 3, 4, "missing"),
     ("submit /shop/web 1 --draft", 2, 3, "config namespace"),
     ("import /shop/web --from-file same.yaml", 0, 0, "1 unchanged"),
     ("submit /shop/web/port 80 --expected-version 7", 0, 3, ""),

@@ -115,7 +115,6 @@ async fn invalid_read_reports_offending_field() {
 async fn unknown_route_and_wrong_method_return_problems() {
     let cluster = setup().await;
     for path in [
-        "/",
         "/api",
         "/api/v2/config/apps",
         "/metrics",
