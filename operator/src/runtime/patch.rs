@@ -13,6 +13,8 @@ use crate::names::FIELD_MANAGER;
 
 /// The only status field that users write and the operator does not own.
 const REVIEWS_FIELD: &str = "reviews";
+/// How often a write follows an object that others keep changing, before the reconcile fails and is retried.
+const MAX_CONFLICTS: u32 = 5;
 
 /// Patches the status of `object` from `old` to `new` if they differ. Succeeds if the object has been deleted.
 pub async fn patch_status<K, S>(api: &Api<K>, object: &K, old: Option<&S>, new: &S) -> Result<(), Error>
@@ -20,11 +22,8 @@ where
     K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
     S: Serialize + PartialEq,
 {
-    if old == Some(new) {
-        return Ok(());
-    }
-    let written = send_patch(api, object, None, &status_patch(old, new)).await;
-    ignore_not_found(written).map(drop)
+    let written = patch_status_with_version(api, object, None, old, new).await;
+    written.map(drop)
 }
 
 /// Like [`patch_status`], but returns the resource version at which the object has the status `new`. Returns `None` if
@@ -43,28 +42,26 @@ where
     if old == Some(new) {
         return Ok(read_version);
     }
-    let status = status_patch(old, new);
-    match send_patch(api, object, read_version, &status).await {
-        Err(kube::Error::Api(response)) if response.code == 409 => {
-            let written = send_patch(api, object, None, &status).await;
-            ignore_not_found(written).map(|_| None)
-        }
-        written => Ok(ignore_not_found(written)?.and_then(|object| object.resource_version())),
-    }
-}
-
-async fn send_patch<K>(api: &Api<K>, object: &K, version: Option<String>, status: &Value) -> kube::Result<K>
-where
-    K: Resource<DynamicType = ()> + Clone + DeserializeOwned + std::fmt::Debug,
-{
-    // Including the UID makes the patch conflict if the object was recreated under the same name.
-    let mut patch = json!({"metadata": {"uid": object.uid()}, "status": status});
-    if let Some(version) = version {
-        patch["metadata"]["resourceVersion"] = version.into();
-    }
+    let (name, status) = (object.name_any(), status_patch(old, new));
     let params = PatchParams::apply(FIELD_MANAGER);
-    api.patch_status(&object.name_any(), &params, &Patch::Merge(&patch))
-        .await
+    let mut version = read_version.or_else(|| object.resource_version());
+    let mut conflicts = 0;
+    loop {
+        // The status subresource of a custom resource ignores the UID in a patch. Only the resource version keeps this
+        // status from reaching an object that was recreated under the same name.
+        let patch = Patch::Merge(json!({"metadata": {"resourceVersion": version}, "status": status}));
+        match api.patch_status(&name, &params, &patch).await {
+            Err(kube::Error::Api(response)) if response.code == 409 && conflicts < MAX_CONFLICTS => conflicts += 1,
+            written => {
+                let written_version = ignore_not_found(written)?.and_then(|stored| stored.resource_version());
+                return Ok(written_version.filter(|_| conflicts == 0));
+            }
+        }
+        match ignore_not_found(api.get(&name).await)? {
+            Some(stored) if stored.uid() == object.uid() => version = stored.resource_version(),
+            Some(_) | None => return Ok(None),
+        }
+    }
 }
 
 fn ignore_not_found<K>(written: kube::Result<K>) -> Result<Option<K>, Error> {

@@ -103,7 +103,9 @@ async fn inherited_publish_writes_each_config_map_once_without_blocking_others()
     calls.retain(|call| call.contains("/child-"));
     let (writes, rest) = calls.split_at(CHILDREN + 1);
     assert!(writes.iter().all(|call| call.starts_with(CHILD_WRITE)), "{calls:#?}");
-    assert!(rest.iter().all(|call| call.starts_with(CHILD_STATUS)), "{calls:#?}");
+    // A status write reads its object again if the cache was behind.
+    let is_status = |call: &String| call.starts_with(CHILD_STATUS) || call.starts_with("GET confignamespaces/");
+    assert!(rest.iter().all(is_status), "{calls:#?}");
     assert_eq!(
         proxy.calls("PUT configmaps/child-0"),
         2,

@@ -27,6 +27,7 @@ mod review_rules;
 mod rollouts;
 mod schemas;
 mod stamper;
+mod status_writes;
 mod tls;
 mod trust;
 mod upgrade;
