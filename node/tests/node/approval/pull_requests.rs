@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use self::github::{APP_ID, Fault, INSTALLATION_ID, TOKEN, used_up_limit};
+use self::github::{APP_ID, Fault, INSTALLATION_ID, TOKEN};
 use self::harness::Harness;
 use self::repository::MergeMethod::{Merge, Rebase, Squash};
 use self::repository::Repository;
@@ -282,24 +282,23 @@ async fn later_pages_are_read_and_rechecks_are_conditional() {
 async fn rate_limits_pause_every_request_to_the_forge() {
     let harness = Harness::start(1).await;
     // Without a pause, the next request would follow within a second.
-    let faults: [fn(i64) -> Fault; 4] = [
-        |_| Fault::Refuse(403, vec![("retry-after", "4".into())]),
-        |_| Fault::Refuse(429, vec![("retry-after", "4".into())]),
-        |now| Fault::Refuse(403, used_up_limit(now + 6)),
-        |now| Fault::UseUpLimit(now + 6),
-    ];
-    for fault in faults {
+    for fault in [
+        Fault::Refuse(403, vec![("retry-after", "4".into())]),
+        Fault::Refuse(429, vec![("retry-after", "4".into())]),
+        Fault::ExceedLimit(6),
+        Fault::UseUpLimit(6),
+    ] {
         let (id, start) = (harness.add_repository().await, harness.exchanges(|_| true).len());
-        let (now, began) = (jiff::Timestamp::now().as_second(), std::time::Instant::now());
-        harness.forge().fault = Some(fault(now));
+        harness.forge().fault = Some(fault.clone());
         let request = harness.sync(id, |it| merge_approved(it, "a", 1)).await;
         harness
             .wait(&request, PENDING, &[UNAVAILABLE, "limiting the rate"])
             .await;
         harness.forge().fault = None;
         harness.wait_published(&request).await;
-        let pause = harness.forge().exchanges[start + 1].at - began;
-        assert!(pause >= Duration::from_secs(4), "{:?}: {pause:?}", fault(now));
+        let exchanges = harness.exchanges(|_| true);
+        let pause = exchanges[start + 1].at - exchanges[start].at;
+        assert!(pause >= Duration::from_secs(4), "{fault:?}: {pause:?}");
     }
 }
 

@@ -35,8 +35,10 @@ pub(super) enum Fault {
     TruncateTrees,
     /// Refuses with this status and these headers.
     Refuse(u16, Vec<(&'static str, String)>),
-    /// Answers, but says that no requests remain until this Unix time.
+    /// Answers, but says that no requests remain for this many seconds.
     UseUpLimit(i64),
+    /// Refuses, and says that no requests remain for this many seconds.
+    ExceedLimit(i64),
 }
 
 #[derive(Clone, Debug)]
@@ -159,7 +161,11 @@ impl State {
                 (status, body) = (refusal, json!({"message": message}));
                 headers.extend(extra);
             }
-            Some(Fault::UseUpLimit(reset)) => headers.extend(used_up_limit(reset)),
+            Some(Fault::UseUpLimit(seconds)) => headers.extend(used_up_limit(seconds)),
+            Some(Fault::ExceedLimit(seconds)) => {
+                (status, body) = (403, json!({"message": "API rate limit exceeded"}));
+                headers.extend(used_up_limit(seconds));
+            }
             Some(Fault::TruncateTrees) if body["tree"].is_array() => {
                 (body["tree"], body["truncated"]) = (json!([]), json!(true));
             }
@@ -250,7 +256,8 @@ impl State {
     }
 }
 
-pub(super) fn used_up_limit(reset: i64) -> Vec<(&'static str, String)> {
+fn used_up_limit(seconds: i64) -> Vec<(&'static str, String)> {
+    let reset = jiff::Timestamp::now().as_second() + seconds;
     vec![
         ("x-ratelimit-remaining", "0".into()),
         ("x-ratelimit-reset", reset.to_string()),
