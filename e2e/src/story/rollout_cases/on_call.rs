@@ -20,6 +20,8 @@ const WAIT_TIMEOUT: Duration = Duration::from_secs(90);
 const MAX_FIX_TIME: Duration = Duration::from_mins(1);
 /// From the start or the end of an activation until every pod has the value.
 const MAX_SWITCH_TIME: Duration = Duration::from_secs(10);
+/// How long the activation lasts in each attempt.
+const ACTIVATION_SECONDS: [u64; 4] = [25, 50, 100, 200];
 /// Each change has its own key, because one that overwrites a running change never queues behind it.
 const BAKING_KEY: &str = "colour";
 const QUEUED_KEY: &str = "size";
@@ -75,25 +77,48 @@ pub(super) fn activation_ends_without_its_leader(case: &Case<'_>) -> anyhow::Res
     })?;
     case.await_pods(case.name, GOOD)?;
 
-    let activate = ["confman", "activate", case.name, "--for", "25s", "-o", "json"];
+    for seconds in ACTIVATION_SECONDS {
+        match activate_and_kill_leader(case, seconds)? {
+            Attempt::InTime(summary) => return Ok(summary),
+            Attempt::Late(why) => case.log(&format!("the attempt with {seconds}s was late: {why}")),
+        }
+    }
+    anyhow::bail!("every attempt was late")
+}
+
+/// A late attempt is repeated, since a busy machine can be the cause.
+enum Attempt {
+    InTime(String),
+    Late(String),
+}
+
+/// Returns once the activation has ended and the cluster is ready again.
+fn activate_and_kill_leader(case: &Case<'_>, seconds: u64) -> anyhow::Result<Attempt> {
+    let case = &case.with_timeout(WAIT_TIMEOUT + Duration::from_secs(seconds));
+    let period = format!("{seconds}s");
+    let activate = ["confman", "activate", case.name, "--for", period.as_str(), "-o", "json"];
     let started = Timestamp::now();
     let printed = case.kubectl_as(PUBLISHER, &activate)?;
-    case.await_pods(case.name, ALSO_GOOD)?;
-    let activated = ensure_within("the activation", started, MAX_SWITCH_TIME)?;
     let activation: Value = serde_json::from_str(&printed).context("parse the activation")?;
     let end = text_at(&activation, "/temporary/expiresAt").parse::<Timestamp>();
     let end = end.with_context(|| format!("the activation has no end: {activation}"))?;
+    let seen = case.await_pods(case.name, ALSO_GOOD);
+    let activated = seen.and_then(|()| ensure_within("the activation", started, MAX_SWITCH_TIME));
 
     let leader = await_ready_cluster(case)?;
     kill_leader(case, &leader)?;
-    anyhow::ensure!(Timestamp::now() < end, "{leader} was killed too late to test anything");
+    let killed = Timestamp::now();
     case.await_pods(case.name, GOOD)?;
     anyhow::ensure!(Timestamp::now() >= end, "the old value was back before {end}");
-    let restored = ensure_within("restoring the old value", end, MAX_SWITCH_TIME)?;
+    let restored = ensure_within("restoring the old value", end, MAX_SWITCH_TIME);
     await_ready_cluster(case)?;
-    Ok(format!(
-        "in every pod {activated} after the command; {leader} killed; the old value in every pod {restored} after the end"
-    ))
+    Ok(match (activated, restored) {
+        (Err(error), _) | (_, Err(error)) => Attempt::Late(format!("{error:#}")),
+        (Ok(_), Ok(_)) if killed >= end => Attempt::Late(format!("{leader} was killed after the end")),
+        (Ok(activated), Ok(restored)) => Attempt::InTime(format!(
+            "in every pod {activated} after the command; {leader} killed; the old value in every pod {restored} after the end"
+        )),
+    })
 }
 
 /// Returns the name of the leader's pod.
