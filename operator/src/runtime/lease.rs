@@ -193,3 +193,35 @@ fn holder(lease: &Lease) -> Option<&str> {
     let holder = lease.spec.as_ref()?.holder_identity.as_deref()?;
     (!holder.is_empty()).then_some(holder)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::convert::Infallible;
+    use std::future::pending;
+
+    use http::{Request, Response};
+    use kube::client::Body;
+
+    use super::*;
+
+    /// Both sides run in one task, so the order of their timers decides, however late those fire.
+    #[tokio::test]
+    async fn holder_gives_up_before_its_lease_expires() {
+        let silent = tower::service_fn(|_: Request<Body>| pending::<Result<Response<Body>, Infallible>>());
+        let lock = LeaseLock::new(Client::new(silent, "default"), "default", "one");
+        let stop = CancellationToken::new();
+        let almost_expired = async {
+            tokio::time::sleep(LEASE_DURATION.saturating_sub(Duration::from_secs(1))).await;
+            // After a stall, each of the holder's overdue timers needs a tick of its own.
+            for _ in 0..10 {
+                tokio::time::sleep(Duration::from_millis(2)).await;
+            }
+        };
+        let has_given_up = tokio::select! {
+            biased;
+            () = Box::pin(lock.hold(&stop)) => true,
+            () = almost_expired => false,
+        };
+        assert!(has_given_up);
+    }
+}

@@ -1,6 +1,8 @@
 //! Publish requests under API server faults: lost, rejected and slow responses, watches that end or repeat events,
 //! stale lists, and connections that hang.
 
+use std::time::{Duration, Instant};
+
 use confman_api::internal::Decision;
 use confman_operator_testing::api::ApiExt as _;
 use confman_operator_testing::wait::eventually;
@@ -130,18 +132,22 @@ async fn leader_without_lease_renewal_stops_before_takeover() {
     let proxy = world.proxy(ProxyMode::CrashAt(crash_point)).await;
     let first = world.start_operator_with_config(proxy.config(), "one");
     proxy.wait_for_crash().await;
-    let second = world.start_operator("two").await;
     first.wait_until_standby().await;
     let holder = async || {
         let lease = world.api::<Lease>().get("confman-operator").await;
         lease.expect("it is there").spec.and_then(|spec| spec.holder_identity)
     };
     assert_eq!(holder().await.as_deref(), Some("one"), "nobody has taken it yet");
+    // A unit test of the lease shows that its holder gives up within the time that a successor waits here.
+    let started = Instant::now();
+    let second = world.start_operator("two").await;
     eventually("the other one leads", async || match holder().await {
         Some(name) if name == "two" => Ok(()),
         other => Err(other),
     })
     .await;
+    let waited = started.elapsed();
+    assert!(waited >= Duration::from_secs(15), "taken over after {waited:?}");
     second.stop().await;
 }
 
