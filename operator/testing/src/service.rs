@@ -130,6 +130,10 @@ fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
         let has_selector = webhook.get("namespaceSelector").is_some() || webhook.get("objectSelector").is_some();
         assert!(path != "/review" || !has_selector, "every object is stamped");
         webhook["clientConfig"] = json!({"url": url.replace("/review", path)});
+        // On a busy machine, the chart's short timeout would let a write skip admission.
+        if webhook["rules"][0]["resources"][0] == "configmaps" {
+            webhook["timeoutSeconds"] = json!(30);
+        }
         if webhook.get("namespaceSelector").is_none() {
             webhook["namespaceSelector"] = selector_without_label(WITHOUT_WEBHOOK);
         }

@@ -2,6 +2,7 @@
 
 use confman_crds::ConfigNamespace;
 use confman_operator_testing::api::ApiExt as _;
+use confman_operator_testing::wait::{ensure, eventually};
 use confman_operator_testing::world::{World, assert_denied};
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -79,7 +80,12 @@ async fn paused_or_abandoned_config_map_can_be_edited() {
         .await
         .must_delete("payments")
         .await;
-    assert_eq!(value(maps.merge("web", &edit(None, "v1")).await), "v1");
+    // Admission keeps the values if it cannot look the owner up within a second.
+    eventually("the edit takes effect", async || {
+        let stored = value(maps.merge("web", &edit(None, "v1")).await);
+        ensure(stored == "v1", stored)
+    })
+    .await;
     assert!(maps.must_get("web").await.annotations().keys().eq(["confman.io/adopt"]));
 }
 

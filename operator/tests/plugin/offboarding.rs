@@ -61,11 +61,16 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
     .await;
     let spec = deployments.must_get("web").await.spec;
 
-    assert_shows(
-        &run("offboard /teams/shop > maps.yaml"),
-        0,
-        &["commit the printed ConfigMaps"],
-    );
+    let preview = eventually("the onboarding has settled", async || {
+        let preview = run("offboard /teams/shop > maps.yaml");
+        if preview.1 == Some(3) {
+            Err(preview)
+        } else {
+            Ok(preview)
+        }
+    })
+    .await;
+    assert_shows(&preview, 0, &["commit the printed ConfigMaps"]);
     let printed = saved_config_map(&terminal);
     assert_eq!(printed["data"], data);
     assert_eq!(
