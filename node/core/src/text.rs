@@ -1,4 +1,4 @@
-//! Detects invisible Unicode characters, which keys must not contain, and truncates text.
+//! Detects invisible Unicode characters, which keys must not contain, recognises files, and truncates text.
 
 /// Returns whether `character` is in the general category Cf, Zl or Zp, or is a `Default_Ignorable_Code_Point`, which
 /// includes every direction mark. The table is from `UnicodeData.txt` and `DerivedCoreProperties.txt` of Unicode 16.
@@ -11,6 +11,11 @@ pub fn is_invisible(character: char) -> bool {
         | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{3164}' | '\u{fe00}'..='\u{fe0f}' | '\u{feff}' | '\u{ffa0}'
         | '\u{fff0}'..='\u{fffb}' | '\u{110bd}' | '\u{110cd}' | '\u{13430}'..='\u{1343f}' | '\u{1bca0}'..='\u{1bca3}'
         | '\u{1d173}'..='\u{1d17a}' | '\u{e0000}'..='\u{e0fff}')
+}
+
+/// Returns whether `text` is a file, which is compared and merged by line. One line with a final newline counts.
+pub fn is_file(text: &[u8]) -> bool {
+    text.contains(&b'\n')
 }
 
 /// Truncates `text` to at most `limit` bytes, at a character boundary.

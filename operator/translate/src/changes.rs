@@ -6,6 +6,7 @@ use std::ops::Range;
 use confman_api::diff::{BinaryView, DiffEntryView, DiffView};
 use confman_api::ids::RequestId;
 use confman_api::setting_name::to_shown;
+use confman_api::text::is_file;
 use confman_api::value::{ConfigValue, ValueType};
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -53,11 +54,6 @@ pub fn may_hide_more(old: &str, new: &str) -> bool {
     let shows_everything = !new.contains(SECRET_PREFIX) && !is_truncated(new);
     let has_gained_numbers = shows_everything && has_numbers(new) && !has_numbers(old);
     old != new && !has_gained_numbers
-}
-
-/// Returns whether `value` is text with a line break, whose diff has line numbers.
-pub fn is_file(value: &ConfigValue) -> bool {
-    value.json_string().is_some_and(|text| text.contains('\n'))
 }
 
 /// Renders the diff between two values, without a size limit. `None` stands for no value.
@@ -184,7 +180,7 @@ impl DiffSide {
             Value::String(_) => ValueType::String,
             Value::Array(_) | Value::Object(_) => ValueType::Json,
         };
-        let text = value.as_str().filter(|text| text.contains('\n'));
+        let text = value.as_str().filter(|text| is_file(text.as_bytes()));
         let is_file = text.is_some();
         let text = text.map_or_else(|| format!("{value:#}\n"), str::to_owned);
         let lines = text.split_inclusive('\n').map(str::to_owned).collect();

@@ -15,6 +15,7 @@ use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::rollout::{HeldChange, HeldState, Rollout, was_skipped};
 use confman_core::safeguards::RolloutScope;
 use confman_core::state::StateView as _;
+use confman_core::text::is_file;
 use confman_core::unsettled::{Carried, History, Layer, ValueChange};
 use confman_core::value::{ConfigValue, ValueType};
 use confman_store::{ReadError, SnapshotView};
@@ -301,8 +302,8 @@ fn has_lines_of(
 
 /// Returns whether a later edit can keep some of `value`.
 fn has_parts(value: &ConfigValue) -> bool {
-    let is_file = value.value_type() == ValueType::String && value.canonical_bytes().contains(&b'\n');
-    is_file || value.value_type() == ValueType::Json
+    let has_lines = value.value_type() == ValueType::String && is_file(value.canonical_bytes());
+    has_lines || value.value_type() == ValueType::Json
 }
 
 fn state_of(rollout: &Rollout, change: &HeldChange) -> DeliveryState {

@@ -9,6 +9,7 @@ use confman_api::client::{ActivityFilter, ClientError};
 use confman_api::delivery::DeliveryState;
 use confman_api::ids::{NamespacePath, Timestamp};
 use confman_api::listing::{Page, Paging};
+use confman_api::text::is_file;
 use confman_api::value::ValueType;
 use confman_api::watch::ChangeKind;
 use serde::Serialize;
@@ -310,7 +311,7 @@ fn describe_first_changed_line(before: &str, after: &str) -> Option<String> {
     let parse = |json: &str| {
         serde_json::from_str::<String>(json)
             .ok()
-            .filter(|text| text.trim_end().contains('\n'))
+            .filter(|text| is_file(text.as_bytes()))
     };
     let (before, after) = parse(before).zip(parse(after))?;
     let (index, (old, new)) = before
@@ -379,6 +380,8 @@ mod tests {
         let file = |text: &str| json!({"namespace": "/a", "version": 1, "value": text});
         assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nx\nc\n")), "line 2: b → x");
         assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nx\ny\n")), "from line 2: b → x");
+        assert_eq!(describe(&file("a\n"), &file("x\n")), "line 1: a → x");
+        assert_eq!(describe(&file("a"), &file("x")), r#""a" → "x""#);
     }
 
     #[test]

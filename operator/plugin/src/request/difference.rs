@@ -8,6 +8,7 @@ use confman_api::diff::{BinaryView, DiffView};
 use confman_api::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_api::publish_request::{GovernanceChange, ImpactView, KeyChange, PublishRequestView};
 use confman_api::safeguards::SAFEGUARDS_LABEL;
+use confman_api::text::is_file;
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigNamespace, PublishRequest};
 use confman_translate as translate;
@@ -211,7 +212,8 @@ pub(crate) fn format_unified(diff: &DiffView) -> String {
         let [old, new] =
             [&entry.before, &entry.after].map(|side| ConfigValue::from_json_text(side.as_ref()?.get()).ok());
         let has_binary = entry.before_binary.or(entry.after_binary).is_some();
-        if !has_binary && old.iter().chain(&new).any(changes::is_file) {
+        let mut texts = old.iter().chain(&new).filter_map(ConfigValue::json_string);
+        if !has_binary && texts.any(|text| is_file(text.as_bytes())) {
             text += &changes::render_between(old.as_ref(), new.as_ref());
             continue;
         }

@@ -10,6 +10,7 @@ use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestState, RequestedChange};
 use confman_core::state::StateView as _;
+use confman_core::text::is_file;
 use confman_core::unsettled::{Carried, History, Layer, ValueChange, Withheld};
 use confman_core::value::ConfigValue;
 use confman_store::{ReadError, SnapshotView};
@@ -367,7 +368,7 @@ impl Planner<'_, '_, '_> {
         Ok(file.map_or(Reverted::Unmergeable, Reverted::Conflict))
     }
 
-    /// Returns `None` unless all three values are text of several lines that may be merged and shown.
+    /// Returns `None` unless all three values are files that may be merged and shown.
     fn edited_file(
         &self,
         key: &ConfigKey,
@@ -378,10 +379,10 @@ impl Planner<'_, '_, '_> {
         let Some(before) = before else {
             return Ok(None);
         };
-        let is_file = |value: &ConfigValue| {
-            count_lines(value) <= MAX_LINES && value.json_string().is_some_and(|text| text.contains('\n'))
+        let is_mergeable = |value: &ConfigValue| {
+            count_lines(value) <= MAX_LINES && value.json_string().is_some_and(|text| is_file(text.as_bytes()))
         };
-        if ![&before, after, &current].into_iter().all(is_file) || self.gate.is_secret_key(self.namespace, key) {
+        if ![&before, after, &current].into_iter().all(is_mergeable) || self.gate.is_secret_key(self.namespace, key) {
             return Ok(None);
         }
         Ok(Some(Box::new(EditedFile {
