@@ -19,7 +19,7 @@ use crate::output::suggestion::{KUBECTL_CONFMAN, how_to_find_request};
 use crate::output::warnings;
 use crate::request::outcome::{Decision, WaitArgs, WaitUntil, with_progress};
 use crate::request::view::{amend_advice, outdated_reason, status_message};
-use crate::request::{carriers, inbox, print_effective_changes, waiting};
+use crate::request::{carriers, inbox, print_effective_changes, select, waiting};
 use crate::text::{comma_separated, sanitize};
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -178,69 +178,46 @@ pub(crate) async fn send_decision(
     Ok(decided)
 }
 
-/// Returns the request called `name`, or without a name the only one on which the caller can make `decision`.
-pub(crate) async fn find_request_to_decide(
+/// Like [`select::find_object`], among the requests of the nodes.
+pub(crate) async fn find_request(
     nodes: &NodeConnection,
     name: Option<&str>,
-    decision: Decision,
+    decision: Option<Decision>,
 ) -> Result<PublishRequestView, Failure> {
     if let Some(name) = name {
         return get_request(nodes, name).await;
     }
-    if decision == Decision::Undo {
-        let filter = RequestFilter {
-            state: Some(RequestState::Published),
-            ..RequestFilter::default()
-        };
-        let mut items = inbox::list(nodes, &filter).await?;
-        items.retain(|item| item.undo_until.is_some() && !item.undone);
-        let advice = format!("`{KUBECTL_CONFMAN} history KEY` shows the earlier values, which you can submit");
-        return get_only(nodes, &items, "can be undone", &advice).await;
-    }
+    let is_standby = |item: &PublishRequestItem| item.temporary.as_ref().is_some_and(|it| it.standby.is_some());
     let mut filter = RequestFilter::default();
-    let description = if decision == Decision::Withdraw {
-        filter.submitter = Some(nodes.whoami().await?.principal);
-        "of yours is open"
-    } else {
-        filter.waiting_for_me = true;
-        "awaits your review"
+    let (items, advice) = match decision {
+        None => {
+            let mut open = inbox::list_open(nodes, filter).await?;
+            open.retain(|item| !(is_standby(item) && item.state == RequestState::Approved));
+            (open, "Name a closed one by its ID".to_owned())
+        }
+        Some(Decision::Withdraw) => {
+            filter.submitter = Some(nodes.whoami().await?.principal);
+            (inbox::list_open(nodes, filter).await?, select::list_advice())
+        }
+        Some(Decision::Undo) => {
+            filter.state = Some(RequestState::Published);
+            let mut undoable = inbox::list(nodes, &filter).await?;
+            undoable.retain(|item| item.undo_until.is_some() && !item.undone);
+            let advice = format!("`{KUBECTL_CONFMAN} history KEY` shows the earlier values, which you can submit");
+            (undoable, advice)
+        }
+        Some(Decision::Approve | Decision::Reject | Decision::Publish) => {
+            filter.waiting_for_me = true;
+            let mut waiting = inbox::list_open(nodes, filter).await?;
+            let awaits_publisher = |item: &PublishRequestItem| {
+                item.state == RequestState::Approved && item.waiting.is_none() && !is_standby(item)
+            };
+            waiting.retain(|item| awaits_publisher(item) == (decision == Some(Decision::Publish)));
+            (waiting, select::list_advice())
+        }
     };
-    let mut items = inbox::list_open(nodes, filter).await?;
-    let awaits_publisher = |item: &PublishRequestItem| {
-        let is_standby = item.temporary.as_ref().is_some_and(|it| it.standby.is_some());
-        item.state == RequestState::Approved && item.waiting.is_none() && !is_standby
-    };
-    items.retain(|item| decision == Decision::Withdraw || awaits_publisher(item) == (decision == Decision::Publish));
-    let advice = format!("`{KUBECTL_CONFMAN} review --all` lists every open one");
-    get_only(nodes, &items, description, &advice).await
-}
-
-/// Returns the request called `name`, or without a name the only open one. An approved standby change must be named.
-pub(super) async fn find_open_request(
-    nodes: &NodeConnection,
-    name: Option<&str>,
-) -> Result<PublishRequestView, Failure> {
-    if let Some(name) = name {
-        return get_request(nodes, name).await;
-    }
-    let mut items = inbox::list_open(nodes, RequestFilter::default()).await?;
-    items.retain(|item| {
-        let is_standby = item
-            .temporary
-            .as_ref()
-            .is_some_and(|temporary| temporary.standby.is_some());
-        !(is_standby && item.state == RequestState::Approved)
-    });
-    get_only(nodes, &items, "is open", "Name a closed one by its ID").await
-}
-
-async fn get_only(
-    nodes: &NodeConnection,
-    items: &[PublishRequestItem],
-    description: &str,
-    advice: &str,
-) -> Result<PublishRequestView, Failure> {
-    match items {
+    let description = select::qualification(decision);
+    match items.as_slice() {
         [only] => get_request(nodes, only.id.as_str()).await,
         [] => Err(FailureKind::NotFound.with_message(format!("no request {description}.\n{advice}"))),
         several => Err(FailureKind::Usage.with_message(format!(

@@ -29,11 +29,11 @@ impl Backend {
     pub(crate) async fn find_request(&self, name: Option<&str>) -> Result<FoundRequest<'_>, Failure> {
         match self {
             Self::Kubernetes(connection) => {
-                let object = Box::pin(select::find_open_request(connection, name, "is open", |_, _| true)).await?;
+                let object = Box::pin(select::find_object(connection, name, None)).await?;
                 Ok(FoundRequest::Object(connection, Box::new(object)))
             }
             Self::Direct(nodes) => {
-                let request = Box::pin(http_api::find_open_request(nodes, name)).await?;
+                let request = Box::pin(http_api::find_request(nodes, name, None)).await?;
                 Ok(FoundRequest::OnNodes(nodes, Box::new(request)))
             }
         }

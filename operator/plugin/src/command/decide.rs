@@ -147,7 +147,7 @@ pub(super) async fn run(options: &Options, input: DecisionInput<'_>) -> Result<(
     }
     match &backend {
         Backend::Direct(nodes) => {
-            let request = Box::pin(http_api::find_request_to_decide(nodes, input.name, input.decision)).await?;
+            let request = Box::pin(http_api::find_request(nodes, input.name, Some(input.decision))).await?;
             Box::pin(run_on_nodes(options, nodes, request, &input)).await
         }
         Backend::Kubernetes(connection) if input.decision == Decision::Withdraw => {
@@ -170,8 +170,7 @@ pub(super) async fn run_in_kubernetes(connection: &Connection, input: &DecisionI
 }
 
 async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let object = select::find_waiting_request(connection, input.name, input.decision == Decision::Publish).await;
-    let object = match object {
+    let object = match Box::pin(select::find_object(connection, input.name, Some(input.decision))).await {
         Err(failure) if failure.kind == FailureKind::NotFound && input.name.is_none() => {
             return Err(Box::pin(name_waiting_governance(connection, failure)).await);
         }
@@ -182,12 +181,7 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
     if is_final(&object) {
         return Err(closed_error(&name, state_name(&object)));
     }
-    let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
-    input.check_showable(&name, &unknown_content)?;
-    if unknown_content.is_empty() && verify_digest(&object, &namespace)? == DigestCheck::Unverifiable {
-        print_notice("The value is in the cluster and not in the object, so its digest was not recomputed.");
-    }
-    input.check_digest(&name, &digest)?;
+    Box::pin(check_object(connection, &object, &namespace, input)).await?;
     if input.prompt {
         let is_truncated = view::print_object(connection, &object, &namespace, input.comments()).await?;
         let hint = format!("`{KUBECTL_CONFMAN} review {name} -o yaml` has the new value if the request has");
@@ -197,6 +191,23 @@ async fn run_request(connection: &Connection, input: &DecisionInput<'_>) -> Resu
         warnings::print_all(&warnings::from_object(&object));
     }
     submit_decision(connection, &object, &digest, input).await
+}
+
+/// Fails unless the plugin can show enough of `object`, and its digest matches both its content and what was reviewed.
+async fn check_object(
+    connection: &Connection,
+    object: &PublishRequest,
+    namespace: &ConfigNamespace,
+    input: &DecisionInput<'_>,
+) -> Result<(), Failure> {
+    let name = object.name_any();
+    let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
+    input.check_showable(&name, &unknown_content)?;
+    let is_unverifiable = unknown_content.is_empty() && verify_digest(object, namespace)? == DigestCheck::Unverifiable;
+    if is_unverifiable && input.decision != Decision::Undo {
+        print_notice("The value is in the cluster and not in the object, so its digest was not recomputed.");
+    }
+    input.check_digest(&name, &status_digest(object))
 }
 
 /// Adds the governance changes that await the caller to `failure`, since they are decided only by name.

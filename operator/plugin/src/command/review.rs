@@ -146,9 +146,8 @@ async fn show_governance<K: Governed>(connection: &Connection, name: &str) -> Re
 }
 
 async fn show_object(connection: &Connection, name: &str, object: &PublishRequest) -> Result<(), Failure> {
-    match connection.options.output {
-        format @ (Format::Json | Format::Yaml) => return format.print(object, String::new),
-        Format::Table | Format::Wide | Format::Markdown | Format::Github => {}
+    if connection.options.output.is_machine_readable() {
+        return connection.options.output.print(object, String::new);
     }
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
     let unknown_content = Box::pin(unknown::in_object(connection, &object.name_any())).await?;

@@ -11,68 +11,63 @@ use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::request::inbox::Inbox;
-use crate::request::outcome::live_publication;
-
+use crate::request::outcome::{Decision, live_publication};
 use crate::request::waiting::to_line;
-use crate::request::{format_target, hold_reason, is_final, is_undoable, standby, state};
+use crate::request::{format_target, hold_reason, is_final, is_undoable, requester, standby, state};
 use crate::text::excerpt;
 
-/// Returns the request called `name`, or without a name the only request whose undo window is open.
-pub(crate) async fn find_undoable_request(
-    connection: &Connection,
-    name: Option<&str>,
-) -> Result<PublishRequest, Failure> {
-    if let Some(name) = name {
-        return connection.get_request(name).await;
-    }
-    let mut requests = connection.list::<PublishRequest>().await?;
-    requests.retain(is_undoable);
-    requests.sort_by_key(|it| Reverse(live_publication(it).map(|step| step.index)));
-    let advice = format!("`{KUBECTL_CONFMAN} revert REQUEST` requests the earlier values");
-    exactly_one(connection, requests, "can be undone", &advice)
+pub(crate) fn list_advice() -> String {
+    format!("`{KUBECTL_CONFMAN} review --all` lists every open one")
 }
 
-/// Returns the request called `name`, or without a name the only open request that satisfies `predicate`. `description`
-/// describes the predicate in error messages, such as "is open". An approved standby change must be named.
-pub(crate) async fn find_open_request(
-    connection: &Connection,
-    name: Option<&str>,
-    description: &str,
-    predicate: impl Fn(&PublishRequest, &KubernetesUser) -> bool,
-) -> Result<PublishRequest, Failure> {
-    if let Some(name) = name {
-        return connection.get_request(name).await;
+/// Says which requests qualify for `decision`, as the end of "no request …".
+pub(crate) const fn qualification(decision: Option<Decision>) -> &'static str {
+    match decision {
+        None => "is open",
+        Some(Decision::Withdraw) => "of yours is open",
+        Some(Decision::Undo) => "can be undone",
+        Some(Decision::Approve | Decision::Reject | Decision::Publish) => "awaits your review",
     }
-    let user = KubernetesUser::current(connection).await?;
-    let mut requests = connection.list::<PublishRequest>().await?;
-    requests
-        .retain(|request| !is_final(request) && standby::approved_name(request).is_none() && predicate(request, &user));
-    exactly_one(connection, requests, description, &list_advice())
 }
 
-/// Returns the request called `name`, or without a name the only one that awaits the caller: for publication if
-/// `is_to_publish`, else for review.
-pub(crate) async fn find_waiting_request(
+/// Returns the request called `name`, or without a name the only one on which the caller can make `decision`. Without a
+/// decision, every open request qualifies, except an approved standby change.
+pub(crate) async fn find_object(
     connection: &Connection,
     name: Option<&str>,
-    is_to_publish: bool,
+    decision: Option<Decision>,
 ) -> Result<PublishRequest, Failure> {
     if let Some(name) = name {
         return connection.get_request(name).await;
     }
-    let mut requests = Inbox::open(connection).await?.requests().await?;
-    requests.retain(|request| awaits_publisher(request) == is_to_publish);
-    exactly_one(connection, requests, "awaits your review", &list_advice())
+    let (requests, advice) = match decision {
+        None | Some(Decision::Withdraw) => {
+            let user = KubernetesUser::current(connection).await?;
+            let mut open = connection.list::<PublishRequest>().await?;
+            open.retain(|request| !is_final(request) && standby::approved_name(request).is_none());
+            open.retain(|request| decision.is_none() || requester(request) == user.name);
+            (open, list_advice())
+        }
+        Some(Decision::Undo) => {
+            let mut undoable = connection.list::<PublishRequest>().await?;
+            undoable.retain(is_undoable);
+            undoable.sort_by_key(|it| Reverse(live_publication(it).map(|step| step.index)));
+            let advice = format!("`{KUBECTL_CONFMAN} revert REQUEST` requests the earlier values");
+            (undoable, advice)
+        }
+        Some(Decision::Approve | Decision::Reject | Decision::Publish) => {
+            let mut waiting = Inbox::open(connection).await?.requests().await?;
+            waiting.retain(|request| awaits_publisher(request) == (decision == Some(Decision::Publish)));
+            (waiting, list_advice())
+        }
+    };
+    exactly_one(connection, requests, qualification(decision), &advice)
 }
 
 /// An approved request that is held or on standby can still lack the approvals that let it pass a freeze.
 fn awaits_publisher(request: &PublishRequest) -> bool {
     let is_held = request.status.as_ref().and_then(hold_reason).is_some();
     state(request) == Some(RequestState::Approved) && !is_held && request.spec.standby.is_none()
-}
-
-fn list_advice() -> String {
-    format!("`{KUBECTL_CONFMAN} review --all` lists every open one")
 }
 
 fn exactly_one(

@@ -8,7 +8,7 @@ use confman_translate::terms;
 use jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::{DecisionArgs, DecisionInput, carriers, prompt_yes_no, submit_decision};
+use super::{DecisionArgs, DecisionInput, carriers, check_object, prompt_yes_no, submit_decision};
 use crate::candidates;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::NodeConnection;
@@ -18,7 +18,7 @@ use crate::output::write;
 use crate::request::difference::RequestDiff;
 use crate::request::outcome::Decision;
 use crate::request::view::RequestView;
-use crate::request::{select, status_digest, unknown, verify_digest};
+use crate::request::{select, status_digest};
 
 /// Arguments of `undo`.
 #[derive(Clone, Debug, clap::Args)]
@@ -37,16 +37,11 @@ pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> R
             how_to_find_request(name)
         )));
     }
-    let object = select::find_undoable_request(connection, input.name).await?;
+    let object = Box::pin(select::find_object(connection, input.name, Some(input.decision))).await?;
     let (name, digest) = (object.name_any(), status_digest(&object));
     check_undo_window(&object)?;
     let namespace = connection.get_config_namespace(&object.spec.namespace_ref.name).await?;
-    let unknown_content = Box::pin(unknown::in_object(connection, &name)).await?;
-    input.check_showable(&name, &unknown_content)?;
-    if unknown_content.is_empty() {
-        verify_digest(&object, &namespace)?;
-    }
-    input.check_digest(&name, &digest)?;
+    Box::pin(check_object(connection, &object, &namespace, input)).await?;
     if input.prompt {
         let restored = RequestDiff::from_status(&object).inverse();
         write(&RequestView::from_object(&object, &namespace.spec.path, restored, Timestamp::now()).render())?;

@@ -1,18 +1,16 @@
 //! `withdraw`: lets the requester cancel an open request.
 
 use clap_complete::engine::ArgValueCandidates;
-use confman_crds::PublishRequest;
 use kube::ResourceExt as _;
 
 use super::{CommentArgs, DecisionInput, submit_decision};
 use crate::candidates;
 use crate::client::connection::Connection;
-use crate::client::user::KubernetesUser;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::{confirm, print_notice};
 use crate::request::outcome::Decision;
-use crate::request::{requester, select, standby, status_digest};
+use crate::request::{select, standby, status_digest};
 use crate::text::sanitize;
 
 /// Arguments of `withdraw`.
@@ -40,8 +38,7 @@ impl Withdraw {
 
 /// Withdraws without showing the diff, because the request is the caller's own.
 pub(super) async fn run(connection: &Connection, input: &DecisionInput<'_>) -> Result<(), Failure> {
-    let is_own = |request: &PublishRequest, user: &KubernetesUser| requester(request) == user.name;
-    let object = select::find_open_request(connection, input.name, "of yours is open", is_own).await?;
+    let object = Box::pin(select::find_object(connection, input.name, Some(input.decision))).await?;
     let digest = status_digest(&object);
     if digest.is_empty() {
         connection.delete_request(&object).await?;
