@@ -73,7 +73,13 @@ impl HistoryRetention {
 
     /// The minimum cluster version that supports the fields in use.
     pub const fn min_cluster_version(self) -> u16 {
-        if self.all_copies { Feature::Sweeps.version() } else { 1 }
+        let Self {
+            all_copies,
+            // Every cluster version has these.
+            versions: _,
+            days: _,
+        } = self;
+        if all_copies { Feature::Sweeps.version() } else { 1 }
     }
 }
 
@@ -233,8 +239,18 @@ impl NamespaceSettings {
 
     /// The minimum cluster version that supports the fields in use.
     pub fn min_cluster_version(&self) -> u16 {
-        let has_values = self.webhooks.iter().any(|target| target.values.is_some());
-        let mut events = self.webhooks.iter().flat_map(|target| &target.events);
+        let Self {
+            webhooks,
+            governance,
+            // `safeguards` reads the rollout rules from these.
+            labels: _,
+            safeguards_cache: _,
+            // Every cluster version has these.
+            display_name: _,
+            description: _,
+        } = self;
+        let has_values = webhooks.iter().any(|target| target.values.is_some());
+        let mut events = webhooks.iter().flat_map(|target| &target.events);
         let has_comments = events.any(|event| *event == WebhookEvent::Commented);
         let features = [
             self.safeguards().rollout.map(|rules| rules.min_cluster_version()),
@@ -242,7 +258,7 @@ impl NamespaceSettings {
             has_comments.then_some(Feature::Collaboration.version()),
         ];
         let features = features.into_iter().flatten();
-        features.fold(self.governance.min_cluster_version(), u16::max)
+        features.fold(governance.min_cluster_version(), u16::max)
     }
 
     /// These settings as they are understood before cluster version 4, where an omitted `requireApproval` is true and an

@@ -231,12 +231,18 @@ impl ApproverRule {
 
     /// Returns whether every change that meets this rule also meets `other`.
     fn implies(&self, other: &Self) -> bool {
+        let Self {
+            keys,
+            subjects,
+            count,
+            machines,
+        } = other;
         // A pattern that matches another pattern as text matches all of that one's keys, since only `*` matches `*`.
         let is_covered = |pattern: &String| self.keys.iter().any(|own| glob_matches(own, pattern));
-        self.machines == other.machines
-            && other.keys.iter().all(is_covered)
-            && self.subjects.is_subset(&other.subjects)
-            && self.count >= other.count
+        self.machines == *machines
+            && keys.iter().all(is_covered)
+            && self.subjects.is_subset(subjects)
+            && self.count >= *count
     }
 
     fn validate(&self, path: &str) -> Result<(), InvalidRule> {

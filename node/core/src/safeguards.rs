@@ -198,27 +198,27 @@ impl Safeguards {
 
     /// Lists the loosenings in replacing these safeguards with `next`.
     pub(crate) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
+        let Self {
+            rollouts,
+            watch,
+            rollout,
+        } = self;
         let mut found = Vec::new();
-        for (name, before) in &self.rollouts {
+        for (name, before) in rollouts {
             match next.rollouts.get(name) {
                 Some(after) => found.extend(before.find_loosenings(after, name)),
                 None => found.push(Loosening::new(format!("the rollout of {name} is removed"))),
             }
         }
-        match (&self.watch, &next.watch) {
-            (Some(before), Some(after)) => {
-                found.extend(period_loosening(
-                    "bake of the watch",
-                    before.bake,
-                    after.bake,
-                    DEFAULT_BAKE,
-                ));
-                found.extend(before.health.find_loosenings(&after.health, "the watch"));
+        match (watch, &next.watch) {
+            (Some(WatchRules { bake, health }), Some(after)) => {
+                found.extend(period_loosening("bake of the watch", *bake, after.bake, DEFAULT_BAKE));
+                found.extend(health.find_loosenings(&after.health, "the watch"));
             }
             (Some(_), None) => found.push(Loosening::new("the watch is removed".to_owned())),
             (None, _) => {}
         }
-        match (&self.rollout, &next.rollout) {
+        match (rollout, &next.rollout) {
             (Some(before), Some(after)) => found.extend(before.find_loosenings(after)),
             (Some(_), None) => found.push(Loosening::new("the rollout is removed".to_owned())),
             (None, _) => {}
@@ -229,35 +229,42 @@ impl Safeguards {
 
 impl RolloutRules {
     fn find_loosenings(&self, next: &Self, name: &str) -> Vec<Loosening> {
+        let Self { stages, bake } = self;
         let mut found = Vec::from_iter(period_loosening(
             &format!("bake of {name}"),
-            self.bake,
+            *bake,
             next.bake,
             DEFAULT_BAKE,
         ));
         let mut positions = Vec::new();
-        for before in &self.stages {
-            let stage = format!("stage {} of {name}", before.name);
+        for before in stages {
+            let StageRules {
+                name: stage_name,
+                config_map,
+                soak,
+                health,
+            } = before;
+            let stage = format!("stage {stage_name} of {name}");
             let mut stages = next.stages.iter().enumerate();
-            let Some((position, after)) = stages.find(|(_, after)| after.name == before.name) else {
+            let Some((position, after)) = stages.find(|(_, after)| after.name == *stage_name) else {
                 found.push(Loosening::new(format!("{stage} is removed")));
                 continue;
             };
             positions.push(position);
             // Moving a stage is a loosening: its workloads would keep the old `ConfigMap`, which a projection without
             // stages could then write.
-            if after.config_map != before.config_map {
-                let (from, to) = (&before.config_map, &after.config_map);
+            if after.config_map != *config_map {
+                let (from, to) = (config_map, &after.config_map);
                 found.push(Loosening::new(format!("{stage} moves from ConfigMap {from} to {to}")));
             }
-            let soak = format!("soak of {stage}");
-            found.extend(match (before.soak, after.soak) {
+            let what = format!("soak of {stage}");
+            found.extend(match (*soak, after.soak) {
                 (None, Some(to)) if to < MAX_DEFAULT_SOAK => {
-                    Some(Loosening::new(format!("{soak} goes from its default to {to}")))
+                    Some(Loosening::new(format!("{what} goes from its default to {to}")))
                 }
-                (before, after) => period_loosening(&soak, before, after, DEFAULT_SOAK),
+                (before, after) => period_loosening(&what, before, after, DEFAULT_SOAK),
             });
-            found.extend(before.health.find_loosenings(&after.health, &stage));
+            found.extend(health.find_loosenings(&after.health, &stage));
         }
         if !positions.is_sorted() {
             let order: Vec<_> = next.stages.iter().map(|stage| stage.name.as_str()).collect();
@@ -270,23 +277,28 @@ impl RolloutRules {
 
 impl HealthRules {
     fn find_loosenings(&self, next: &Self, owner: &str) -> Vec<Loosening> {
-        let removed = self.workloads.difference(&next.workloads);
+        let Self {
+            workloads,
+            checks,
+            deadline,
+        } = self;
+        let removed = workloads.difference(&next.workloads);
         let mut found: Vec<_> = removed
             .map(|workload| Loosening::new(format!("{workload} is removed from {owner}")))
             .collect();
-        let [from, to] = [self.deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
+        let [from, to] = [*deadline, next.deadline].map(|deadline| deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
         if to > from {
             found.push(Loosening::new(format!("deadline of {owner} goes from {from} to {to}")));
         }
-        for (name, before) in &self.checks {
+        for (name, CheckRule { query, threshold }) in checks {
             let check = format!("check {name} of {owner}");
             match next.checks.get(name) {
                 None => found.push(Loosening::new(format!("{check} is removed"))),
-                Some(after) if after.query != before.query => {
+                Some(after) if after.query != *query => {
                     found.push(Loosening::with_content(&format!("{check} has another query"), after));
                 }
-                Some(after) if !after.threshold.is_at_least_as_strict_as(&before.threshold) => {
-                    let (from, to) = (&before.threshold, &after.threshold);
+                Some(after) if !after.threshold.is_at_least_as_strict_as(threshold) => {
+                    let (from, to) = (threshold, &after.threshold);
                     found.push(Loosening::new(format!("{check} goes from {from} to {to}")));
                 }
                 Some(_) => {}

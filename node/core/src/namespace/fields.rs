@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use strum::{EnumIter, IntoEnumIterator};
 
-use super::{Governance, NamespaceSettings, OmittedFields, Workflow};
+use super::{Governance, NamespaceSettings, OmittedFields, RoleAssignments, Workflow};
 use crate::access::Role;
 use crate::principal::Principal;
 use crate::review_rules::{ApproverRule, ReviewRules};
@@ -47,12 +47,30 @@ pub enum SettingsField {
 
 impl SettingsField {
     fn copy(&self, source: &NamespaceSettings, target: &mut NamespaceSettings) {
-        let (from, to) = (&source.governance, &mut target.governance);
         // An update overlooks a field that no variant copies.
+        let NamespaceSettings {
+            display_name,
+            description,
+            labels,
+            webhooks,
+            governance,
+            safeguards_cache: _,
+        } = source;
+        let Governance {
+            owner,
+            inherit,
+            roles,
+            workflow,
+            review_rules,
+            schema,
+            history_retention,
+            goes_with_object,
+            freeze,
+        } = governance;
         let ReviewRules {
             approvers,
             pull_requests,
-        } = &from.review_rules;
+        } = review_rules;
         let Workflow {
             require_approval,
             min_approvers,
@@ -66,17 +84,18 @@ impl SettingsField {
             protect_inherited,
             auto_undo,
             omitted,
-        } = from.workflow.unwrap_or(Workflow::INHERITED);
+        } = workflow.unwrap_or(Workflow::INHERITED);
+        let to = &mut target.governance;
         let before = to.workflow.unwrap_or(Workflow::INHERITED);
         let mut workflow = before;
         match self {
-            Self::DisplayName => target.display_name.clone_from(&source.display_name),
-            Self::Description => target.description.clone_from(&source.description),
-            Self::Labels => target.labels.clone_from(&source.labels),
-            Self::Webhooks => target.webhooks.clone_from(&source.webhooks),
-            Self::Owner => to.owner.clone_from(&from.owner),
-            Self::Inherit => to.inherit = from.inherit,
-            Self::Roles(subject) => copy_roles(subject, from, to),
+            Self::DisplayName => target.display_name.clone_from(display_name),
+            Self::Description => target.description.clone_from(description),
+            Self::Labels => target.labels.clone_from(labels),
+            Self::Webhooks => target.webhooks.clone_from(webhooks),
+            Self::Owner => to.owner.clone_from(owner),
+            Self::Inherit => to.inherit = *inherit,
+            Self::Roles(subject) => copy_roles(subject, roles, &mut to.roles),
             Self::Approvals => {
                 workflow.require_approval = require_approval;
                 workflow.min_approvers = min_approvers;
@@ -97,24 +116,24 @@ impl SettingsField {
                 rules.extend(approvers.contains(rule).then(|| rule.clone()));
             }
             Self::PullRequests => to.review_rules.pull_requests.clone_from(pull_requests),
-            Self::HistoryRetention => to.history_retention = from.history_retention,
-            Self::GoesWithObject => to.goes_with_object = from.goes_with_object,
-            Self::Freeze => to.freeze.clone_from(&from.freeze),
-            Self::Schema => to.schema.clone_from(&from.schema),
+            Self::HistoryRetention => to.history_retention = *history_retention,
+            Self::GoesWithObject => to.goes_with_object = *goes_with_object,
+            Self::Freeze => to.freeze.clone_from(freeze),
+            Self::Schema => to.schema.clone_from(schema),
         }
         to.workflow = (workflow != Workflow::INHERITED || !to.review_rules.is_empty()).then_some(workflow);
     }
 }
 
-fn copy_roles(subject: &Principal, from: &Governance, to: &mut Governance) {
+fn copy_roles(subject: &Principal, from: &RoleAssignments, to: &mut RoleAssignments) {
     for role in Role::ALL {
-        if from.roles.get(&role).is_some_and(|subjects| subjects.contains(subject)) {
-            to.roles.entry(role).or_default().insert(subject.clone());
-        } else if let Some(subjects) = to.roles.get_mut(&role) {
+        if from.get(&role).is_some_and(|subjects| subjects.contains(subject)) {
+            to.entry(role).or_default().insert(subject.clone());
+        } else if let Some(subjects) = to.get_mut(&role) {
             subjects.remove(subject);
         }
     }
-    to.roles.retain(|_, subjects| !subjects.is_empty());
+    to.retain(|_, subjects| !subjects.is_empty());
 }
 
 impl NamespaceSettings {

@@ -33,8 +33,9 @@ impl Freeze {
 
     /// Returns whether replacing this freeze with `new` at `now` would unfreeze any current or future time.
     pub(crate) fn is_lifted_by(&self, new: Option<&Self>, now: Timestamp) -> bool {
-        let start = self.from.map_or(now, |from| from.max(now));
-        let lasts = |new: &Self| new.until.is_none() || (self.until.is_some() && new.until >= self.until);
+        let Self { from, until, reason: _ } = self;
+        let start = from.map_or(now, |from| from.max(now));
+        let lasts = |new: &Self| new.until.is_none() || (until.is_some() && new.until >= *until);
         self.covers(start) && !new.is_some_and(|new| new.covers(start) && lasts(new))
     }
 }

@@ -155,21 +155,37 @@ impl ReaderRules {
     }
 
     pub(super) fn find_loosenings(&self, next: &Self) -> Vec<Loosening> {
+        // `common_rules` has the bake.
+        let Self { stages, bake: _ } = next;
         let mut found = self.common_rules().find_loosenings(&next.common_rules(), "the rollout");
         let previous = |stage: &ReaderStageRules| self.stages.iter().find(|it| it.name == stage.name);
-        let last_kept = next.stages.iter().rposition(|stage| previous(stage).is_some());
-        for (position, after) in next.stages.iter().enumerate() {
+        let last_kept = stages.iter().rposition(|stage| previous(stage).is_some());
+        for (position, after) in stages.iter().enumerate() {
+            let ReaderStageRules {
+                name,
+                per_workload,
+                restart,
+                namespaces,
+                accepts_checks,
+                is_manual,
+                // `selects_more_than` compares these.
+                pods: _,
+                readers: _,
+                // `common_rules` has these.
+                soak: _,
+                health: _,
+            } = after;
             let what = match previous(after) {
                 None if Some(position) < last_kept => "is added before another",
                 Some(before) if after.selects_more_than(before) => "selects more readers",
-                Some(before) if after.namespaces != before.namespaces => "has other namespaces",
-                Some(before) if before.is_manual && !after.is_manual => "no longer waits for promote",
-                Some(before) if before.accepts_checks && !after.accepts_checks => "no longer accepts checks",
-                Some(before) if before.restart && !after.restart => "no longer restarts pods",
-                Some(before) if before.per_workload && !after.per_workload => "no longer tries each workload",
+                Some(before) if *namespaces != before.namespaces => "has other namespaces",
+                Some(before) if before.is_manual && !*is_manual => "no longer waits for promote",
+                Some(before) if before.accepts_checks && !*accepts_checks => "no longer accepts checks",
+                Some(before) if before.restart && !*restart => "no longer restarts pods",
+                Some(before) if before.per_workload && !*per_workload => "no longer tries each workload",
                 Some(_) | None => continue,
             };
-            let what = format!("stage {} of the rollout {what}", after.name);
+            let what = format!("stage {name} of the rollout {what}");
             found.push(Loosening::with_content(&what, after));
         }
         found

@@ -65,6 +65,25 @@ pub(super) async fn execute(
 /// Among the fields that `spec` sets, returns the one that needs the highest cluster version, with that version. Older
 /// nodes cannot parse the field.
 fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static str)> {
+    let ConfigNamespaceSpec {
+        workflow,
+        freeze,
+        history_retention,
+        webhooks,
+        projections,
+        watch,
+        rollout,
+        // Every cluster version has these.
+        cluster_ref: _,
+        path: _,
+        display_name: _,
+        description: _,
+        owner: _,
+        inherit: _,
+        roles: _,
+        schema: _,
+        deletion_policy: _,
+    } = spec;
     let unset = Workflow::default();
     let Workflow {
         max_keys_per_request,
@@ -84,9 +103,9 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         // `execute` checks these in the translated settings.
         omits_require_approval: _,
         omits_min_approvers: _,
-    } = spec.workflow.as_ref().unwrap_or(&unset);
-    let has_values = spec.webhooks.iter().any(|webhook| webhook.values.is_some());
-    let rollouts = spec.projections.iter().flat_map(|projection| &projection.rollout);
+    } = workflow.as_ref().unwrap_or(&unset);
+    let has_values = webhooks.iter().any(|webhook| webhook.values.is_some());
+    let rollouts = projections.iter().flat_map(|projection| &projection.rollout);
     let mut stages = rollouts.flat_map(|rollout| &rollout.stages);
     let has_checks = stages.any(|stage| !stage.checks.is_empty());
     let has_default_window = default_undo_window.is_some();
@@ -95,9 +114,8 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_machines = approvers.iter().any(|rule| rule.machines);
     let has_pull_requests = pull_requests.is_some();
     let has_values_path = pull_requests.as_ref().is_some_and(|it| it.values_path.is_some());
-    let has_all_copies = spec.history_retention.as_ref().is_some_and(|it| it.all_copies);
-    let stage_has =
-        |is_set: fn(&ReaderStage) -> bool| spec.rollout.iter().flat_map(|rollout| &rollout.stages).any(is_set);
+    let has_all_copies = history_retention.as_ref().is_some_and(|it| it.all_copies);
+    let stage_has = |is_set: fn(&ReaderStage) -> bool| rollout.iter().flat_map(|rollout| &rollout.stages).any(is_set);
     let newest_first = [
         (5, "spec.workflow.approvers[].machines", has_machines),
         (5, "spec.rollout.stages[].restart", stage_has(|stage| stage.restart)),
@@ -108,15 +126,15 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
         ),
         (4, "spec.historyRetention.allCopies", has_all_copies),
         (4, "spec.workflow.pullRequests.valuesPath", has_values_path),
-        (4, "spec.rollout", spec.rollout.is_some()),
+        (4, "spec.rollout", rollout.is_some()),
         (4, "spec.workflow.autoUndo", auto_undo.is_some()),
         (3, "spec.workflow.approvers", has_approvers),
         (3, "spec.workflow.pullRequests", has_pull_requests),
-        (3, "spec.watch", spec.watch.is_some()),
+        (3, "spec.watch", watch.is_some()),
         (3, "spec.projections[].rollout.stages[].checks", has_checks),
         (3, "spec.workflow.protectInherited", protect_inherited.is_some()),
         (3, "spec.webhooks[].values", has_values),
-        (2, "spec.freeze", spec.freeze.is_some()),
+        (2, "spec.freeze", freeze.is_some()),
         (2, "spec.workflow.defaultUndoWindow", has_default_window),
         (2, "spec.workflow.maxUndoWindow", max_undo_window.is_some()),
         (2, "spec.workflow.maxKeysPerRequest", has_key_limit),

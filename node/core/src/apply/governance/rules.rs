@@ -173,14 +173,37 @@ pub(crate) fn find_loosenings<V: StateView>(
     new: &NamespaceSettings,
     ancestors: &Lineage,
 ) -> Result<Vec<Loosening>, Rejection> {
+    let NamespaceSettings {
+        governance:
+            Governance {
+                inherit,
+                roles,
+                workflow,
+                review_rules,
+                schema,
+                history_retention,
+                freeze,
+                // Contact details grant nothing.
+                owner: _,
+                // Only an empty namespace is deleted with its object.
+                goes_with_object: _,
+            },
+        // `effective_safeguards` reads the rollout rules from these.
+        labels: _,
+        safeguards_cache: _,
+        // One admin may change these.
+        display_name: _,
+        description: _,
+        webhooks: _,
+    } = new;
     let weakened = effective_safeguards(context, &old.settings).find_loosenings(&effective_safeguards(context, new));
     let (before, new) = (&old.settings.governance, &new.governance);
     let mut updated = old.clone();
-    updated.settings.governance.workflow = new.workflow;
-    updated.settings.governance.history_retention = new.history_retention;
+    updated.settings.governance.workflow = *workflow;
+    updated.settings.governance.history_retention = *history_retention;
     let lineage = |own| std::iter::once(own).chain(iter_lineage(ancestors));
     let inherits =
-        (before.inherit != new.inherit).then(|| format!("inherit changes from {} to {}", before.inherit, new.inherit));
+        (before.inherit != *inherit).then(|| format!("inherit changes from {} to {inherit}", before.inherit));
     let (old_workflow, new_workflow) = (effective_workflow(lineage(old)), effective_workflow(lineage(&updated)));
     let old_channels = effective_channels(lineage(old));
     let new_channels = match (old_workflow.channels, new_workflow.channels) {
@@ -190,34 +213,26 @@ pub(crate) fn find_loosenings<V: StateView>(
         // namespace or a descendant later, so assume that both are open.
         (Some(_), None) => Channels::BOTH,
     };
-    let workflow = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
+    let looser = workflow_loosenings(old_workflow, new_workflow, context.cluster()?)
         .chain(channel_loosenings(old_channels, new_channels));
-    let workflow = describe_field_change("workflow", new.workflow.is_some(), workflow);
+    let workflow = describe_field_change("workflow", workflow.is_some(), looser);
     let retention = retention_loosening(
         effective_retention(lineage(old)),
         effective_retention(lineage(&updated)),
     );
-    let retention = describe_field_change(
-        "historyRetention",
-        new.history_retention.is_some(),
-        retention.into_iter(),
-    );
+    let retention = describe_field_change("historyRetention", history_retention.is_some(), retention.into_iter());
     let last_admins = match [before, new].map(|it| it.roles.get(&Role::Admin).filter(|_| old.path.is_root())) {
         [Some(before), after] => root_admins_loosening(context.cluster()?, before, after.unwrap_or(&BTreeSet::new())),
         [None, _] => None,
     };
-    let roles = role_loosenings(&before.roles, &new.roles).into_iter();
+    let roles = role_loosenings(&before.roles, roles).into_iter();
     let lines = roles.chain(inherits).chain(workflow).chain(retention);
     Ok(lines
         .map(Loosening::new)
-        .chain(schema_loosening(before.schema.as_ref(), new.schema.as_ref()))
-        .chain(freeze_loosening(
-            before.freeze.as_ref(),
-            new.freeze.as_ref(),
-            context.clock,
-        ))
+        .chain(schema_loosening(before.schema.as_ref(), schema.as_ref()))
+        .chain(freeze_loosening(before.freeze.as_ref(), freeze.as_ref(), context.clock))
         .chain(weakened)
-        .chain(before.review_rules.find_loosenings(&new.review_rules))
+        .chain(before.review_rules.find_loosenings(review_rules))
         .chain(last_admins)
         .collect())
 }
