@@ -20,6 +20,8 @@ jobs:
     container:
       image: rust:1-bookworm
       options: --privileged --init --volume /dev:/dev
+      # `make ci-container` empties it, to free disk space.
+      volumes: ["/usr/local/lib/android:/runner-android-sdk"]
     steps:
       - uses: actions/checkout@v6
         with: { fetch-depth: 0, persist-credentials: false }

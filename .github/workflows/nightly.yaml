@@ -31,6 +31,8 @@ jobs:
     container:
       image: rust:1-bookworm
       options: --privileged --init --volume /dev:/dev
+      # `make ci-container` empties it, to free disk space.
+      volumes: ["/usr/local/lib/android:/runner-android-sdk"]
     steps:
       # The upgrade tests build earlier releases from their commits.
       - uses: actions/checkout@v6

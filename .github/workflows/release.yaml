@@ -21,6 +21,7 @@ jobs:
   linux:
     needs: check
     strategy:
+      fail-fast: false
       matrix:
         include:
           - { arch: amd64, runner: ubuntu-24.04 }
@@ -30,6 +31,8 @@ jobs:
     container:
       image: rust:1-bookworm
       options: --init
+      # `make ci-container` empties it, to free disk space.
+      volumes: ["/usr/local/lib/android:/runner-android-sdk"]
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
@@ -46,6 +49,7 @@ jobs:
   macos:
     needs: check
     strategy:
+      fail-fast: false
       matrix:
         include:
           - { arch: amd64, runner: macos-15-intel }
