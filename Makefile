@@ -11,6 +11,14 @@ export CARGO_TARGET_DIR ?= $(HOME)/.cache/confman/target
 export INSTA_UPDATE ?= no
 export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/local/go/bin
 
+# These targets spend their time compiling, so they build without optimisation, as plain `cargo` does. The others run
+# long enough to gain from it. Both builds share the target directory.
+UNOPTIMISED_GOALS := run demo demo-down install-plugin krew prepare build check lint lint-all verify fix generate \
+	plugin-output rustdoc test e2e
+ifneq ($(filter-out $(UNOPTIMISED_GOALS),$(MAKECMDGOALS)),)
+export CARGO_PROFILE_DEV_OPT_LEVEL ?= 1
+endif
+
 # Always the whole workspace: building one crate alone would choose other features and build dependencies twice.
 BINARIES := $(CARGO_TARGET_DIR)/debug
 STEP := e2e/scripts/step
