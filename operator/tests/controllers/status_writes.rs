@@ -43,6 +43,10 @@ async fn status_is_written_to_object_that_was_edited_meanwhile() {
 
     let written = patch_status_with_version(&world.api(), &read, read.resource_version(), None, &status).await;
 
-    assert_eq!(written.expect("it is written"), None, "the edit has not been reconciled");
+    assert_eq!(
+        written.expect("it is written"),
+        None,
+        "the edit has not been reconciled"
+    );
     assert_eq!(stored_cluster_id(&world).await, read.uid());
 }
