@@ -56,9 +56,10 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
     }
 
     /// Forgets the failures in the rollout of `owner` whose values it has now delivered with `batch`, oldest change first.
+    /// A temporary value proves nothing: an activation is not tested, and its end leaves the failed version on top again.
     pub(super) fn clear(&mut self, owner: &NamespacePath, batch: &[HeldChange]) -> Result<(), V::Error> {
         let mut last_writers = BTreeMap::new();
-        for change in batch {
+        for change in batch.iter().filter(|change| !change.is_temporary()) {
             last_writers.extend(change.versions.keys().map(|key| ((&change.namespace, key), change)));
         }
         for ((namespace, key), change) in last_writers {
@@ -91,12 +92,16 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
     }
 }
 
-/// Forgets the failures that `published` repeats, if their rollout has been removed. Publishing then delivers a value.
+/// Forgets the failures that `published` repeats, if their rollout has been removed. Publishing then delivers a value,
+/// unless it is temporary.
 pub(super) fn clear_without_rollout<V: StateView>(
     view: &V,
     entry: &mut ConfigEntry,
     published: &Version,
 ) -> Result<(), V::Error> {
+    if published.expiry.is_some() {
+        return Ok(());
+    }
     let mut delivered = Vec::new();
     for failure in entry.outcomes.failures() {
         let owner = view.namespace(&failure.rollout)?;

@@ -1,7 +1,9 @@
-//! Brings a rollout's ledger in line with the history, after a change that its readers had has been taken away.
+//! Brings a rollout's ledger in line with the history, after a change that its readers had has been taken away or replaced.
+
+use std::collections::BTreeSet;
 
 use super::History;
-use crate::ids::ConfigKey;
+use crate::ids::{ConfigKey, NamespacePath};
 use crate::rollout::{HeldChange, HeldState, Rollout};
 use crate::state::StateView;
 
@@ -41,6 +43,45 @@ impl Rollout {
         Ok(lost)
     }
 
+    /// Stops waiting for the end of the temporary changes whose values `accepted` has replaced for good. If it is undone,
+    /// [`Self::uncover`] notes them again.
+    pub(crate) fn forget_replaced_temporaries<V: StateView>(
+        &mut self,
+        history: &mut History<'_, V>,
+        accepted: &HeldChange,
+    ) -> Result<(), V::Error> {
+        if accepted.is_temporary() || self.entries().all(|entry| entry.hidden_by.is_empty()) {
+            return Ok(());
+        }
+        let namespace = &accepted.namespace;
+        let mut replaced = BTreeSet::new();
+        for (key, base) in accepted.bases.iter() {
+            replaced.append(&mut temporaries_at(history, namespace, key, *base)?);
+        }
+        let entries: Vec<_> = self.entries().collect();
+        let mut forgotten = Vec::new();
+        for entry in &entries {
+            let mut gone = &entry.hidden_by & &replaced;
+            // A temporary change of several keys may still hide another one.
+            for key in entry.bases.keys().filter(|key| !accepted.bases.contains_key(key)) {
+                if gone.is_empty() {
+                    break;
+                }
+                let mut last_good = history.last_version(namespace, key)?;
+                for (index, beneath) in history.leave_out(namespace, key, &entries)? {
+                    gone.remove(&index);
+                    last_good = beneath.number;
+                }
+                gone = &gone - &temporaries_at(history, namespace, key, last_good)?;
+            }
+            forgotten.push(gone);
+        }
+        for (entry, gone) in self.entries_mut().zip(forgotten) {
+            entry.hidden_by = &entry.hidden_by - &gone;
+        }
+        Ok(())
+    }
+
     /// Queues an inherited `change` again, even if this rollout had accepted it, because it has failed in an ancestor's.
     /// One retry there then releases it everywhere.
     pub(crate) fn give_up<V: StateView>(
@@ -66,4 +107,20 @@ impl Rollout {
         }
         Ok(())
     }
+}
+
+/// Lists the log indexes of the temporary changes that lie on top of a key at version `number`.
+fn temporaries_at<V: StateView>(
+    history: &mut History<'_, V>,
+    namespace: &NamespacePath,
+    key: &ConfigKey,
+    number: u64,
+) -> Result<BTreeSet<u64>, V::Error> {
+    let mut indexes = BTreeSet::new();
+    let mut layer = history.at(namespace, key, number)?;
+    while layer.temporary.is_some() {
+        indexes.insert(layer.index);
+        layer = history.at(namespace, key, layer.original - 1)?;
+    }
+    Ok(indexes)
 }

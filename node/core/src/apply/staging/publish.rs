@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use super::needs::{find_need_of_write, find_needs};
 use crate::apply::context::{ApplyError, ApplyResult, Context};
+use crate::cluster_version::Feature;
 use crate::effect::spring_may_merge;
 use crate::entry::Version;
 use crate::ids::{ConfigKey, NamespacePath};
@@ -150,15 +151,14 @@ impl<'a> Publish<'a> {
         }
         if !reach.is_reached {
             if rollout.changes.iter().any(|earlier| earlier.shares_key_with(&change)) {
-                accept_at_once(rollout, change);
+                accept_at_once(context, history, rollout, &change)?;
             }
             return Ok(());
         }
         // Making a temporary value permanent, or extending it, changes nothing for the readers that have it.
         if let Some(repeated) = self.repeated_change() {
             let Some(entry) = rollout.entries().find(|entry| entry.index == repeated) else {
-                accept_at_once(rollout, change);
-                return Ok(());
+                return accept_at_once(context, history, rollout, &change);
             };
             if (entry.is_running() || entry.is_paused()) && (entry.is_urgent || !change.is_urgent) {
                 change.state = entry.state.clone();
@@ -265,8 +265,18 @@ impl<'a> Publish<'a> {
     }
 }
 
-fn accept_at_once(rollout: &mut Rollout, change: HeldChange) {
-    let index = change.index;
-    rollout.changes.push(change);
-    rollout.accept(&BTreeSet::from([index]), index);
+fn accept_at_once<V: StateView>(
+    context: &Context<'_, V>,
+    history: &mut History<'_, V>,
+    rollout: &mut Rollout,
+    change: &HeldChange,
+) -> ApplyResult<(), V> {
+    rollout.changes.push(change.clone());
+    rollout.accept(&BTreeSet::from([change.index]), change.index);
+    if context.has(Feature::HiddenChanges) {
+        rollout
+            .forget_replaced_temporaries(history, change)
+            .map_err(ApplyError::Storage)?;
+    }
+    Ok(())
 }

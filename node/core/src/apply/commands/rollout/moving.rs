@@ -26,6 +26,8 @@ use crate::webhook::WebhookEvent;
 /// The most changes that an audit event names.
 const MAX_NAMED_CHANGES: usize = 10;
 
+const REPLACED: &str = "a later change has replaced its keys";
+
 /// What to do about a change that can no longer be aborted.
 pub(super) const WAY_OUT: &str = "undo the request, or submit a revert for review";
 
@@ -241,16 +243,31 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
             self.rollout.legacy_accept(batch, self.context.position.index);
         }
         // A change that a temporary one hides is not finished: it is rolled out once the temporary one ends.
-
         let unfinished: BTreeSet<_> = self.rollout.unfinished().map(|change| change.index).collect();
         for change in &before {
             if batch.contains(&change.index) {
                 self.end(change, RolloutResult::Succeeded, "every reader has it");
             } else if !unfinished.contains(&change.index) {
-                self.end(change, RolloutResult::Replaced, "a later change has replaced its keys");
+                self.end(change, RolloutResult::Replaced, REPLACED);
             }
         }
         description
+    }
+
+    /// Ends the hidden changes that can no longer return, because a delivered change has replaced what hid them.
+    fn end_hidden_changes(&mut self) -> Result<(), V::Error> {
+        if self.delivered.is_empty() || !self.context.has(Feature::HiddenChanges) {
+            return Ok(());
+        }
+        let unfinished = |rollout: &Rollout| rollout.unfinished().map(|change| change.index).collect();
+        let before: BTreeSet<u64> = unfinished(&self.rollout);
+        let mut history = History::new(self.context.view);
+        for change in &self.delivered {
+            self.rollout.forget_replaced_temporaries(&mut history, change)?;
+        }
+        let ended = &before - &unfinished(&self.rollout);
+        self.end_all(&ended, RolloutResult::Replaced, REPLACED);
+        Ok(())
     }
 
     /// Notes the outcome of the changes at `indexes` for the audit log.
@@ -352,7 +369,7 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     pub(super) fn qualify_outcome(&mut self, index: u64, result: RolloutResult) {
         let detail = match result {
             RolloutResult::Untested => "a stage ran no pod",
-            RolloutResult::Replaced => "a later change has replaced its keys",
+            RolloutResult::Replaced => REPLACED,
             RolloutResult::Skipped if self.context.has(Feature::AdoptedConfigMaps) => {
                 "no workload gets its keys: they are secrets, or no workload uses them"
             }
@@ -385,7 +402,8 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
     }
 
     /// Stores the rollout. Its audit `event` also wakes the readers that wait for a change.
-    pub(super) fn finish(self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
+    pub(super) fn finish(mut self, event: Option<(AuditEventBuilder, String)>) -> ApplyResult<StateUpdate, V> {
+        self.end_hidden_changes().map_err(ApplyError::Storage)?;
         let outcome = Outcome::RolloutMoved {
             revision: self.rollout.revision,
             decided: self.decided,
