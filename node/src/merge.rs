@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod line_tests;
 mod neighbours;
+mod words;
 
 use std::collections::BTreeMap;
 
@@ -71,11 +72,26 @@ fn merge_neighbours(
     }))
 }
 
-/// Takes the change from `before` to `after` out of `current`. Settings and members that have another value by now
-/// keep it. Returns `None` on a conflict. The values must not be secrets.
+/// Takes the change from `before` to `after` out of `current`. Settings and members whose value has nothing of that
+/// change by now keep it. Returns `None` on a conflict. The values must not be secrets.
 pub(crate) fn merge_inverse(before: &ConfigValue, after: &ConfigValue, current: &ConfigValue) -> Option<ConfigValue> {
     let merged = merge_neighbours(Some(after), current, before, SameSetting::KeepsOurs)?;
-    (merged.conflicts.is_empty() || current.value_type() == ValueType::Json).then_some(merged.value)
+    let is_resolved = merged.conflicts.is_empty()
+        || (current.value_type() == ValueType::Json && !keeps_part_of_change(before, after, &merged.value));
+    is_resolved.then_some(merged.value)
+}
+
+/// Returns whether `later` still has some of the change from `before` to `after`, even in a line that it has edited.
+pub(crate) fn keeps_part_of_change(before: &ConfigValue, after: &ConfigValue, later: &ConfigValue) -> bool {
+    let sides = [before, after, later];
+    if !matches!(later.value_type(), ValueType::String | ValueType::Json) || later == before {
+        return false;
+    }
+    large_work::run_on(sides, || {
+        let [before, after, later] =
+            sides.map(|side| side.json_string().map_or_else(|| side.to_json_text(), String::from));
+        words::keep_part_of_change(&before, &after, &later)
+    })
 }
 
 /// Returns 0 for a value that is not text.

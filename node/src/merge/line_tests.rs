@@ -73,3 +73,18 @@ fn revert_skips_only_a_setting_that_has_another_value() {
         );
     }
 }
+
+#[test]
+fn revert_conflicts_with_an_edited_line_that_keeps_part_of_the_change() {
+    for (before, after, current, is_kept) in [
+        ("to prod.svc:80;", "to staging.svc:80;", "to staging.svc:90;", true),
+        ("to prod.svc:80;", "to staging.svc:80;", "to live.svc:80;", false),
+        ("listen 443 ssl;", "listen 443;", "listen 8443;", true),
+        ("listen 443 ssl;", "listen 443;", "listen 8443 ssl;", false),
+        ("offset -1 s;", "offset 1 s;", "offset 1 ms;", true),
+    ] {
+        let file = |line: &str, rate: u8| text(&format!("{line}\nrate {rate};\n"));
+        let reverted = merge_inverse(&file(before, 20), &file(after, 2), &file(current, 2));
+        assert_eq!(reverted, (!is_kept).then(|| file(current, 20)), "{current}");
+    }
+}

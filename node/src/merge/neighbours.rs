@@ -1,14 +1,17 @@
 //! Resolves the conflicts of a three-way merge in which the two sides changed only neighbouring lines. Lines are
 //! located by position, because another environment can have the same line in another section.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use diffy::{DiffOptions, Line, Patch};
+
+use super::words::keep_part_of_change;
 
 /// What happens if both sides give one setting a new value.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum SameSetting {
     Conflicts,
+    /// Their side takes a change back. Our value stays, unless it still has part of that change.
     KeepsOurs,
 }
 
@@ -50,7 +53,10 @@ pub(super) fn merge(base: &str, ours: &str, theirs: &str, same_setting: SameSett
     let mut others = replacements(&theirs);
     if same_setting == SameSetting::KeepsOurs {
         let changed = changed_settings(&lines, &all);
-        others.retain(|other| !(changed.contains(&other.start) && other.is_same_setting(&lines)));
+        others.retain(|other| {
+            let our_line = changed.get(&other.start).filter(|_| other.is_same_setting(&lines));
+            our_line.is_none_or(|our_line| keep_part_of_change(&other.lines.concat(), lines[other.start], our_line))
+        });
     }
     all.extend(others);
     all.sort();
@@ -75,18 +81,19 @@ fn setting_name(line: &str) -> Option<&str> {
     name.contains(char::is_alphanumeric).then_some(name)
 }
 
-/// Finds the lines of `base` whose value is gone after `edits`. It remains in a line that was moved, indented or extended.
-fn changed_settings(base: &[&str], edits: &[Replacement<'_>]) -> BTreeSet<usize> {
+/// Maps the lines of `base` whose value is gone after `edits` to their new text. A value remains in a line that was moved,
+/// indented or extended.
+fn changed_settings(base: &[&str], edits: &[Replacement<'_>]) -> BTreeMap<usize, String> {
     let written: BTreeSet<&str> = edits
         .iter()
         .flat_map(|edit| &edit.lines)
         .map(|line| line.trim())
         .collect();
-    let mut changed = BTreeSet::new();
+    let mut changed = BTreeMap::new();
     for edit in edits.iter().filter(|edit| edit.is_same_setting(base)) {
         let old = base[edit.start].trim();
         if !(written.contains(old) || edit.lines.iter().any(|new| new.contains(old))) {
-            changed.insert(edit.start);
+            changed.insert(edit.start, edit.lines.concat());
         }
     }
     changed

@@ -9,6 +9,7 @@ use confman_core::entry::Version;
 use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Rejection;
 use confman_core::publish_request::{KeyChange, Operation, PublishRequest, RequestState, RequestedChange};
+use confman_core::rollout::HeldChange;
 use confman_core::state::StateView as _;
 use confman_core::text::is_file;
 use confman_core::unsettled::{Carried, History, Layer, ValueChange, Withheld};
@@ -20,7 +21,7 @@ use crate::http::App;
 use crate::http::extract::body::invalid_value_problem;
 use crate::http::extract::context::{RequestContext, storage_problem};
 use crate::http::released_clients::drops_planned_values;
-use crate::merge::{MAX_LINES, count_lines, merge, merge_change, merge_inverse};
+use crate::merge::{MAX_LINES, count_lines, keeps_part_of_change, merge, merge_change, merge_inverse};
 use crate::validate::Gate;
 use crate::validate::baseline::superseding_version;
 
@@ -309,8 +310,16 @@ impl Planner<'_, '_, '_> {
             return self.revert_in(&top, change);
         };
         let own_index = self.request.published_index();
+        let outcomes = self.history.outcomes(self.namespace, change.key)?;
+        let records_failures = self.gate.view.has(Feature::LastingFailures)?;
+        // A change that was stopped only for carrying the request has no failure of its own, and is fine without it.
+        let is_only_stopped = |layer: &Layer, stopped: &HeldChange| {
+            let carries_request = own_index.is_some_and(|index| stopped.needs.contains(&(change.key.clone(), index)));
+            records_failures && carries_request && outcomes.failure_of(layer.original).is_none()
+        };
         let newest = stack.unsettled.iter().find(|(layer, unsettled)| {
-            Some(layer.index) == own_index || (layer.temporary.is_none() && !unsettled.change.has_failed())
+            let has_failed = unsettled.change.has_failed() && !is_only_stopped(layer, &unsettled.change);
+            Some(layer.index) == own_index || (layer.temporary.is_none() && !has_failed)
         });
         match newest.map(|(layer, _)| self.revert_in(layer, change)).transpose()? {
             None | Some(Reverted::NothingLeft) => self.revert_in(&stack.settled, change),
@@ -355,8 +364,15 @@ impl Planner<'_, '_, '_> {
             {
                 return Ok(Reverted::To(Target::Merged(merged.value)));
             }
-            let file = self.edited_file(key, before, after, current)?;
-            return Ok(file.map_or(Reverted::NothingLeft, Reverted::Overwritten));
+            // A descendant's own value can have the same words by chance.
+            let is_partly_kept = self.namespace == source
+                && before
+                    .as_ref()
+                    .is_some_and(|before| keeps_part_of_change(before, after, &current));
+            if !is_partly_kept {
+                let file = self.edited_file(key, before, after, current)?;
+                return Ok(file.map_or(Reverted::NothingLeft, Reverted::Overwritten));
+            }
         }
         let merged = before
             .as_ref()
