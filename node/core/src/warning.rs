@@ -12,7 +12,7 @@ pub struct Warning {
     /// Warning code: `InvalidSyntax`, `TypeChanged`, `NotRenderable`, `UnprotectedDescendant`, `UndoViolatesSchema`,
     /// `PlainSecret`, `SecretInDescendant`, `OverriddenByFinal`, `AutoUndoWithoutTrigger`, `UndoWindowTooShort`,
     /// `MixedList`, `InvalidReference`, `FailedBefore`, `ReplacesTemporary`, `ReplacesActivation`, `WasTemporary`,
-    /// `DisarmsStandby`, `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
+    /// `ReplacesUnfinished`, `DisarmsStandby`, `OtherSpelling` or `TooManyWarnings`. Later versions may add codes.
     #[cfg_attr(feature = "openapi", schema(example = "InvalidSyntax"))]
     pub code: String,
     /// The key that the warning is about.
@@ -50,6 +50,8 @@ impl Warning {
     pub const REPLACES_TEMPORARY: &str = "ReplacesTemporary";
     /// Like [`Self::REPLACES_TEMPORARY`], for the value of an active standby change.
     pub const REPLACES_ACTIVATION: &str = "ReplacesActivation";
+    /// The change keeps nothing of an earlier one that has not finished its rollout.
+    pub const REPLACES_UNFINISHED: &str = "ReplacesUnfinished";
     /// After the change, a standby change cannot be activated, or no longer reaches a namespace.
     pub const DISARMS_STANDBY: &str = "DisarmsStandby";
     /// A rollback publishes a temporary version for good.

@@ -1,9 +1,9 @@
-//! Advisory warnings about what a change does to the temporary values of its keys.
+//! Advisory warnings about what a change does to the temporary values of its keys, and to those in a rollout.
 
 use confman_core::effect::{Effect, ViewEffect};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
-use confman_core::unsettled::{Cause, Stack};
+use confman_core::unsettled::{Cause, Stack, Unsettled};
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
@@ -23,8 +23,8 @@ pub(super) fn request_warnings<V: Snapshot>(
     for (change, stack) in &stacks {
         if let Some(stack) = stack {
             warnings.extend(replacement_warnings(baseline, request, change, stack, is_staged)?);
+            warnings.extend(unfinished_warnings(baseline, request, change, stack)?);
         }
-
         warnings.extend(was_temporary_warning(baseline.gate.view, request, change)?);
     }
     Ok(warnings)
@@ -98,6 +98,37 @@ fn replacement_warnings<V: Snapshot>(
             change.key,
             format!("this {consequence}: {temporary}{gap}"),
         ));
+    }
+    Ok(warnings)
+}
+
+/// Warns about each change that is still on its way to the readers, and of which `change` keeps nothing. A revert, a
+/// restore or an old manifest can discard one without its author noticing.
+fn unfinished_warnings<V: Snapshot>(
+    baseline: &Baseline<'_, V>,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+    stack: &Stack,
+) -> Result<Vec<Warning>, V::Error> {
+    let is_on_its_way = |unsettled: &Unsettled| !unsettled.change.is_temporary() && !unsettled.change.has_failed();
+    let is_permanent = request.terms.expires_after.is_none() && request.terms.standby.is_none();
+    if !is_permanent || !stack.changes().any(|unsettled| is_on_its_way(unsettled)) {
+        return Ok(Vec::new());
+    }
+    let key = change.key;
+    let lasting = baseline
+        .gate
+        .view
+        .version(&request.namespace, key, stack.lasting().number)?;
+    let lasting = lasting.and_then(|version| version.value);
+    let kept = baseline.carried_changes(key, stack, change.value)?;
+    let mut warnings = Vec::new();
+    for unsettled in baseline.carried_changes(key, stack, lasting.as_ref())? {
+        if is_on_its_way(unsettled) && kept.iter().all(|other| other.change.index != unsettled.change.index) {
+            let id = unsettled.change.id();
+            let message = format!("{id} has not finished its rollout, and this replaces its change");
+            warnings.push(Warning::new(Warning::REPLACES_UNFINISHED, key, message));
+        }
     }
     Ok(warnings)
 }

@@ -350,3 +350,122 @@ async fn conflicting_revert_is_offered_and_its_resolution_is_reviewed() {
     assert_eq!(revert["state"], ordinary["state"]);
     assert_served(&site, json!({FILE: "a=2 # why\nb=2\n"})).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failure_outlives_an_activation_that_has_its_line() {
+    let site = Site::staged(file(5, "info"), json!({})).await;
+    let bad = in_canary(&site, changes(file(0, "info"))).await;
+    let standby = site.standby(PARENT, file(0, "off")).await;
+    site.decide(PARENT, "abort", &bad).await;
+    assert_warns(&site.on_screen(&standby).await, "FailedBefore");
+
+    let switch = site.activate(&standby).await;
+    site.deliver_all(PARENT).await;
+    site.undo(&switch).await;
+    assert!(failed_versions(&site, FILE).await.contains(&json!(2)));
+    let fix = site.publish_and_deliver(PARENT, changes(file(9, "info"))).await;
+    take_back(&site, &fix, "revert").await;
+    site.deliver_all(PARENT).await;
+    assert_served(&site, file(5, "info")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn failure_outlives_a_temporary_repeat_without_a_rollout() {
+    let site = Site::staged(json!({"mode": "good"}), json!({})).await;
+    let bad = site.publish_and_abort(PARENT, json!({"mode": "bad"})).await;
+    site.undo(&bad).await;
+    site.set_rollout(PARENT, false).await.expect("the rollout is removed");
+
+    let repeat = site.publish_body(PARENT, temporary(json!({"mode": "bad"}))).await;
+    site.undo(&repeat).await;
+    assert_warns(
+        &site.open(PARENT, changes(json!({"mode": "bad"}))).await,
+        "FailedBefore",
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_keeps_urgent_change_that_was_stopped_only_for_its_line() {
+    for is_aborted_itself in [false, true] {
+        let site = Site::staged(file(5, "info"), json!({})).await;
+        let bad = in_canary(&site, changes(file(0, "info"))).await;
+        let carrying = site.publish_body(PARENT, urgent(file(0, "debug"))).await;
+        if is_aborted_itself {
+            site.decide(PARENT, "abort", &carrying).await;
+        }
+        site.decide(PARENT, "abort", &bad).await;
+
+        take_back(&site, &bad, "revert").await;
+        site.deliver_all(PARENT).await;
+        assert_served(&site, file(5, if is_aborted_itself { "info" } else { "debug" })).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn hidden_change_is_finished_once_its_switch_is_replaced() {
+    let app = |on: bool, n: u32| json!({"app": {"on": on, "n": n}});
+    for (is_aborted, permanent) in [(true, app(true, 1)), (false, app(true, 1)), (false, app(false, 1))] {
+        let site = Site::staged(app(true, 1), json!({})).await;
+        let standby = site.standby(PARENT, app(false, 1)).await;
+        let harm = in_canary(&site, changes(app(true, 0))).await;
+        site.decide(PARENT, "promote", &harm).await;
+        site.activate(&standby).await;
+        site.deliver_all(PARENT).await;
+        if is_aborted {
+            take_back(&site, &harm, "abort").await;
+        }
+
+        let replacement = site.publish(PARENT, permanent.clone()).await;
+        site.deliver_all(PARENT).await;
+        assert_served(&site, permanent).await;
+        let now = site.tree.user("pat").get("/now").await.json();
+        assert!(items(&now["items"]).iter().all(|item| item["request"] != harm["id"]));
+        assert_ne!(delivery(&site, &harm).await, "Queued");
+
+        site.undo(&replacement).await;
+        assert_served(&site, app(false, 1)).await;
+        assert_eq!(
+            delivery(&site, &harm).await,
+            if is_aborted { "Failed" } else { "Queued" }
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn revert_conflicts_where_a_later_edit_keeps_part_of_a_value() {
+    let line = |host: &str, port: u32, rate: u32| format!("server {host}.svc:{port};\n\nrate {rate};\n");
+    let in_file = |host, port, rate| json!({FILE: line(host, port, rate)});
+    let beside_file = |host, port, rate| json!({FILE: line(host, port, 1), "rate": rate});
+    let in_key = |host, port, rate| json!({"url": format!("{host}.svc:{port}"), "rate": rate});
+    let in_member = |host, port, rate| json!({"app": {"url": format!("{host}.svc:{port}"), "rate": rate}});
+    let shapes: [&(dyn Fn(&'static str, u32, u32) -> Value + Sync); 4] = [&in_file, &beside_file, &in_key, &in_member];
+    for values in shapes {
+        let site = Site::new(json!({}), json!({})).await;
+        site.publish(PARENT, values("prod", 80, 20)).await;
+        let harm = site.publish_body(PARENT, changes(values("staging", 80, 2))).await;
+        site.publish(PARENT, values("staging", 90, 2)).await;
+        let revert = json!({"reverts": harm["id"]});
+        let refused = site.tree.dry_run(&site.paths[PARENT], revert).await;
+        refused.assert_status(409);
+        refused.assert_contains("conflict with reverting");
+
+        site.publish(PARENT, values("live", 90, 2)).await;
+        take_back(&site, &harm, "revert").await;
+        assert_served(&site, values("live", 90, 20)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn request_names_only_the_unfinished_change_that_it_replaces() {
+    let site = Site::staged(file(5, "info"), json!({})).await;
+    let harm = site.publish_and_deliver(PARENT, changes(file(0, "info"))).await;
+    let first_fix = site.publish(PARENT, file(8, "info")).await;
+    assert!(warnings(&site.open(PARENT, changes(file(8, "warn"))).await).is_empty());
+    let second_fix = site.publish(PARENT, file(9, "info")).await;
+
+    let shown = take_back(&site, &harm, "revert").await;
+    assert_eq!(warnings(&shown), ["ReplacesUnfinished"]);
+    let message = shown["warnings"][0]["message"].as_str().expect("a message");
+    let names = |request: &Value| message.split(' ').any(|word| request["id"] == word);
+    assert!(names(&second_fix) && !names(&first_fix), "{message}");
+}

@@ -24,11 +24,7 @@ pub(super) async fn run(seed: u64, cases: &mut Cases) {
         let page = incident.site.on_screen(&incident.changes[&HARMFUL_STEP].request).await;
         let Some(action) = way_back(&page) else { break };
         let shown = incident.take(action).await;
-        announced.push(json!([
-            action["request"],
-            shown["warnings"],
-            shown["review"]["unsettled"]
-        ]));
+        announced.push(json!([action["request"], shown["warnings"]]));
         cases.add(action["action"].as_str().expect("an action"));
         if command == 1 {
             cases.add("a second command");
