@@ -26,6 +26,7 @@ use crate::http::routes::publish_requests::revert::replaced_version;
 use crate::http::routes::write::authorize_read;
 use crate::http::routes::{delivery, failures};
 use crate::http::served::Served;
+use crate::merge::merge_change;
 use crate::validate::Gate;
 
 /// What there is to promote, or else why there is nothing.
@@ -128,6 +129,12 @@ fn of_request(
                 "what publish request {id} did to {key} is no longer stored; promote the key's current value"
             )));
         };
+        if !edit.sensitive && was_reverted(gate, &request, &change)? {
+            return Ok(Err(format!(
+                "publish request {id} was reverted in {key}, in whole or in part; edit that key in the target, and promote \
+                 any others by name"
+            )));
+        }
         source.edits.push(edit);
         if let Some(delivery) = delivery.clone() {
             source.progress.push(KeyProgressView {
@@ -153,6 +160,38 @@ fn refusal(request: &PublishRequest, delivery: Option<&DeliveryView>) -> Option<
     } else {
         None
     }
+}
+
+/// Returns whether later changes have put back what `change` replaced, so that it could be made at its source again.
+fn was_reverted(
+    gate: &Gate<'_, '_>,
+    request: &PublishRequest,
+    change: &RequestedChange<'_>,
+) -> Result<bool, ReadError> {
+    let (view, namespace, key) = (gate.view, &request.namespace, change.key);
+    let mut history = History::new(view);
+    let top = history.top(namespace, key)?;
+    let own = history.permanent_up_to(namespace, key, top.number)?;
+    if Some(own.index) <= request.published_index() {
+        return Ok(false);
+    }
+    if own.digest.is_none() {
+        let own_before = history.permanent_at(namespace, key, change.base_version)?;
+        return Ok(own_before.digest.is_none() && change.value.is_some());
+    }
+    let before = replaced_version(view, &mut history, request, change)?.and_then(|version| version.value);
+    let current = view.version(namespace, key, own.number)?;
+    let Some(current) = current
+        .filter(|version| !gate.is_secret(version))
+        .and_then(|version| version.value)
+    else {
+        return Ok(false);
+    };
+    let Some(after) = change.value else {
+        return Ok(before == Some(current));
+    };
+    let again = merge_change(before.as_ref(), after, &current);
+    Ok(again.is_some_and(|again| again.conflicts.is_empty() && again.value != current))
 }
 
 /// Returns `None` if retention or an erasure has removed one of the two values.

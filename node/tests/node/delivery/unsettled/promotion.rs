@@ -122,6 +122,28 @@ async fn undone_and_temporary_requests_are_refused() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn reverted_request_is_refused_and_a_followed_up_one_is_not() {
+    let file = |timeout: u32, level: &str| json!({"app": format!("timeout {timeout};\nlevel {level};\n")});
+    for (edit, follow_up) in [
+        (file(1, "info"), file(2, "info")),
+        (json!({"pool": 1}), json!({"pool": 2})),
+        (json!({"new": 1}), json!({"new": 2})),
+    ] {
+        let tree = Tree::parent(json!({})).await;
+        tree.publish(&tree.parent, merged(file(20, "info"), json!({"pool": 20})))
+            .await;
+        let reverted = tree.publish(&tree.parent, edit.clone()).await;
+        tree.publish_body(&tree.parent, json!({"reverts": reverted["id"]}))
+            .await;
+        assert_refused(&tree, &reverted, "was reverted").await;
+
+        let followed_up = tree.publish(&tree.parent, edit).await;
+        tree.publish(&tree.parent, follow_up).await;
+        source(&tree, &followed_up).await.assert_status(200);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn source_tells_how_far_each_value_got() {
     let site = Site::staged(json!({"host": "a", "pool": 1}), json!({})).await;
     let request = site.publish(PARENT, json!({"pool": 2})).await;
@@ -136,14 +158,14 @@ async fn source_tells_how_far_each_value_got() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn one_plan_merges_only_a_few_of_the_longest_files() {
-    let tree = Tree::parent(json!({})).await;
+    let (tree, prod) = (Tree::parent(json!({})).await, Tree::parent(json!({})).await);
     let files = |first: u8, last: u8| {
         let text = format!("{first}{}{last}", "\n".repeat(9_999));
         json!({"a": text, "b": text, "c": text, "d": text, "e": text})
     };
     tree.publish(&tree.parent, files(1, 5)).await;
     let request = tree.publish(&tree.parent, files(2, 5)).await;
-    tree.publish(&tree.parent, files(1, 6)).await;
-    let planned = plan(&tree, &request, &tree.parent).await;
+    prod.publish(&prod.parent, files(1, 6)).await;
+    let planned = plan(&tree, &request, &prod.parent).await;
     assert_eq!(field_values(&planned["conflicts"], "key"), ["e"]);
 }
