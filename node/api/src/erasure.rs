@@ -97,6 +97,10 @@ pub struct CopyView {
     pub namespace: NamespacePath,
     /// Such as `version 3 of db.password` or `request pr-12`.
     pub place: String,
+    /// The publish request, if the place is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub request: Option<RequestId>,
     /// Why it would stay, and how to change that; absent if it would be erased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<String>,

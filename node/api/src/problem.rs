@@ -1,5 +1,6 @@
 //! Error responses. Every failure is an RFC 9457 `application/problem+json` document with a stable type.
 
+use confman_core::ids::ConfigKey;
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
 use confman_core::setting_name::show_keys;
@@ -210,6 +211,10 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(value_type = Vec<Object>)]
     pub violations: Vec<Violation>,
+    /// In the dry run of a publish request, the secrets among the keys that have violations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Vec<String>)]
+    pub secret_keys: Vec<ConfigKey>,
     /// The warnings that caused the rejection under `workflow.warnings: deny`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<Warning>,
@@ -238,6 +243,7 @@ impl Problem {
             field: None,
             limit: None,
             violations: Vec::new(),
+            secret_keys: Vec::new(),
             warnings: Vec::new(),
             conflicts: Vec::new(),
             retry_after: None,

@@ -95,6 +95,11 @@ fn find_copies(state: &SnapshotView<'_>, rows: Vec<Row>, search: &mut Search) ->
         search.view.copies.push(CopyView {
             namespace,
             place: describe(&row),
+            request: if let Row::Request(request) = &row {
+                Some(request.id.clone())
+            } else {
+                None
+            },
             kept: found.kept,
         });
     }

@@ -111,8 +111,8 @@ impl Plan {
     /// Names the objects of the closed requests with a copy, and those whose diff shows it as the old value. The
     /// operator deletes those of `ConfigSet`s itself.
     fn object_advice(&self) -> Option<String> {
-        let places: BTreeSet<_> = self.view.copies.iter().map(|it| &it.place).collect();
-        let has_copy = |it: &PublishRequest| places.contains(&format!("request {}", it.uid().unwrap_or_default()));
+        let requests: BTreeSet<_> = self.view.copies.iter().filter_map(request_of).collect();
+        let has_copy = |it: &PublishRequest| it.uid().is_some_and(|uid| requests.contains(uid.as_str()));
         let holders: Vec<_> = self.objects.iter().filter(|it| has_copy(it)).collect();
         let is_value = |it: &ErasureTarget| {
             matches!(
@@ -134,6 +134,18 @@ impl Plan {
             names.join(" ")
         ))
     }
+}
+
+fn request_of(copy: &CopyView) -> Option<&str> {
+    match &copy.request {
+        Some(id) => Some(id.as_str()),
+        None => legacy_request_of(copy),
+    }
+}
+
+/// Nodes before 0.6 name the request only in the description of the place.
+fn legacy_request_of(copy: &CopyView) -> Option<&str> {
+    copy.place.strip_prefix("request ")
 }
 
 /// Whether the diff of `later` removes a line that `earlier` adds, in a request for one of the same keys.
@@ -261,7 +273,7 @@ mod tests {
     fn plan_names_kept_copies_and_objects_but_not_the_value() {
         let body = json!({"namespace": "/teams", "targets": [{"kind": "values", "requestId": "uid-pasted"}]});
         let view = json!({"beyondReach": ["Rotate the secret."], "copies": [
-            {"namespace": "/teams/payments", "place": "request uid-pasted"},
+            {"namespace": "/teams/payments", "place": "a request", "request": "uid-pasted"},
             {"namespace": "/teams/shop", "place": "version 2 of token", "kept": "it is live\u{1b}[2J"}]});
         let plan = Plan {
             body: serde_json::from_value(body).expect("a body"),

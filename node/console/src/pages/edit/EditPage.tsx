@@ -345,11 +345,8 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   );
 }
 
-/** A refused dry run marks no key as sensitive, but its violations withhold the values of those that are. */
 function refusedSecrets(error: unknown): Set<string> {
-  const violations = (error instanceof ApiError && error.problem.violations) || [];
-  const hidden = violations.filter(({ message }) => message.endsWith("the value is hidden"));
-  return new Set(hidden.flatMap(({ pointer }) => keyOfPointer(pointer) ?? []));
+  return new Set(error instanceof ApiError ? error.problem.secretKeys : []);
 }
 
 /** Takes a file dropped anywhere in the window. True while one is held over it. */

@@ -1,12 +1,14 @@
 //! Submits a publish request for one key or a change set, or validates it in a dry run.
 
+use std::collections::BTreeSet;
+
 use axum::body::Body;
 use confman_api::change_set::{ChangeSetBody, KeyChangeBody};
 use confman_api::limits;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::publish_request::OpenRequestBody;
 use confman_core::access::Action;
-use confman_core::ids::{NamespacePath, RequestId};
+use confman_core::ids::{ConfigKey, NamespacePath, RequestId};
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{Command, OpenRequest};
 use confman_core::publish_request::{KeyChange, Operation, RequestSpec};
@@ -63,13 +65,13 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
             amends: submission.amends,
             ..spec.ok_or_else(|| invalid_changes("changes is empty"))?
         },
-        namespace: submission.namespace,
+        namespace: submission.namespace.clone(),
         resubmits: submission.resubmits,
         verdict: None,
     });
     if is_dry_run {
         // Boxed, so that a real submission keeps a small future.
-        return Box::pin(dry_run(app, ctx, command)).await;
+        return Box::pin(dry_run(app, ctx, submission.namespace, command)).await;
     }
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
@@ -85,23 +87,56 @@ pub async fn open(app: &App, ctx: &RequestContext, body: Body) -> Result<Respons
 }
 
 /// Validates and applies the command against a snapshot of this node's state, without storing anything.
-async fn dry_run(app: &App, ctx: &RequestContext, mut command: Command) -> Result<Response<Body>, Problem> {
+async fn dry_run(
+    app: &App,
+    ctx: &RequestContext,
+    namespace: NamespacePath,
+    mut command: Command,
+) -> Result<Response<Body>, Problem> {
     app.read_barrier().await?;
     let (validator, state) = (app.validator().clone(), app.reader.state().clone());
     let outcome = run_blocking(move || {
         validator.prepare(&mut command)?;
         Ok::<_, ValidationError>(state.read(|view| validator.dry_run(view, command))??)
     });
-    let outcome = outcome.await?.map_err(|error| match error {
-        ValidationError::Refused(rejection) => Problem::from_rejection(rejection),
-        ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong => storage_problem(&error),
-    })?;
+    let outcome = match outcome.await? {
+        Ok(outcome) => outcome,
+        Err(ValidationError::Refused(rejection)) => {
+            let problem = Problem::from_rejection(rejection);
+            return Err(with_secret_keys(app, namespace, problem).await?);
+        }
+        Err(error @ (ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong)) => {
+            return Err(storage_problem(&error));
+        }
+    };
     let Outcome::Request(mut request) = outcome else {
         return Err(reply::unexpected_outcome(&outcome));
     };
     // Replace the generated ID, because a real request at the next log index could get the same one.
     request.id = RequestId::parse("dry-run").map_err(|error| storage_problem(&error))?;
     reply::json(&view_with_review(app, *request, Some(ctx.authenticated()?)).await?)
+}
+
+/// Names the secrets among the invalid keys, so that an editor knows which values it must not store.
+async fn with_secret_keys(app: &App, namespace: NamespacePath, problem: Problem) -> Result<Problem, Problem> {
+    let tokens = problem
+        .violations
+        .iter()
+        .filter_map(|violation| violation.pointer.split('/').nth(1));
+    let keys: BTreeSet<ConfigKey> = tokens
+        .filter_map(|token| ConfigKey::parse(&token.replace("~0", "~")).ok())
+        .collect();
+    if keys.is_empty() {
+        return Ok(problem);
+    }
+    let secret_keys = app.read_values(move |gate| {
+        let secrets = keys.into_iter().filter(|key| gate.is_secret_key(&namespace, key));
+        Ok(secrets.collect())
+    });
+    Ok(Problem {
+        secret_keys: secret_keys.await?,
+        ..problem
+    })
 }
 
 /// Detects the fields that only a change set body has.
