@@ -104,6 +104,16 @@ async fn aborted_value_is_named_and_promoted_only_by_name() {
         &format!("review {named}"),
         &["copies values that failed", "+500"],
     );
+
+    publish(
+        terminal,
+        "submit payments/workers 500 --standby surge --expires-after 1h",
+    );
+    check(
+        terminal,
+        "activate surge --context bob",
+        &["repeats all or part of a failed change"],
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -9,6 +9,7 @@ use confman_api::internal::Rejection;
 use confman_api::publish_request::PublishRequestView;
 use confman_api::setting_name::to_shown;
 use confman_api::temporary::ActivationBody;
+use confman_api::warning::Warning;
 use confman_crds::ConfigNamespace;
 use serde_json::json;
 
@@ -16,7 +17,7 @@ use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::delegation::is_within;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
-use crate::output::{confirm, print_notice};
+use crate::output::{confirm, print_notice, warnings};
 use crate::request::difference::RequestDiff;
 use crate::standby::{self, Standby};
 use crate::text::{comma_separated, sanitize, shown_keys};
@@ -157,7 +158,7 @@ fn confirm_elsewhere(options: &Options, name: &str, path: &NamespacePath) -> Res
     Ok(())
 }
 
-/// Shows the values of a standby change, and warns of the descendants that keep theirs.
+/// Shows the values of a standby change, and warns of failed values and of the descendants that keep theirs.
 fn print_effect(options: &Options, request: &PublishRequestView) {
     if !options.output.is_machine_readable() {
         let changes = request.key_changes();
@@ -168,6 +169,9 @@ fn print_effect(options: &Options, request: &PublishRequestView) {
         )));
         print_notice(RequestDiff::from_response(request).render().trim_end());
     }
+    let mut failed = request.warnings.clone();
+    failed.retain(|warning| warning.code == Warning::FAILED_BEFORE);
+    warnings::print_all(&warnings::from_response(&failed));
     for descendant in &request.unreached {
         print_notice(&sanitize(&format!(
             "warning: it does not reach {}, which overrides or does not inherit {}",

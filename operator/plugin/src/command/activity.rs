@@ -2,6 +2,8 @@
 
 mod settings;
 
+use std::time::{Duration, Instant};
+
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::activity::{ActivityKey, ActivityValue, ActivityView};
 use confman_api::audit::{AuditAction, OmissionReason};
@@ -13,6 +15,7 @@ use confman_api::text::is_file;
 use confman_api::value::ValueType;
 use confman_api::watch::ChangeKind;
 use serde::Serialize;
+use similar::{Algorithm, DiffTag, capture_diff_slices_deadline};
 
 use super::key_path::{self, Purpose};
 use crate::backend::{self, Backend};
@@ -31,6 +34,8 @@ use crate::text::{comma_separated, excerpt, sanitize, sanitize_diff, shown_path}
 const MAX_CHARS: usize = 30;
 /// How much of a shortened value is shown before its first difference.
 const CONTEXT_CHARS: usize = 14;
+/// After this time, the rest of a file is compared only roughly.
+const DIFF_TIMEOUT: Duration = Duration::from_millis(100);
 /// The width at which a reason is cut, and beyond which values go below their key.
 const LINE_CHARS: usize = 100;
 
@@ -314,13 +319,15 @@ fn describe_first_changed_line(before: &str, after: &str) -> Option<String> {
             .filter(|text| is_file(text.as_bytes()))
     };
     let (before, after) = parse(before).zip(parse(after))?;
-    let (index, (old, new)) = before
-        .lines()
-        .zip(after.lines())
-        .enumerate()
-        .find(|(_, (old, new))| old != new)?;
-    let number = index + 1;
-    let is_only_change = before.lines().skip(number).eq(after.lines().skip(number));
+    let (before, after): (Vec<_>, Vec<_>) = (before.lines().collect(), after.lines().collect());
+    let deadline = Instant::now() + DIFF_TIMEOUT;
+    let mut changes = capture_diff_slices_deadline(Algorithm::Myers, &before, &after, Some(deadline));
+    changes.retain(|change| change.tag() != DiffTag::Equal);
+    let first = changes.first()?;
+    let (removed, added) = (before.get(first.old_range())?, after.get(first.new_range())?);
+    let [old, new] = [removed, added].map(|lines| lines.first().copied().unwrap_or("(none)"));
+    let number = first.new_range().start + 1;
+    let is_only_change = changes.len() == 1 && removed.len() <= 1 && added.len() <= 1;
     let place = if is_only_change { "line" } else { "from line" };
     Some(format!("{place} {number}: {}", describe_pair(old, new, false)))
 }
@@ -380,6 +387,9 @@ mod tests {
         let file = |text: &str| json!({"namespace": "/a", "version": 1, "value": text});
         assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nx\nc\n")), "line 2: b → x");
         assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nx\ny\n")), "from line 2: b → x");
+        assert_eq!(describe(&file("a\nb\n"), &file("a\nx\nb\n")), "line 2: (none) → x");
+        assert_eq!(describe(&file("a\nb\nc\n"), &file("a\nc\n")), "line 2: b → (none)");
+        assert_eq!(describe(&file("a\n"), &file("a\nx\n")), "line 2: (none) → x");
         assert_eq!(describe(&file("a\n"), &file("x\n")), "line 1: a → x");
         assert_eq!(describe(&file("a"), &file("x")), r#""a" → "x""#);
     }
