@@ -7,9 +7,11 @@ use std::path::{Path, PathBuf};
 use crate::failure::Failure;
 use crate::files::{read_error, read_file_or_stdin};
 
-pub(super) const API_VERSION_PREFIX: &str = "confman.io/v1";
+pub(crate) const API_VERSION_PREFIX: &str = "confman.io/v1";
 const MAX_FILE_MIB: u64 = 64;
 const MAX_FILE_BYTES: u64 = MAX_FILE_MIB * 1024 * 1024;
+/// A file of up to this size is searched, to tell whether it matters.
+const MAX_SEARCHED_MIB: u64 = 256;
 const CHUNK_BYTES: u64 = 64 * 1024;
 
 #[derive(Default)]
@@ -36,7 +38,7 @@ impl Listing {
             let path = entry.path();
             if is_hidden(&path) {
                 if !path.ends_with(".git") && has_unread_manifest(&path, all_paths) {
-                    self.skip(path, "a hidden file or directory is not read, and this one has Confman manifests; add it with -f, or move it");
+                    self.skip(path, "a hidden file or directory is not read, and this one may have Confman manifests; add it with -f, or move it");
                 }
             } else if path.is_dir() {
                 if !path.is_symlink() {
@@ -54,6 +56,12 @@ impl Listing {
     fn add_file(&mut self, path: PathBuf) {
         let is_manifest = has_manifest_name(&path);
         match path.metadata() {
+            Ok(_) if is_manifest && is_too_large_to_search(&path) => {
+                let reason = format!(
+                    "it is over {MAX_SEARCHED_MIB} MiB, and is not searched for Confman objects; move it, or give narrower paths"
+                );
+                self.skip(path, &reason);
+            }
             Ok(metadata) if is_manifest && metadata.is_file() => self.files.push(path),
             // Reading a pipe or a device may never end.
             Ok(_) if is_manifest => self.skip(path, "it is not a regular file, and is not read; remove it"),
@@ -86,8 +94,17 @@ fn has_unread_manifest(path: &Path, all_paths: &[PathBuf]) -> bool {
     }
     has_manifest_name(path)
         && path.is_file()
-        && File::open(path).and_then(mentions_our_api).unwrap_or(false)
+        && may_mention_our_api(path).unwrap_or(false)
         && !all_paths.iter().any(|root| is_searched_from(root, path))
+}
+
+fn is_too_large_to_search(path: &Path) -> bool {
+    path.metadata()
+        .is_ok_and(|metadata| metadata.len() > MAX_SEARCHED_MIB * 1024 * 1024)
+}
+
+fn may_mention_our_api(path: &Path) -> io::Result<bool> {
+    Ok(is_too_large_to_search(path) || mentions_our_api(File::open(path)?)?)
 }
 
 fn sorted_entries(directory: &Path) -> io::Result<Vec<DirEntry>> {
@@ -116,11 +133,10 @@ fn is_searched_from(root: &Path, path: &Path) -> bool {
         .is_ok_and(|below| !below.ancestors().any(is_hidden))
 }
 
-/// Reads a file or standard input. A file over the limit counts as empty, unless it mentions Confman's API.
+/// Reads a file or standard input. A file over the limit counts as empty, unless it may mention Confman's API.
 pub(crate) fn read_manifests(path: &Path) -> Result<Vec<u8>, Failure> {
     if path.metadata().is_ok_and(|metadata| metadata.len() > MAX_FILE_BYTES) {
-        let is_ours = File::open(path).and_then(mentions_our_api);
-        if !is_ours.map_err(|error| read_error(path, &error))? {
+        if !may_mention_our_api(path).map_err(|error| read_error(path, &error))? {
             return Ok(Vec::new());
         }
     } else {

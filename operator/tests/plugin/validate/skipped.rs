@@ -1,5 +1,6 @@
 //! `validate` names what it skips, and `--strict` fails on it.
 
+use std::fs::File;
 use std::os::unix::fs::symlink;
 use std::process::Command;
 
@@ -53,7 +54,14 @@ fn each_skipped_file_and_object_is_named() {
     let broken = format!("{misspelt}  a: [\n");
     let cluster = object("ConfmanCluster", "prod-demo", &json!({"rootAdmins": ["group:admins"]}));
     let flux = "kind: Kustomization\nspec: {patches: [{target: {kind: ConfigSet}}]}";
+    let nested = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigSet", "spec": {"values": {"port": 99999}}});
+    let release = |object| json!({"kind": "HelmRelease", "spec": {"values": {"extraObjects": [object]}}}).to_string();
+    let (array, in_release) = (json!([nested]).to_string(), release(nested));
+    let text_in_release = release(json!(values));
     for (file, text, part) in [
+        ("c/a.json", array.as_str(), "inside another document"),
+        ("c/a.yaml", in_release.as_str(), "inside another document"),
+        ("c/a.yaml", text_in_release.as_str(), "inside another document"),
         ("c/prod/kustomization.yaml", "resources: [..]", "is not rendered"),
         ("c/Kustomization", "namePrefix: a-", "is not rendered"),
         ("c/Chart.yaml", "name: shop", "helm template"),
@@ -116,6 +124,36 @@ fn empty_input_is_named() {
     assert_skips(&checkout, "-f c -f d", &["d:1:", "is empty"]);
     checkout.write("d/kustomization.yaml", "resources: [../c]");
     checkout.check("-f d", 4, &["is not rendered"]);
+}
+
+#[test]
+fn input_with_only_unrelated_config_maps_is_named() {
+    let checkout = valid_checkout();
+    let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "rules"}, "data": {"s": SCHEMA}});
+    checkout.write("stdin", map.to_string());
+    assert_skips(&checkout, "-f - -f c", &["<stdin>:1:", "has no Confman object"]);
+
+    let reference = json!({"name": "rules", "key": "s", "digest": Digest::of(SCHEMA.as_bytes()).to_string()});
+    checkout.write(
+        "c/eu.yaml",
+        namespace("/shop/eu", json!({"schema": {"configMapRef": reference}})),
+    );
+    checkout.check("--strict -f - -f c", 0, &[]);
+}
+
+#[test]
+fn file_that_is_too_large_to_search_is_named() {
+    let checkout = valid_checkout();
+    for name in ["c/dump.json", "c/.dump.json"] {
+        let file = File::create(checkout.0.path().join(name)).expect("a file can be made");
+        file.set_len(100 << 30).expect("it can be sparse");
+    }
+    assert_skips(
+        &checkout,
+        "-f c",
+        &["c/dump.json:1:", "c/.dump.json:1:", "is not searched"],
+    );
+    checkout.check("-f c/dump.json", 2, &["limit of 64 MiB"]);
 }
 
 #[test]

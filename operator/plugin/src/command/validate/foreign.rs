@@ -3,9 +3,11 @@
 use std::path::Path;
 
 use confman_formats::config_set::objects::Object;
+use serde_json::Value;
 
 use super::finding::{Finding, Severity};
-use crate::files::search::mentions_our_api;
+use super::manifest::escape_token;
+use crate::files::search::{API_VERSION_PREFIX, mentions_our_api};
 
 const OUR_KINDS: [&str; 4] = ["ConfigSet", "ConfigNamespace", "PublishRequest", "ConfmanCluster"];
 /// Twice the data that Kubernetes allows in a `ConfigMap`.
@@ -46,10 +48,10 @@ pub(super) fn unrendered(file: &str, text: &str) -> Option<Finding> {
     Some(Finding::in_file(Severity::Skipped, file, 1, message))
 }
 
-/// Names an object of another API group that has one of Confman's kinds, or patches one.
+/// Names an object of another API group that has one of Confman's kinds, patches one, or has one inside.
 pub(super) fn unchecked_object(file: &str, object: &Object) -> Option<Finding> {
     let json = &object.json;
-    let kind = json["kind"].as_str()?;
+    let kind = json["kind"].as_str().unwrap_or_default();
     let (severity, pointer, message) = if OUR_KINDS.iter().any(|ours| ours.eq_ignore_ascii_case(kind)) {
         // Another project may use the same kind, but hardly with the same fields.
         let has_our_fields = ["namespaceRef", "clusterRef", "rootAdmins"]
@@ -63,19 +65,51 @@ pub(super) fn unchecked_object(file: &str, object: &Object) -> Option<Finding> {
         let api_version = json["apiVersion"].as_str().unwrap_or("missing");
         let message =
             format!("it is not checked, because its apiVersion is {api_version}; Confman's is confman.io/v1alpha1");
-        (severity, "/apiVersion", message)
-    } else {
-        let pointer = PATCH_POINTERS.into_iter().find(|pointer| {
-            json.pointer(pointer)
-                .is_some_and(|patches| mentions_our_kind(&patches.to_string()))
-        })?;
+        (severity, "/apiVersion".to_owned(), message)
+    } else if let Some(pointer) = find_our_patches(json) {
         let message = "its patches of Confman objects are not checked; pass the manifests that it renders instead";
-        (Severity::Skipped, pointer, message.to_owned())
+        (Severity::Skipped, pointer.to_owned(), message.to_owned())
+    } else {
+        let message = "a Confman object inside another document is not checked; pass it as a document of its own, or \
+                       pass the rendered manifests";
+        (Severity::Skipped, find_our_object(json)?, message.to_owned())
     };
     let name = json["metadata"]["name"].as_str().unwrap_or_default();
     Some(Finding {
         template: object.template.clone(),
-        object: Some(format!("{kind} {name}")),
-        ..Finding::in_file(severity, file, object.line(pointer, None), message)
+        object: (!kind.is_empty()).then(|| format!("{kind} {name}")),
+        ..Finding::in_file(severity, file, object.line(&pointer, None), message)
     })
+}
+
+fn find_our_patches(json: &Value) -> Option<&'static str> {
+    PATCH_POINTERS.into_iter().find(|pointer| {
+        json.pointer(pointer)
+            .is_some_and(|patches| mentions_our_kind(&patches.to_string()))
+    })
+}
+
+/// Returns the pointer to the first Confman object in `json`, such as one among a chart's `extraObjects`. A reference to
+/// an object has no `spec`.
+fn find_our_object(json: &Value) -> Option<String> {
+    let below = |token: String, inner: &Value| Some(format!("/{token}{}", find_our_object(inner)?));
+    match json {
+        Value::Object(members) => {
+            let has_our_api = json["apiVersion"]
+                .as_str()
+                .is_some_and(|version| version.starts_with(API_VERSION_PREFIX));
+            if has_our_api && members.contains_key("spec") {
+                return Some(String::new());
+            }
+            members
+                .iter()
+                .find_map(|(name, inner)| below(escape_token(name), inner))
+        }
+        Value::Array(items) => items
+            .iter()
+            .enumerate()
+            .find_map(|(index, item)| below(index.to_string(), item)),
+        Value::String(text) => (text.contains(API_VERSION_PREFIX) && has_our_kind(text)).then(String::new),
+        Value::Null | Value::Bool(_) | Value::Number(_) => None,
+    }
 }

@@ -21,9 +21,11 @@ pub(super) fn read(paths: &[PathBuf], default_namespace: &str) -> Result<Revisio
         revision: Revision::default(),
         files: BTreeMap::new(),
         objects: 0,
+        new_config_maps: BTreeSet::new(),
     };
+    let mut inputs = Vec::new();
     for path in paths {
-        loader.add_path(path, paths)?;
+        inputs.push((path, loader.add_path(path, paths)?));
     }
     let mut admission = Admission::default();
     let mut referenced = BTreeSet::<ObjectId>::new();
@@ -37,45 +39,63 @@ pub(super) fn read(paths: &[PathBuf], default_namespace: &str) -> Result<Revisio
             admission.admit(map)?;
         }
     }
+    // A chart or overlay that renders no Confman object often has other ConfigMaps.
+    for (path, found) in inputs {
+        if !found.has_object_or_finding && found.config_maps.is_disjoint(&referenced) {
+            loader.revision.empty_paths.push(shown_name(path));
+        }
+    }
     Ok(loader.revision)
+}
+
+/// What a file or a directory has led to.
+#[derive(Clone, Default)]
+struct Found {
+    has_object_or_finding: bool,
+    config_maps: BTreeSet<ObjectId>,
 }
 
 struct Loader<'a> {
     default_namespace: &'a str,
     revision: Revision,
-    /// Whether each file read so far led to an object or a finding.
-    files: BTreeMap<String, bool>,
-    /// The number of Confman objects and `ConfigMap`s read so far.
+    files: BTreeMap<String, Found>,
+    /// The number of Confman objects read so far.
     objects: usize,
+    /// The `ConfigMap`s of the file that is being read.
+    new_config_maps: BTreeSet<ObjectId>,
 }
 
 impl Loader<'_> {
-    fn add_path(&mut self, path: &Path, all_paths: &[PathBuf]) -> Result<(), Failure> {
+    fn add_path(&mut self, path: &Path, all_paths: &[PathBuf]) -> Result<Found, Failure> {
         let listing = list_files(path, all_paths)?;
-        let mut has_content = !listing.skipped.is_empty();
+        let mut found = Found {
+            has_object_or_finding: !listing.skipped.is_empty(),
+            config_maps: BTreeSet::new(),
+        };
         for (skipped, reason) in listing.skipped {
             self.add_skipped(&shown_name(&skipped), 1, reason);
         }
         for file in &listing.files {
-            has_content |= self.read_once(file)?;
+            let in_file = self.read_once(file)?;
+            found.has_object_or_finding |= in_file.has_object_or_finding;
+            found.config_maps.extend(in_file.config_maps);
         }
-        if !has_content {
-            self.revision.empty_paths.push(shown_name(path));
-        }
-        Ok(())
+        Ok(found)
     }
 
-    /// Returns whether the file led to an object or a finding.
-    fn read_once(&mut self, path: &Path) -> Result<bool, Failure> {
+    fn read_once(&mut self, path: &Path) -> Result<Found, Failure> {
         let file = shown_name(path);
-        if let Some(has_content) = self.files.get(&file) {
-            return Ok(*has_content);
+        if let Some(found) = self.files.get(&file) {
+            return Ok(found.clone());
         }
         let before = self.objects + self.revision.findings.len();
         self.add_file(&file, &read_manifests(path)?);
-        let has_content = self.objects + self.revision.findings.len() > before;
-        self.files.insert(file, has_content);
-        Ok(has_content)
+        let found = Found {
+            has_object_or_finding: self.objects + self.revision.findings.len() > before,
+            config_maps: std::mem::take(&mut self.new_config_maps),
+        };
+        self.files.insert(file, found.clone());
+        Ok(found)
     }
 
     fn add_file(&mut self, file: &str, bytes: &[u8]) {
@@ -125,8 +145,8 @@ impl Loader<'_> {
         match kind.parse::<Kind>() {
             Ok(Kind::ConfigMap) if api_version == "v1" => {
                 let map = self.new_manifest(file, Kind::ConfigMap, object);
+                self.new_config_maps.insert(map.id.clone());
                 self.revision.config_maps.insert(map.id.clone(), map);
-                self.objects += 1;
             }
             // Another API group may use the same kind. Without any group, `apiVersion` is missing or wrong.
             Ok(kind) if kind != Kind::ConfigMap && (is_ours || !api_version.contains('/')) => {

@@ -51,7 +51,7 @@ pub(super) struct Revision {
     pub(super) config_maps: BTreeMap<ObjectId, Manifest>,
     /// The findings about documents that are not among `manifests`.
     pub(super) findings: Vec<Finding>,
-    /// The given paths that led to no object and no finding.
+    /// The given paths that led to no finding, no Confman object, and no `ConfigMap` that one names.
     pub(super) empty_paths: Vec<String>,
 }
 

@@ -25,8 +25,7 @@ pub(super) fn run(input: &Input) -> Result<Results, Failure> {
         plans: Vec::new(),
     };
     for path in &input.head.empty_paths {
-        let message =
-            "this input is empty, or has no Confman object or ConfigMap; check the path, or the command that writes it";
+        let message = "this input is empty, or has no Confman object; check the path, or the command that writes it";
         results
             .findings
             .push(Finding::in_file(Severity::Skipped, path, 1, message.to_owned()));
