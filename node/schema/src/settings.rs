@@ -4,7 +4,7 @@
 //! Spring file, and the `contentSchema` of `application.yml` also applies to dotted names, other files and keys. Each
 //! setting is checked alone, in addition to the ordinary validation.
 
-mod probe;
+pub(super) mod probe;
 
 use std::collections::BTreeMap;
 
@@ -22,7 +22,7 @@ use super::confman::{DEPRECATED, ENCRYPTED, SECRET_REF, SENSITIVE};
 use super::content::{PARSER_STACK_BYTES, decode};
 use super::fault::Fault;
 use super::outline::{Expected, Place, Step};
-use super::placeholders::{is_indirect, resolve_defaults};
+use super::placeholders::resolve_defaults;
 use super::pointer::join;
 use super::setting_scope::FileSchema;
 
@@ -95,6 +95,7 @@ impl<'a> SettingCheck<'a> {
             pointer,
             line: None,
             text: text.as_deref(),
+            boolean: None,
         });
         if let JsonKind::Array(items) = value.kind() {
             for (index, item) in items.enumerate() {
@@ -123,6 +124,9 @@ impl<'a> SettingCheck<'a> {
         }
         if let Some(text) = &known {
             faults.extend(self.content_faults(setting, text));
+        }
+        if faults.is_empty() {
+            faults.extend(self.boolean_fault(setting));
         }
         for mut fault in faults {
             fault.pointer = format!("{}{}", join("", self.key), setting.pointer);
@@ -164,6 +168,20 @@ impl<'a> SettingCheck<'a> {
         Some(Fault::new(keyword, &message, text.as_bytes()))
     }
 
+    /// Refuses an unquoted word such as `NO` if the `false` that the application gets is no valid text. Spring converts a
+    /// boolean back to a constant such as `OFF`, so `enum` does not count.
+    fn boolean_fault(&self, setting: &Setting<'_>) -> Option<Fault> {
+        let text = setting.boolean?.to_string();
+        let mut faults = self.key_faults(setting.name, &text);
+        faults.extend(self.content_faults(setting, &text));
+        let about_text = ["pattern", "format", "minLength", "maxLength"];
+        let fault = faults
+            .iter()
+            .find(|fault| about_text.contains(&fault.keyword.as_str()))?;
+        let message = "is not quoted, so Spring reads it as a boolean; quote it";
+        Some(Fault::new(&fault.keyword, message, text.as_bytes()))
+    }
+
     /// Applies what the schema says about keys and their members.
     fn key_faults(&self, name: &str, text: &str) -> Vec<Fault> {
         let mut faults = Vec::new();
@@ -187,12 +205,12 @@ impl<'a> SettingCheck<'a> {
             return faults;
         };
         let names = &self.schema.summary().key_names;
-        let is_default = setting.text.is_some_and(is_indirect);
+        let is_literal = setting.text == Some(text);
         for file in &self.files {
             for (id, root) in &file.roots {
                 for (mut place, text) in self.find_scalars(*root, setting.name, text) {
                     // The ordinary validation sees a literal that is written in the schema's own spelling.
-                    if is_default || place.pointer() != setting.pointer || !file.is_for(names, self.key) {
+                    if !is_literal || place.pointer() != setting.pointer || !file.is_for(names, self.key) {
                         place.steps.insert(0, Step::Member(id.clone()));
                         faults.extend(probe::find_faults(index, &place, text));
                     }

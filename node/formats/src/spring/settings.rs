@@ -16,6 +16,8 @@ pub struct Setting<'a> {
     pub line: Option<usize>,
     /// The value as text, from which Spring converts it. `None` for a null, an object or a list.
     pub text: Option<&'a str>,
+    /// What Spring makes of an unquoted `yes`, `no`, `on` or `off`, whose `text` is as written.
+    pub boolean: Option<bool>,
 }
 
 /// Visits every value in every document of the file `key`, whatever its profile. Objects and lists are visited too, so
@@ -39,6 +41,11 @@ fn visit_node(name: &str, pointer: &str, node: Node, visit: &mut dyn FnMut(&Sett
         pointer,
         line: Some(node.line),
         text: text.as_deref(),
+        boolean: if let Value::YamlBool(_, boolean) = node.value {
+            Some(boolean)
+        } else {
+            None
+        },
     });
     if let Value::Map(members) = node.value {
         for (inner, member) in members {

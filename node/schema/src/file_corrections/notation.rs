@@ -1,4 +1,5 @@
-//! Finds the faults that only Spring's notation causes: a placeholder, or another spelling of an allowed name.
+//! Finds the faults that only Spring's notation causes: a placeholder, text that it converts, or another spelling of an
+//! allowed name.
 //!
 //! The values of those settings are checked by `settings`.
 
@@ -13,6 +14,7 @@ use crate::metered::{MeteredJson, MeteredNode};
 use crate::outline::{Expected, Outline, Place, Step};
 use crate::placeholders::is_indirect;
 use crate::pointer::join;
+use crate::settings::probe;
 
 const STEPS_PER_NAME_BYTE: u64 = 8;
 
@@ -62,7 +64,10 @@ impl Notation<'_> {
         }
         if let Some(text) = value.as_str() {
             charge(text.len() as u64);
-            return fault.keyword != "false" && is_indirect(text) && self.is_setting(&fault.pointer);
+            let Some(place) = self.find_setting(&fault.pointer).filter(|_| fault.keyword != "false") else {
+                return false;
+            };
+            return is_indirect(text) || self.is_valid_once_converted(place, text, error);
         }
         let (ValidationErrorKind::AnyOf { context } | ValidationErrorKind::OneOfNotValid { context }) = error.kind()
         else {
@@ -78,11 +83,21 @@ impl Notation<'_> {
         faults.iter().all(|fault| self.excuses(json, error, fault))
     }
 
-    fn is_setting(&self, pointer: &str) -> bool {
+    fn find_setting(&self, pointer: &str) -> Option<Place> {
         let places = self.outline.find_places(self.root, &to_name(pointer));
         places
-            .iter()
-            .any(|place| place.expected != Expected::Object && place.pointer() == pointer)
+            .into_iter()
+            .find(|place| place.expected != Expected::Object && place.pointer() == pointer)
+    }
+
+    /// Returns whether `error` is only about the type of `text`, as for `"8080"` or `yes`. A setting that is checked alone
+    /// does not see the conditions of its object, so those stay.
+    fn is_valid_once_converted(&self, mut place: Place, text: &str, error: &ValidationError<'_>) -> bool {
+        if place.expected == Expected::List || probe::depends_on_condition(error.evaluation_path().as_str()) {
+            return false;
+        }
+        place.steps.insert(0, Step::Member(self.id.to_owned()));
+        probe::find_faults(self.index, &place, text).is_empty()
     }
 
     /// Returns whether the schema allows each setting in `value`, once that has the schema's spelling.

@@ -13,7 +13,7 @@ use crate::outline::{Expected, Place};
 const STEPS_PER_LEVEL: u64 = 64;
 
 /// Returns the faults of `text` at `place`, once it is converted to the expected type as Spring would.
-pub(super) fn find_faults(validator: &Validator<MeteredJson>, place: &Place, text: &str) -> Vec<Fault> {
+pub(crate) fn find_faults(validator: &Validator<MeteredJson>, place: &Place, text: &str) -> Vec<Fault> {
     charge(STEPS_PER_LEVEL * place.steps.len() as u64 + text.len() as u64);
     let conversions = if place.expected == Expected::Text {
         [None, None]
@@ -88,7 +88,7 @@ fn is_about_setting(error: &ValidationError<'_>, depth: usize) -> bool {
 }
 
 /// Returns whether `keywords` pass an `if` of an enclosing object, which has not seen that object's other members.
-fn depends_on_condition(keywords: &str) -> bool {
+pub(crate) fn depends_on_condition(keywords: &str) -> bool {
     let mut is_conditional = false;
     let mut tokens = keywords.split('/');
     while let Some(token) = tokens.next() {

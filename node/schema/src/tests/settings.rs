@@ -206,6 +206,35 @@ fn nested_placeholder_counts_as_its_default() {
 }
 
 #[test]
+fn nested_and_dotted_settings_are_judged_as_spring_converts_them() {
+    let app = json!({"properties": {
+        "country": {"type": "string", "pattern": "^[A-Z]{2}$"},
+        "cache": {"type": "boolean"},
+        "port": {"type": "integer", "maximum": 65_535},
+        "level": {"type": "string", "enum": ["OFF", "INFO"]},
+    }});
+    let file = json!({"contentMediaType": "application/yaml", "contentSchema": {"properties": {"app": app}}});
+    let schemas = bind_at(6, &json!({"properties": {"application.yml": file}}));
+    for (setting, is_valid) in [
+        ("country: SE", true),
+        ("country: 'NO'", true),
+        ("country: NO", false),
+        ("cache: yes", true),
+        ("cache: maybe", false),
+        ("port: '8080'", true),
+        ("port: '99999'", false),
+        ("port: '8_080'", false),
+        ("port: 99_999", false),
+        ("level: OFF", true),
+    ] {
+        for text in [format!("app:\n  {setting}"), format!("app.{setting}")] {
+            let violations = schemas.violations(&object(&json!({"application.yml": text})));
+            assert_eq!(violations.is_empty(), is_valid, "{text}: {violations:?}");
+        }
+    }
+}
+
+#[test]
 fn closed_object_allows_other_spellings_of_its_members() {
     let closed = |members: Value| json!({"type": "object", "properties": members, "additionalProperties": false});
     let db = closed(json!({"max-pool": {"type": "integer", "maximum": 9}}));
