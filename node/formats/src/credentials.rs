@@ -235,7 +235,11 @@ fn match_by_name(name: &str, value: &str) -> Option<Match> {
     let words = split_words(name);
     let is_secret = match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         // In nginx, these directives name upstreams.
-        [.., "proxy" | "fastcgi" | "grpc" | "scgi" | "uwsgi", "pass"] | [] => false,
+        [.., "proxy" | "fastcgi" | "grpc" | "scgi" | "uwsgi", "pass"]
+        // These count or order something.
+        | [.., "max" | "min", "token"]
+        | [.., "first" | "second" | "single" | "multi", "pass"]
+        | [] => false,
         [.., before, "key"] => KEY_QUALIFIERS.contains(before),
         [.., "secret", "key", "base"] => true,
         [.., last] => CREDENTIAL_WORDS.contains(last) || last.ends_with("password"),
@@ -314,6 +318,7 @@ mod tests {
             ("url", "postgres://your-user:hunter2@example.com", 1),
             (".env", "TOKEN=changeme\nPASSWORD=hunter2", 2),
             ("PGPASSWORD", "123456", 1),
+            ("password", "/k8Jq2Zp3vX9wAbCdEf0123==", 1),
             ("stripe.apiKey", "abcdef", 1),
             ("AWS_SECRET_ACCESS_KEY", "abcdef", 1),
             ("Db", "Host=db;Username=shop;Password=hunter2", 1),
@@ -350,6 +355,9 @@ mod tests {
             ("password", "${DB_PASSWORD}"),
             ("password", "vault://shop/db#password"),
             ("TokenLifetimeMinutes", "120"),
+            ("max_token", "4096"),
+            ("first_pass", "lint"),
+            ("password", "/run/secrets/db"),
             ("app.json", r#"{"mountToken":true}"#),
             ("cache.key", "orders"),
             ("url", "amqp://localhost:5672/a@b"),

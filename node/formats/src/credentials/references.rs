@@ -1,7 +1,7 @@
 //! Recognises values that say where a credential is: a variable, a lookup, or the name of a Secret or a file.
 
 /// How templates and secret stores start a reference, a location or encrypted text.
-const PREFIXES: &str = "${ $( {{ {env. {file. < % #{ / {cipher} ENC( ENC[ $ANSIBLE_VAULT $__env{ $__file{ $__vault{ \
+const PREFIXES: &str = "${ $( {{ {env. {file. < % #{ {cipher} ENC( ENC[ $ANSIBLE_VAULT $__env{ $__file{ $__vault{ \
     vault: keyvault: env:// k8s:// sm:// http:// https://";
 /// How programs start to look a value up.
 const LOOKUPS: &str = "$ENV{ $env: ENV[ ENV.fetch( env( getenv( sys.env( os.environ os.getenv( process.env. \
@@ -25,7 +25,10 @@ pub(super) fn is_among(list: &str, word: &str) -> bool {
 pub(super) fn is_not_literal(value: &str) -> bool {
     let value = value.trim();
     let is_variable = |name: &str| name.chars().all(|it| it.is_ascii_uppercase() || it == '_');
+    // Base64 can start with a slash too.
+    let is_path = value.starts_with('/') && !value.ends_with('=');
     value.len() < 3
+        || is_path
         || PREFIXES.split(' ').any(|start| value.starts_with(start))
         || KEYWORDS.split(' ').any(|word| value.eq_ignore_ascii_case(word))
         || value.strip_prefix('$').is_some_and(is_variable)
