@@ -41,6 +41,17 @@ test("History, Compare and the reviewer see an aborted value, and Now promotes i
     .toMatchObject({ delivery: { state: "RollingOut" } });
 });
 
+test("an activation names the aborted line that it would deliver", async ({ node, open }) => {
+  await createStaged(node, "/staging");
+  const { id } = await node.publish("/staging", file(0, "info"));
+  await node.publish("/staging", file(0, "off"), "Mute", { standby: "mute", expiresAfter: "1h" });
+  await node.call("ada", "POST", "/rollouts/staging", { action: "abort", request: id });
+
+  const page = await open("bob", "/?view=standby&namespace=/staging");
+  await button(page, "Activate").click();
+  await expect(page.getByRole("dialog")).toContainText("repeats all or part of a failed change");
+});
+
 test("an undo leads to a descendant's copy, which is reverted there", async ({ node, open }) => {
   await node.createNamespace("/shop");
   await node.createNamespace("/shop/eu");

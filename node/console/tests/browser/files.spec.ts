@@ -106,6 +106,31 @@ test("Take back shows a conflict, which is resolved with the earlier lines or by
   expect(await node.values("/web")).toEqual({ "nginx.conf": chosen, workers: 4 });
 });
 
+test("Activity offers Take back for a line that was edited again", async ({ node, open }) => {
+  await addFile(node);
+  await node.publish("/web", { "nginx.conf": file({ 16: "limit 100;" }) }, "Lower the limit");
+  await node.publish("/web", { "nginx.conf": file({ 16: "limit 200;", 5: "fix;" }) });
+  const page = await open("ada", "/activity/web");
+  const harmful = page.getByRole("article").filter({ hasText: "Lower the limit" });
+  await loadAllPages(page, harmful, 1);
+
+  await button(harmful, "Take back").click();
+  await button(page, "Use the earlier lines").click();
+  await submitAndApprove(page, node);
+  expect(await node.values("/web")).toEqual({ "nginx.conf": file({ 5: "fix;" }), workers: 4 });
+});
+
+test("a file with CRLF keeps it in edited and new lines", async ({ node, open }) => {
+  await node.createNamespace("/web");
+  await node.publish("/web", { "nginx.conf": "user nobody;\r\npid run;\r\n" });
+  const page = await open("ada", "/edit/web?key=nginx.conf");
+  await page.getByLabel("Value of nginx.conf").press("ControlOrMeta+Home");
+  await page.keyboard.press("End");
+  await page.keyboard.type(" # one\ndaemon off;");
+  await submitAndApprove(page, node);
+  expect(await node.values("/web")).toEqual({ "nginx.conf": "user nobody; # one\r\ndaemon off;\r\npid run;\r\n" });
+});
+
 test("an import warns of lost comments, and Compare names a missing namespace", async ({ node, open }) => {
   await addFile(node);
   const page = await open("ada", "/edit/web");

@@ -14,6 +14,7 @@ import { ProposeDialog } from "../../diff/ProposeDialog";
 import { shownKey } from "../../keys";
 import { isWithin } from "../../paths";
 import { urls } from "../../urls";
+import { fileText } from "../../values";
 import { TakeBack } from "../actions/TakeBack";
 import { type Activity, inverseOf } from "./changes";
 import { RestorePreview } from "./RestoreDialog";
@@ -23,6 +24,12 @@ function stands({ action, request, keys, delivery }: Activity): boolean {
   if (request && action !== "config.published") return false;
   if (!keys.some(({ replaced }) => replaced)) return true;
   return Boolean(request && delivery && delivery.state !== "Replaced" && delivery.state !== "Ended");
+}
+
+/** Later edits of a file's lines do not end its way back: the revert shows them as conflicts. */
+function hasOverwrittenFile({ action, keys, delivery }: Activity): boolean {
+  const hasFile = keys.some(({ after }) => fileText(after ?? {}) !== undefined);
+  return action === "config.published" && delivery?.state === "Replaced" && hasFile;
 }
 
 /** Equal for two lists of changes that do the same. */
@@ -69,9 +76,8 @@ export function RevertButton({ change }: { change: Activity }): ReactNode {
           Revert pending
         </Link>
       )}
-      {request && stands(change) ? (
-        <TakeBack id={request.id} size="xs" />
-      ) : (
+      {request && (stands(change) || hasOverwrittenFile(change)) && <TakeBack id={request.id} size="xs" />}
+      {!(request && stands(change)) && (
         <Button
           variant="default"
           size="xs"

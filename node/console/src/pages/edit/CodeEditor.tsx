@@ -55,12 +55,22 @@ const replaceSelectedText = EditorView.domEventHandlers({
   },
 });
 
+/** Whether every line of `text` ends in exactly CRLF. Such a file is edited with LF, and keeps CRLF in new lines too. */
+function usesCrlf(text: string): boolean {
+  return text.includes("\r\n") && !/(^|[^\r])\n|\r\r\n/.test(text);
+}
+
 /** Tab moves the focus on, as in any other field. */
 export function CodeEditor({ label, value, isJson, name = "", autoFocus, onChange }: Props): ReactNode {
   const parent = useRef<HTMLDivElement>(null);
   const view = useRef<EditorView>(undefined);
-  const current = useEffectEvent(() => ({ value, autoFocus, onChange }));
   const isReadOnly = !onChange;
+  const hidesCarriageReturns = !isReadOnly && usesCrlf(value);
+  const shown = hidesCarriageReturns ? value.replaceAll("\r\n", "\n") : value;
+  const current = useEffectEvent(() => ({ shown, autoFocus }));
+  const report = useEffectEvent((text: string): void => {
+    onChange?.(hidesCarriageReturns ? text.replace(/\r?\n/g, "\r\n") : text);
+  });
   const isSearchable = isLarge(value);
   const syntax = isJson ? "json" : syntaxOf(name, value);
   const { data: tools } = useQuery({
@@ -73,7 +83,7 @@ export function CodeEditor({ label, value, isJson, name = "", autoFocus, onChang
   useEffect(() => {
     const editor = new EditorView({
       parent: parent.current ?? undefined,
-      doc: current().value,
+      doc: current().shown,
       extensions: [
         EditorView.cspNonce.of(cspNonce()),
         // Otherwise editing a value would turn its CRLF into LF.
@@ -87,7 +97,7 @@ export function CodeEditor({ label, value, isJson, name = "", autoFocus, onChang
         isReadOnly ? [EditorState.readOnly.of(true), EditorView.editable.of(false)] : replaceSelectedText,
         extras.of([]),
         EditorView.updateListener.of(({ docChanged, state }) => {
-          if (docChanged) current().onChange?.(state.doc.toString());
+          if (docChanged) report(state.doc.toString());
         }),
       ],
     });
@@ -103,10 +113,10 @@ export function CodeEditor({ label, value, isJson, name = "", autoFocus, onChang
 
   useEffect(() => {
     const editor = view.current;
-    if (editor && editor.state.doc.toString() !== value) {
-      editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert: value } });
+    if (editor && editor.state.doc.toString() !== shown) {
+      editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert: shown } });
     }
-  }, [value]);
+  }, [shown]);
 
   return (
     <div>

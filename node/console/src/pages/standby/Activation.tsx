@@ -7,6 +7,7 @@ import { refreshAfterDecision, useRequest } from "../../api/queries";
 import type { PublishRequest } from "../../api/types";
 import { activate } from "../../api/writes";
 import { useLogin, useRefusal } from "../../auth/login";
+import { Warnings } from "../../components/consequences";
 import { DialogFooter } from "../../components/DialogFooter";
 import { Principal } from "../../components/Principal";
 import { ErrorAlert, Notice, Pending } from "../../components/states";
@@ -154,6 +155,7 @@ function Confirmation({ standby, isEnd, onClose }: Props & { isEnd: boolean; onC
           (query.data ? (
             <>
               <RequestValues request={query.data} />
+              <Warnings warnings={query.data.warnings?.filter(({ code }) => code === "FailedBefore")} />
               <Unreached request={query.data} />
             </>
           ) : (
