@@ -24,6 +24,10 @@ fn connect(router: &Router) -> DuplexStream {
 }
 
 fn connect_until(router: &Router, stop: CancellationToken) -> DuplexStream {
+    connect_with_timeout(router, stop, SHORT_TIMEOUT)
+}
+
+fn connect_with_timeout(router: &Router, stop: CancellationToken, timeout: Duration) -> DuplexStream {
     let (server_side, client_side) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     let is_proxy = false;
@@ -34,11 +38,11 @@ fn connect_until(router: &Router, stop: CancellationToken) -> DuplexStream {
         connection: Connection::new(&pool, Peer { address, is_proxy }),
         is_tls: false,
         certificates: None,
-        idle_timeout: SHORT_TIMEOUT,
+        idle_timeout: timeout,
     };
     let router = router.clone();
     tokio::spawn(async move {
-        let protocols = Arc::new(Protocols::new(SHORT_TIMEOUT, FlowControlWindows::WIDE));
+        let protocols = Arc::new(Protocols::new(timeout, FlowControlWindows::WIDE));
         serve_http(server_side, protocols, router, client, stop).await;
     });
     client_side
@@ -46,7 +50,11 @@ fn connect_until(router: &Router, stop: CancellationToken) -> DuplexStream {
 
 /// Returns an HTTP/2 client, and a task that ends when its connection closes.
 async fn connect_http2(router: &Router) -> (SendRequest<Empty<bytes::Bytes>>, JoinHandle<hyper::Result<()>>) {
-    let stream = TokioIo::new(connect(router));
+    start_http2(connect(router)).await
+}
+
+async fn start_http2(stream: DuplexStream) -> (SendRequest<Empty<bytes::Bytes>>, JoinHandle<hyper::Result<()>>) {
+    let stream = TokioIo::new(stream);
     let mut client = http2::Builder::new(TokioExecutor::new());
     let client = client
         .initial_stream_window_size(CLIENT_WINDOW_BYTES)
@@ -112,11 +120,37 @@ async fn unread_response_is_dropped_but_quiet_stream_stays() {
     dropped.cancelled().await;
     assert!(!quiet_dropped.is_cancelled());
     assert!(large.into_body().collect().await.is_err(), "the stream is reset");
+}
 
-    // A client that keeps reading gets the whole body.
-    let large = client.send_request(get_request("/large")).await;
-    let body = large.expect("an answer").into_body().collect().await;
-    assert_eq!(body.expect("a whole answer").to_bytes().len(), 1 << 20);
+/// Reads a response of `size` bytes so slowly that it takes longer than `timeout`, and returns how many have arrived.
+async fn read_slowly(size: usize, timeout: Duration) -> usize {
+    let router = Router::new().route("/", get(move || async move { vec![0_u8; size] }));
+    let stream = connect_with_timeout(&router, CancellationToken::new(), timeout);
+    let (mut client, _connection) = start_http2(stream).await;
+    let Ok(response) = client.send_request(get_request("/")).await else {
+        return 0;
+    };
+    let mut chunks = response.into_body().into_data_stream();
+    let mut received = 0;
+    while let Some(Ok(chunk)) = chunks.next().await {
+        received += chunk.len();
+        tokio::time::sleep(timeout / 100).await;
+    }
+    received
+}
+
+#[tokio::test]
+async fn client_that_keeps_reading_outlasts_the_stall_timeout() {
+    let size = 250 * CLIENT_WINDOW_BYTES as usize;
+    // A busy machine can stall the client itself, so an incomplete read is repeated with a longer timeout.
+    let mut received = 0;
+    for factor in [2, 10, 50] {
+        received = read_slowly(size, SHORT_TIMEOUT * factor).await;
+        if received == size {
+            break;
+        }
+    }
+    assert_eq!(received, size);
 }
 
 fn long_lived(body: Body) -> http::Response<Body> {
