@@ -40,6 +40,8 @@ const KEY_QUALIFIERS: [&str; 11] = [
     "secret",
     "signing",
 ];
+/// After these words, as in `max_token` or `first_pass`, a token or a pass is no credential.
+const COUNTING_WORDS: [&str; 4] = ["first", "max", "min", "multi"];
 /// Prefixes of well-known tokens, each with the minimum length of a complete token.
 const TOKEN_PREFIXES: [(&str, usize); 16] = [
     ("AKIA", 20),
@@ -235,11 +237,8 @@ fn match_by_name(name: &str, value: &str) -> Option<Match> {
     let words = split_words(name);
     let is_secret = match words.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
         // In nginx, these directives name upstreams.
-        [.., "proxy" | "fastcgi" | "grpc" | "scgi" | "uwsgi", "pass"]
-        // These count or order something.
-        | [.., "max" | "min", "token"]
-        | [.., "first" | "second" | "single" | "multi", "pass"]
-        | [] => false,
+        [.., "proxy" | "fastcgi" | "grpc" | "scgi" | "uwsgi", "pass"] | [] => false,
+        [.., before, "pass" | "token"] if COUNTING_WORDS.contains(before) => false,
         [.., before, "key"] => KEY_QUALIFIERS.contains(before),
         [.., "secret", "key", "base"] => true,
         [.., last] => CREDENTIAL_WORDS.contains(last) || last.ends_with("password"),
