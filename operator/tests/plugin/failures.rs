@@ -104,6 +104,16 @@ async fn aborted_value_is_named_and_promoted_only_by_name() {
         &format!("review {named}"),
         &["copies values that failed", "+500"],
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activation_names_the_aborted_value_that_it_delivers() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    add_rollout(terminal).await;
+    publish(terminal, "submit payments/workers 500");
+    wait_for_rollout(terminal, "stage canary").await;
+    check(terminal, "rollout abort payments -m OOM --context bob", &["Aborted"]);
 
     publish(
         terminal,
