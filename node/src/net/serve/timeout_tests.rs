@@ -131,10 +131,14 @@ async fn read_slowly(size: usize, timeout: Duration) -> usize {
         return 0;
     };
     let mut chunks = response.into_body().into_data_stream();
-    let mut received = 0;
+    let (mut received, mut next_pause) = (0, 0);
     while let Some(Ok(chunk)) = chunks.next().await {
         received += chunk.len();
-        tokio::time::sleep(timeout / 100).await;
+        // Frames can be much smaller than the window, so the pauses follow the bytes.
+        if received >= next_pause {
+            next_pause += CLIENT_WINDOW_BYTES as usize;
+            tokio::time::sleep(timeout / 100).await;
+        }
     }
     received
 }
