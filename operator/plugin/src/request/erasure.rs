@@ -270,6 +270,14 @@ mod tests {
     }
 
     #[test]
+    fn copy_from_an_older_node_names_its_request_by_its_place() {
+        for (place, request) in [("request uid-pasted", Some("uid-pasted")), ("version 2 of token", None)] {
+            let copy = serde_json::from_value(json!({"namespace": "/teams", "place": place})).expect("a copy");
+            assert_eq!(request_of(&copy), request);
+        }
+    }
+
+    #[test]
     fn plan_names_kept_copies_and_objects_but_not_the_value() {
         let body = json!({"namespace": "/teams", "targets": [{"kind": "values", "requestId": "uid-pasted"}]});
         let view = json!({"beyondReach": ["Rotate the secret."], "copies": [
