@@ -1,4 +1,4 @@
-import { expect, type Page } from "@playwright/test";
+import { expect, type Page, type Route } from "@playwright/test";
 
 import { addKey, button, diffOf, expectState, region, replaceText, test, visit } from "../support/fixtures";
 import { inspect } from "../support/inspect";
@@ -47,6 +47,20 @@ test("the editor opens with the keys of the namespace and its schema", async ({ 
   await button(page, "Set retries").click();
   await expect(page.getByLabel("Value of retries")).toBeFocused();
   await expect(rows).toHaveCount(4);
+});
+
+test("an editor that loads late leaves the focus in the field that is in use", async ({ node, open }) => {
+  await addShop(node);
+  const page = await open("eddy", "/edit/shop");
+  const requested = new Promise<Route>((resolve) => void page.route("**/CodeEditor-*.js", resolve));
+  const editor = await addKey(page, "gateway");
+  const nextKey = page.getByLabel("Key to add or change");
+  await nextKey.pressSequentially("reg");
+  await (await requested).continue();
+  await expect(editor).toBeVisible();
+  await page.keyboard.type("ion");
+  await expect(nextKey).toHaveValue("region");
+  await expect(editor).toHaveText("");
 });
 
 const LINES = Array.from({ length: 300 }, (_, index) => index + 1);

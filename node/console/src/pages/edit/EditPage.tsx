@@ -141,6 +141,8 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
     setFocused(key);
     setSearch("");
   };
+  // The editor loads late. If the user has moved on by then, it must not catch what is typed into another field.
+  const keepFocus = (): void => setFocused(undefined);
   const addImported = (parsed: KeyChange[], isTyped: boolean): void => {
     const changes = isTyped ? parsed : parsed.map((it) => withKnownType(it, hints.get(it.key), live.get(it.key)?.type));
     const added = changes.map((each) => ({ ...editOfChange(each, versionOf(each.key)), isSecret: isSecret(each.key) }));
@@ -199,7 +201,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
   const edited = new Set(edits.map(({ key }) => key));
   if (amending.isPending || parameters.has("amend")) return <Loading />;
   return (
-    <div className="stack" data-dragging={isDragging || undefined}>
+    <div className="stack" data-dragging={isDragging || undefined} onFocus={keepFocus} onInput={keepFocus}>
       <PageHeader
         title={`Edit ${namespace}`}
         actions={
