@@ -90,7 +90,7 @@ pub(crate) fn keeps_part_of_change(before: &ConfigValue, after: &ConfigValue, la
     large_work::run_on(sides, || {
         let [before, after, later] =
             sides.map(|side| side.json_string().map_or_else(|| side.to_json_text(), String::from));
-        words::keep_part_of_change(&before, &after, &later)
+        words::has_words_of_change(&before, &after, &later)
     })
 }
 

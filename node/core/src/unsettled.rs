@@ -77,7 +77,7 @@ impl Unsettled {
     }
 
     /// Returns whether readers are not expected to keep or to get this change: it is temporary, or has failed.
-    pub(crate) fn is_passing(&self) -> bool {
+    pub fn is_passing(&self) -> bool {
         self.change.is_temporary() || self.change.has_failed()
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use diffy::{DiffOptions, Line, Patch};
 
-use super::words::keep_part_of_change;
+use super::words::has_words_of_change;
 
 /// What happens if both sides give one setting a new value.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,7 +55,7 @@ pub(super) fn merge(base: &str, ours: &str, theirs: &str, same_setting: SameSett
         let changed = changed_settings(&lines, &all);
         others.retain(|other| {
             let our_line = changed.get(&other.start).filter(|_| other.is_same_setting(&lines));
-            our_line.is_none_or(|our_line| keep_part_of_change(&other.lines.concat(), lines[other.start], our_line))
+            our_line.is_none_or(|our_line| has_words_of_change(&other.lines.concat(), lines[other.start], our_line))
         });
     }
     all.extend(others);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 /// Returns whether `later` has a word that `after` added to `before`. A change that only removed words is kept while one
 /// of them is missing, and any other change counts as kept.
-pub(super) fn keep_part_of_change(before: &str, after: &str, later: &str) -> bool {
+pub(super) fn has_words_of_change(before: &str, after: &str, later: &str) -> bool {
     let [before, after, later] = [before, after, later].map(count_words);
     let added = surplus(&after, &before);
     if !added.is_empty() {

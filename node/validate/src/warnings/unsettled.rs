@@ -3,7 +3,7 @@
 use confman_core::effect::{Effect, ViewEffect};
 use confman_core::publish_request::{PublishRequest, RequestedChange};
 use confman_core::snapshot::Snapshot;
-use confman_core::unsettled::{Cause, Stack, Unsettled};
+use confman_core::unsettled::{Cause, Stack};
 use confman_core::value::ConfigValue;
 use confman_core::warning::Warning;
 
@@ -110,9 +110,8 @@ fn unfinished_warnings<V: Snapshot>(
     change: &RequestedChange<'_>,
     stack: &Stack,
 ) -> Result<Vec<Warning>, V::Error> {
-    let is_on_its_way = |unsettled: &Unsettled| !unsettled.change.is_temporary() && !unsettled.change.has_failed();
     let is_permanent = request.terms.expires_after.is_none() && request.terms.standby.is_none();
-    if !is_permanent || !stack.changes().any(|unsettled| is_on_its_way(unsettled)) {
+    if !is_permanent || stack.changes().all(|unsettled| unsettled.is_passing()) {
         return Ok(Vec::new());
     }
     let key = change.key;
@@ -124,7 +123,7 @@ fn unfinished_warnings<V: Snapshot>(
     let kept = baseline.carried_changes(key, stack, change.value)?;
     let mut warnings = Vec::new();
     for unsettled in baseline.carried_changes(key, stack, lasting.as_ref())? {
-        if is_on_its_way(unsettled) && kept.iter().all(|other| other.change.index != unsettled.change.index) {
+        if !unsettled.is_passing() && kept.iter().all(|other| other.change.index != unsettled.change.index) {
             let id = unsettled.change.id();
             let message = format!("{id} has not finished its rollout, and this replaces its change");
             warnings.push(Warning::new(Warning::REPLACES_UNFINISHED, key, message));
