@@ -49,3 +49,9 @@ jobs:
           name: ${{ matrix.suite }}
           path: target/nightly
           retention-days: 14
+      - if: failure() && matrix.suite == 'fuzz'
+        uses: actions/upload-artifact@v6
+        with:
+          name: fuzz-failures
+          path: ~/.cache/confman/fuzz/failures
+          retention-days: 14

@@ -57,6 +57,13 @@ fn missing_prerequisite_skips_with_reason() {
 }
 
 #[test]
+fn skipped_suite_fails_the_run_in_ci() {
+    let checkout = checkout("skip-in-ci", "other 1m absent\npasses 1m\n");
+    assert_contains(&checkout.run(&format!("CI=true {NIGHTLY}"), 1), "0 failed, 1 skipped");
+    checkout.run(&format!("CI=true SUITES=passes {NIGHTLY}"), 0);
+}
+
+#[test]
 fn timeout_fails_the_suite_and_ends_its_processes() {
     let checkout = checkout("timeout", "hangs 3s\npasses 1m\n");
     let output = checkout.run(&format!("CONFMAN_NIGHTLY_GRACE=3 {NIGHTLY}"), 1);
