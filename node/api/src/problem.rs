@@ -7,6 +7,7 @@ use confman_core::setting_name::show_keys;
 use confman_core::warning::Warning;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use utoipa::openapi::schema::{ObjectBuilder, SchemaType, Type};
 
 use crate::merge::ConflictedFile;
 
@@ -226,8 +227,16 @@ pub struct Problem {
     pub retry_after: Option<u64>,
     /// The structured rejection, if the state machine rejected the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<Object>)]
+    #[schema(schema_with = rejection_schema)]
     pub rejection: Option<Box<Rejection>>,
+}
+
+fn rejection_schema() -> ObjectBuilder {
+    let description = "The structured rejection, if the state machine rejected the request. One without details is \
+                       only its name.";
+    ObjectBuilder::new()
+        .schema_type(SchemaType::from_iter([Type::Object, Type::String, Type::Null]))
+        .description(Some(description))
 }
 
 impl Problem {

@@ -9,6 +9,7 @@ use confman_core::namespace::{
     Channels, Freeze, Governance, HistoryRetention, NamespaceSettings, PublishMode, RollbackMode, SchemaBinding,
     SchemaReference, SettingsDocument, WarningMode, Workflow,
 };
+use confman_core::outcome::Rejection;
 use confman_core::principal::Principal;
 use confman_core::publish_request::PullRequestRecord;
 use confman_core::safeguards::{SAFEGUARDS_LABEL, SafeguardsCache};
@@ -151,6 +152,18 @@ fn pull_request_schemas_match_serialized_fields() {
     }
     collect_field_names(&json!(record), false, &mut set);
     assert_eq!(described, set);
+}
+
+#[test]
+fn problem_schema_allows_a_rejection_without_details() {
+    let document: Value = serde_json::from_str(&super::render_document()).expect("the document is JSON");
+    let types = &document["components"]["schemas"]["Problem"]["properties"]["rejection"]["type"];
+    let problem = json!(crate::problem::Problem::from_rejection(Rejection::PreconditionFailed));
+    assert_eq!(problem["rejection"], "preconditionFailed");
+    assert!(
+        types.as_array().is_some_and(|types| types.contains(&json!("string"))),
+        "{types}"
+    );
 }
 
 #[test]
