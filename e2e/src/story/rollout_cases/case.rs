@@ -239,20 +239,28 @@ impl<'a> Case<'a> {
     /// Submits `mode`, and has the publisher approve it.
     pub(super) fn publish(&self, mode: &str, auto_undo: bool) -> anyhow::Result<Change> {
         let request = self.submit(mode, auto_undo)?;
-        self.approve(&request, mode)
+        self.approve(&request, mode, &[])
     }
 
     /// Like `publish`, but the request sets neither `autoUndo` nor `undoWindow`.
     pub(super) fn publish_with_defaults(&self, mode: &str) -> anyhow::Result<Change> {
         let request = self.submit_manifest(manifests::config_set_with_defaults(self.name, mode))?;
-        self.approve(&request, mode)
+        self.approve(&request, mode, &[])
     }
 
-    fn approve(&self, request: &Value, mode: &str) -> anyhow::Result<Change> {
+    /// Like `publish`, for a value that replaces a change whose rollout has not finished.
+    pub(super) fn replace_unfinished(&self, mode: &str) -> anyhow::Result<Change> {
+        let request = self.submit(mode, true)?;
+        self.approve(&request, mode, &["ReplacesUnfinished"])
+    }
+
+    fn approve(&self, request: &Value, mode: &str, expected_warnings: &[&str]) -> anyhow::Result<Change> {
         let warnings = &request["status"]["warnings"];
+        let listed = warnings.as_array().into_iter().flatten();
+        let codes: Vec<_> = listed.map(|warning| text_at(warning, "/code")).collect();
         anyhow::ensure!(
-            warnings.as_array().is_none_or(Vec::is_empty),
-            "unexpected warnings: {warnings}"
+            codes == expected_warnings,
+            "expected the warnings {expected_warnings:?}, but got {warnings}"
         );
         let name = text_at(request, "/metadata/name");
         let review = publish::review_patch(PUBLISHER, text_at(request, "/status/digest"), "Looks fine");

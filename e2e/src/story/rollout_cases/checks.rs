@@ -135,7 +135,7 @@ pub(super) fn failing_before_blocks(case: &Case<'_>) -> anyhow::Result<String> {
     // The operator samples the minute before the change, so the breach must last for more than an instant.
     std::thread::sleep(Duration::from_secs(15));
     let (_, result) = expect_block(case, "errors still", &["check errors", "was failing before the change"])?;
-    let fix = case.publish(GOOD, true)?;
+    let fix = case.replace_unfinished(GOOD)?;
     case.await_delivered(&fix, GOOD)?;
     let delivered = fix.time_since_approval();
     Ok(format!("{result}; a fix was delivered in {delivered}"))
