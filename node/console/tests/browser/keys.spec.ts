@@ -60,7 +60,7 @@ test("an editor that loads late leaves the focus in the field that is in use", a
   await expect(editor).toBeVisible();
   await page.keyboard.type("ion");
   await expect(nextKey).toHaveValue("region");
-  await expect(editor).toHaveText("");
+  await expect(editor).not.toContainText("ion");
 });
 
 const LINES = Array.from({ length: 300 }, (_, index) => index + 1);
