@@ -321,6 +321,12 @@ impl StateReader {
         self.cluster().map_or(FIRST_VERSION, |cluster| cluster.version)
     }
 
+    /// Returns true if the applied state lists node `id` as a member. The log may be ahead of it.
+    pub fn has_member(&self, id: NodeId) -> bool {
+        let membership = &self.shared.visible_state().applied.membership;
+        membership.nodes().any(|(member, _)| *member == id)
+    }
+
     /// Returns true if node `id` was removed from the cluster. A removed node may never rejoin.
     pub fn was_removed(&self, id: NodeId) -> bool {
         self.shared.visible_state().applied.removed.contains(&id)

@@ -56,6 +56,10 @@ pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response
 pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
     let initialised = app.reader.state().cluster().is_some();
     let mut reason = not_ready_reason(&app.raft, initialised, app.started.elapsed());
+    // A new member's log has its own membership before its state has the values. Until then, it would answer 404.
+    if reason.is_none() && !app.reader.state().has_member(*app.raft.node_id()) {
+        reason = Some("this node has not applied the log up to where it joined");
+    }
     if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");
     }

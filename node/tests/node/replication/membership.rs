@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use confman_api::cluster::{ClusterStatusView, MembershipBody, MembershipState, MembershipView, TransferBody};
 use confman_api::internal::MemberRole;
 use confman_api::problem::ProblemType;
-use confman_launcher::wait::{ensure, eventually};
+use confman_launcher::wait::{DEADLINE, ensure, eventually};
 use serde_json::{Value, json};
 use tokio::task::JoinHandle;
 
@@ -103,6 +103,31 @@ pub(crate) async fn assert_reads(cluster: &Cluster, node: u8, keys: usize) {
         assert_eq!(response.status, 200, "key-{key} on node {node}: {}", response.text);
         assert_eq!(response.json()["value"], 1, "key-{key} on node {node}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn joining_node_is_ready_only_when_it_has_the_published_values() {
+    let mut cluster = start_admin_cluster(Settings::nodes(1).with_spares(1).direct_writes()).await;
+    // Fewer entries than a member may lag by while it stays ready.
+    let keys = 300;
+    for key in 0..keys {
+        put(&cluster, 0, &format!("key-{key}")).await.assert_status(200);
+    }
+    cluster.start_node(1);
+    let body = json!({"add": cluster.peer_address(1)});
+    let joining = cluster.api(0).post(MEMBERSHIP, body).retry_until(200, "");
+    let first_read = async {
+        // No pause between the probes, because the log is applied within milliseconds.
+        while !cluster
+            .health(1, "/ready")
+            .send()
+            .await
+            .is_ok_and(|probe| probe.status == 200)
+        {}
+        cluster.api(1).get(&format!("/config/key-{}", keys - 1)).await
+    };
+    let (_, first_read) = tokio::join!(joining, tokio::time::timeout(DEADLINE, first_read));
+    first_read.expect("the node becomes ready").assert_status(200);
 }
 
 #[tokio::test(flavor = "multi_thread")]
