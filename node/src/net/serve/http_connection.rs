@@ -113,7 +113,7 @@ async fn serve_session<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     protocols: Arc<Protocols>,
     session: Arc<Session>,
 ) -> Result<(), axum::BoxError> {
-    let Some(is_http2) = Box::pin(session.unless_closing(socket.is_http2())).await else {
+    let Some(is_http2) = Box::pin(session.wait_for_first_bytes(socket.is_http2())).await else {
         return Ok(());
     };
     let service = || {
@@ -160,18 +160,28 @@ fn take_over<S: AsyncRead + Unpin, H>(
 
 impl Session {
     async fn should_close(&self) {
-        let client = &self.client;
         tokio::select! {
-            () = client.connection.eviction_token().cancelled() => {}
-            () = client.connection.wait_until_idle(client.idle_timeout), if client.certificates.is_none() => {}
+            () = self.client.connection.eviction_token().cancelled() => {}
+            () = self.wait_until_idle() => {}
         }
     }
 
-    async fn unless_closing<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+    /// Never completes for a client that presented a certificate.
+    async fn wait_until_idle(&self) {
+        let client = &self.client;
+        if client.certificates.is_some() {
+            std::future::pending::<()>().await;
+        }
+        client.connection.wait_until_idle(client.idle_timeout).await;
+    }
+
+    /// Waits for `first_bytes`, unless the port stops or the client stays idle. An eviction does not end the wait,
+    /// because clients retry a request on a reused connection that closes, but not on a new one.
+    async fn wait_for_first_bytes<T>(&self, first_bytes: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
-            output = work => Some(output),
+            output = first_bytes => Some(output),
             () = self.stop.cancelled() => None,
-            () = self.should_close() => None,
+            () = self.wait_until_idle() => None,
         }
     }
 

@@ -28,14 +28,20 @@ fn connect_until(router: &Router, stop: CancellationToken) -> DuplexStream {
 }
 
 fn connect_with_timeout(router: &Router, stop: CancellationToken, timeout: Duration) -> DuplexStream {
+    accept(router, stop, timeout).0
+}
+
+/// Returns the client's end of a new connection, and the server's handle to it.
+fn accept(router: &Router, stop: CancellationToken, timeout: Duration) -> (DuplexStream, Connection) {
     let (server_side, client_side) = duplex(1 << 16);
     let address = std::net::Ipv4Addr::LOCALHOST.into();
     let is_proxy = false;
     let pool = ConnectionPool::new(ConnectionLimits::default());
+    let connection = Connection::new(&pool, Peer { address, is_proxy });
     let client = ClientInfo {
         remote: RemoteAddress(address),
         proxies: TrustedProxies::default(),
-        connection: Connection::new(&pool, Peer { address, is_proxy }),
+        connection: connection.clone(),
         is_tls: false,
         certificates: None,
         idle_timeout: timeout,
@@ -45,7 +51,7 @@ fn connect_with_timeout(router: &Router, stop: CancellationToken, timeout: Durat
         let protocols = Arc::new(Protocols::new(timeout, FlowControlWindows::WIDE));
         serve_http(server_side, protocols, router, client, stop).await;
     });
-    client_side
+    (client_side, connection)
 }
 
 /// Returns an HTTP/2 client, and a task that ends when its connection closes.
@@ -351,6 +357,19 @@ async fn long_poll_is_answered_during_shutdown() {
         text.contains("connection: close") && text.ends_with("[/poll?index=1]"),
         "{text}"
     );
+}
+
+#[tokio::test]
+async fn new_connection_serves_its_first_request_before_it_is_evicted() {
+    let router = Router::new().route("/", get(async || "blue"));
+    let (mut stream, connection) = accept(&router, CancellationToken::new(), Duration::from_secs(600));
+    connection.eviction_token().cancel();
+    // This runtime has one thread, so the connection's task sees the eviction before the request.
+    tokio::task::yield_now().await;
+    stream.write_all(b"GET / HTTP/1.1\r\n\r\n").await.expect("it is open");
+    let mut text = String::new();
+    stream.read_to_string(&mut text).await.expect("a response");
+    assert!(text.starts_with("HTTP/1.1 200") && text.ends_with("blue"), "{text}");
 }
 
 const LARGE_BODY_BYTES: usize = 20 << 20;
