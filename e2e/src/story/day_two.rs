@@ -19,7 +19,7 @@ pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String
     let new = pod_uids(demo, 3)?;
     let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
     anyhow::ensure!(is_replaced, "the pods were {old:?} and are {new:?}");
-    let replaced = reader_stats(demo)?.successful_reads_since(before)?;
+    let replaced = reader_stats(demo)?.successful_reads_since(&before)?;
 
     for count in [5, 3] {
         let replicas = format!("--replicas={count}");
@@ -28,7 +28,7 @@ pub fn reconfigure_during_reads(demo: &DemoContext<'_>) -> anyhow::Result<String
     }
     let scaled = pod_uids(demo, 3)?;
     anyhow::ensure!(scaled == new, "a pod was replaced because others came and went");
-    let reads = reader_stats(demo)?.successful_reads_since(before)?;
+    let reads = reader_stats(demo)?.successful_reads_since(&before)?;
     Ok(format!(
         "replaced every pod, scaled to five nodes and back to three; all {reads} reads succeeded, {replaced} of them while pods \
          were replaced"

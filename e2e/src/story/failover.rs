@@ -25,7 +25,7 @@ pub(super) fn delete_leader(demo: &mut DemoContext<'_>) -> anyhow::Result<String
     demo.wait_for("pod", &old, |pod| Ok(check_replaced(pod, &uid)))?;
     demo.await_condition("confmancluster", CLUSTER, "Ready")?;
     demo.leader = new_leader;
-    let reads = reader_stats(demo)?.successful_reads_since(before)?;
+    let reads = reader_stats(demo)?.successful_reads_since(&before)?;
     Ok(format!(
         "{} is the new leader (seen after {}); all {reads} reads succeeded",
         demo.leader,

@@ -103,7 +103,7 @@ fn drain(demo: &mut DemoContext<'_>) -> anyhow::Result<String> {
     demo.run_as_admin(&["uncordon", kubernetes_node])?;
     demo.await_condition("pod", "demo-0", "Ready")?;
     await_members(demo, 3)?;
-    let reads = reader_stats(demo)?.successful_reads_since(before)?;
+    let reads = reader_stats(demo)?.successful_reads_since(&before)?;
     Ok(format!(
         "the second pod was not evicted, and all {reads} reads succeeded"
     ))
@@ -200,7 +200,7 @@ fn upgrade_operator_and_nodes(demo: &mut DemoContext<'_>) -> anyhow::Result<Stri
     let new = pod_uids(demo, 3)?;
     let is_replaced = old.iter().zip(&new).all(|(old, new)| old != new);
     anyhow::ensure!(is_replaced, "a pod was not replaced");
-    let reads = reader_stats(demo)?.successful_reads_since(before)?;
+    let reads = reader_stats(demo)?.successful_reads_since(&before)?;
     Ok(format!("every node runs {next}; all {reads} reads succeeded"))
 }
 

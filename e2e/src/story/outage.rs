@@ -20,7 +20,7 @@ pub(super) fn uninstall_and_reinstall(demo: &mut DemoContext<'_>) -> anyhow::Res
     let list_resources = ["get", "confmanclusters,confignamespaces,publishrequests"];
     demo.run_as_admin(&list_resources)?;
     install_operator(demo)?;
-    let reads = reader_stats(demo)?.successful_reads_since(before)?;
+    let reads = reader_stats(demo)?.successful_reads_since(&before)?;
     let note = if was_stopped {
         ""
     } else {

@@ -36,11 +36,12 @@ fn get_from_pod(demo: &DemoContext<'_>, url: &str) -> anyhow::Result<Value> {
 }
 
 /// The reader pod's counters, from the last line of its log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReaderStats {
     pub(super) reads: u64,
     pub(super) failures: u64,
     pub(super) longest_gap_ms: u64,
+    last_error: String,
 }
 
 impl ReaderStats {
@@ -48,12 +49,13 @@ impl ReaderStats {
     ///
     /// # Errors
     /// If any of them failed, or there were none.
-    pub(super) fn successful_reads_since(self, before: Self) -> anyhow::Result<u64> {
+    pub(super) fn successful_reads_since(&self, before: &Self) -> anyhow::Result<u64> {
         let (reads, failures) = (self.reads - before.reads, self.failures - before.failures);
         anyhow::ensure!(
             reads > 0 && failures == 0,
-            "meanwhile {reads} reads were answered and {failures} were not; the longest gap was {} ms",
-            self.longest_gap_ms
+            "meanwhile {reads} reads were answered and {failures} were not; the longest gap was {} ms, and the last error {}",
+            self.longest_gap_ms,
+            self.last_error
         );
         Ok(reads)
     }
@@ -79,8 +81,9 @@ pub(super) fn await_value(demo: &DemoContext<'_>, value: &str) -> anyhow::Result
 }
 
 fn parse_stats(line: &str) -> Option<ReaderStats> {
+    let (counters, last_error) = line.split_once(" last-error=")?;
     let field = |name: &str| {
-        let fields = line.split_whitespace().filter_map(|field| field.split_once('='));
+        let fields = counters.split_whitespace().filter_map(|field| field.split_once('='));
         fields
             .filter(|(key, _)| *key == name)
             .find_map(|(_, value)| value.parse().ok())
@@ -89,6 +92,7 @@ fn parse_stats(line: &str) -> Option<ReaderStats> {
         reads: field("reads")?,
         failures: field("failures")?,
         longest_gap_ms: field("longest-gap-ms")?,
+        last_error: last_error.trim_end().to_owned(),
     })
 }
 
@@ -98,9 +102,14 @@ mod tests {
 
     #[test]
     fn reader_log_line_is_parsed() {
-        let stats = parse_stats("reads=120 failures=2 longest-gap-ms=350 value=2024-01-01\n");
-        let counters = stats.map(|stats| (stats.reads, stats.failures, stats.longest_gap_ms));
-        assert_eq!(counters, Some((120, 2, 350)));
+        let stats = parse_stats("reads=120 failures=2 longest-gap-ms=350 value=2024-01-01 last-error=\"status 404\"\n");
+        let expected = ReaderStats {
+            reads: 120,
+            failures: 2,
+            longest_gap_ms: 350,
+            last_error: "\"status 404\"".to_owned(),
+        };
+        assert_eq!(stats, Some(expected));
         assert_eq!(parse_stats("listening"), None);
     }
 }

@@ -19,7 +19,7 @@ enum Arguments {
         /// The URL to read.
         url: String,
     },
-    /// Reads the raw value in a loop, each time over a new connection; prints the counts every second.
+    /// Reads the raw value in a loop, each time over a new connection; prints the counts and the last error every second.
     Loop {
         /// The URL to read.
         url: String,
@@ -120,23 +120,27 @@ async fn read_loop(url: &str, api_key: &str) -> anyhow::Result<()> {
     let (mut reads, mut failures) = (0_u64, 0_u64);
     let (mut last_success, mut longest_gap) = (None::<Instant>, Duration::ZERO);
     let mut last_report = Instant::now();
-    let mut value = String::new();
+    let (mut value, mut last_error) = (String::new(), String::new());
     loop {
-        match tokio::time::timeout(READ_TIMEOUT, read(url, api_key, "text/plain")).await {
-            Ok(Ok(body)) => {
+        let result = tokio::time::timeout(READ_TIMEOUT, read(url, api_key, "text/plain")).await;
+        match result.context("no response in time").flatten() {
+            Ok(body) => {
                 reads += 1;
                 let now = Instant::now();
                 longest_gap = longest_gap.max(last_success.replace(now).map_or(Duration::ZERO, |before| now - before));
                 value = body;
             }
-            Ok(Err(_)) | Err(_) => failures += 1,
+            Err(error) => {
+                failures += 1;
+                last_error = format!("{error:#}");
+            }
         }
         if last_report.elapsed() >= REPORT_INTERVAL {
             last_report = Instant::now();
             // An ongoing gap counts too.
             let gap = longest_gap.max(last_success.map_or(Duration::ZERO, |before| before.elapsed()));
             print(&format!(
-                "reads={reads} failures={failures} longest-gap-ms={} value={value}",
+                "reads={reads} failures={failures} longest-gap-ms={} value={value} last-error={last_error:?}",
                 gap.as_millis()
             ));
         }
