@@ -17,7 +17,7 @@ pub use crate::compat::raft_status::*;
 const MAX_READY_LAG: u64 = 1000;
 
 /// A node without a leader becomes ready this long after startup, so that stale reads survive quorum loss.
-const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
+pub(crate) const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
 
 /// The disk counts as stalled once a single write has taken longer than this.
 const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);

@@ -179,6 +179,8 @@ impl Session {
     /// because clients retry a request on a reused connection that closes, but not on a new one.
     async fn wait_for_first_bytes<T>(&self, first_bytes: impl Future<Output = T>) -> Option<T> {
         tokio::select! {
+            // A request that has arrived is answered even if the port stops at the same time.
+            biased;
             output = first_bytes => Some(output),
             () = self.stop.cancelled() => None,
             () = self.wait_until_idle() => None,

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use confman_api::cluster::{ClusterStatusView, MembershipBody, MembershipState, MembershipView, TransferBody};
 use confman_api::internal::MemberRole;
@@ -128,6 +129,30 @@ async fn joining_node_is_ready_only_when_it_has_the_published_values() {
     };
     let (_, first_read) = tokio::join!(joining, tokio::time::timeout(DEADLINE, first_read));
     first_read.expect("the node becomes ready").assert_status(200);
+}
+
+/// The volume of a removed member still lists it, and names a leader. A scale-up starts a pod on that volume.
+#[tokio::test(flavor = "multi_thread")]
+async fn removed_member_does_not_start_ready_with_its_old_values() {
+    let mut cluster = start_admin_cluster(Settings::nodes(3).direct_writes()).await;
+    let removed = cluster.follower().await;
+    let remaining = (removed + 1) % 3;
+    let id = member_id(&cluster, remaining, removed).await;
+    // A clean shutdown keeps the applied state.
+    assert!(cluster.process(removed).stop("TERM").await.success());
+    let removal = cluster.api(remaining).post(MEMBERSHIP, json!({"remove": id}));
+    removal.retry_until(200, "").await;
+    put(&cluster, remaining, "later").await.assert_status(200);
+
+    let started = Instant::now();
+    cluster.start_node(removed);
+    eventually("it answers", async || cluster.health(removed, "").send().await).await;
+    for _ in 0..100 {
+        let probe = cluster.health(removed, "/ready").await;
+        // After this delay, a node serves without a leader unless the operator tells it to stay out of the Service.
+        let may_be_ready = started.elapsed() >= Duration::from_secs(15);
+        assert!(probe.status == 503 || may_be_ready, "{}", probe.text);
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
