@@ -36,6 +36,9 @@ fn argo_cd_waves_prune() -> anyhow::Result<()> {
 #[ignore = "starts a Kubernetes with real pods, and builds Argo CD's code: `make gitops`"]
 fn git_changes_reach_reviewers_and_stay_as_applied() -> anyhow::Result<()> {
     // The flags of Argo CD's build in the Makefile, to share its compiled packages.
-    let arguments = ["-gcflags=all=-N -l -dwarf=false", "./..."];
-    go_tests::run_on_new_cluster("gitops", &arguments, "ArgoCD|Flux|PullRequest|Waves|Adoption")
+    let flags = "-gcflags=all=-N -l -dwarf=false";
+    // Adoption gets a Kubernetes of its own: it names no ConfmanCluster, and the other tests leave several behind.
+    let adoption = go_tests::run_on_new_cluster("adoption", &[flags, "./pods"], "Adoption");
+    let syncs = go_tests::run_on_new_cluster("gitops", &[flags, ".", "./live"], "ArgoCD|Flux|PullRequest|Waves");
+    adoption.and(syncs)
 }
