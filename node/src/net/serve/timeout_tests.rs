@@ -362,7 +362,7 @@ async fn long_poll_is_answered_during_shutdown() {
 #[tokio::test]
 async fn new_connection_serves_its_first_request_before_it_is_evicted() {
     let router = Router::new().route("/", get(async || "blue"));
-    let (mut stream, connection) = accept(&router, CancellationToken::new(), Duration::from_secs(600));
+    let (mut stream, connection) = accept(&router, CancellationToken::new(), Duration::from_mins(10));
     connection.eviction_token().cancel();
     // This runtime has one thread, so the connection's task sees the eviction before the request.
     tokio::task::yield_now().await;
