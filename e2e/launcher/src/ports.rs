@@ -8,11 +8,12 @@ use tokio::net::TcpSocket;
 /// A port on `127.0.0.1` that the kernel gives to nobody else until this is dropped.
 ///
 /// Its socket is bound but does not listen, so connections are refused until a server does. Linux lets a server bind
-/// the same port if it sets `SO_REUSEADDR`, as Rust, Go and Node.js do.
+/// the same port if it sets `SO_REUSEADDR`, as Rust, Go and Node.js do. Other systems do not, so there the port is
+/// released at once, and is only likely to stay free.
 #[derive(Debug)]
 pub struct ReservedPort {
     address: SocketAddr,
-    _socket: TcpSocket,
+    _socket: Option<TcpSocket>,
 }
 
 impl ReservedPort {
@@ -22,7 +23,7 @@ impl ReservedPort {
         socket.bind((Ipv4Addr::LOCALHOST, 0).into()).context("reserve a port")?;
         Ok(Self {
             address: socket.local_addr().context("read the reserved port")?,
-            _socket: socket,
+            _socket: cfg!(target_os = "linux").then_some(socket),
         })
     }
 

@@ -62,22 +62,22 @@ impl LocalNodes {
 
     fn addresses(&self, ordinal: u8) -> Addresses {
         let ports = [0, 1, 2, 3].map(|offset| self.inner.port + offset);
-        Addresses::new(self.inner.network.ip(ordinal), ports)
+        self.inner.network.node_addresses(ordinal, ports)
     }
 
     /// A new address in this test's own loopback network.
     pub fn spare_address(&self) -> SocketAddr {
         let offset = self.inner.spare_ports.fetch_add(1, Ordering::Relaxed);
-        (self.inner.network.ip(253), self.inner.port + offset).into()
+        self.inner.network.address(253, self.inner.port + offset)
     }
 
     pub fn http_address(&self, ordinal: u8) -> SocketAddr {
-        (self.inner.network.ip(ordinal), self.inner.port).into()
+        self.inner.network.address(ordinal, self.inner.port)
     }
 
     /// The address of the second client port.
     pub fn https_address(&self, ordinal: u8) -> SocketAddr {
-        (self.inner.network.ip(ordinal), self.inner.port + 4).into()
+        self.inner.network.address(ordinal, self.inner.port + 4)
     }
 
     /// The base URL of the metrics port.

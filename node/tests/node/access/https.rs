@@ -21,7 +21,7 @@ fn use_certificate(cluster: &mut Cluster, variable: &'static str) {
 /// Starts one node with both ports, and publishes `/apps/a`.
 async fn start(settings: Settings) -> Cluster {
     let mut cluster = Cluster::prepare(settings.direct_writes());
-    let address = format!("{}:{}", cluster.ip(0), SECURE.1);
+    let address = cluster.address(0, SECURE.1).to_string();
     cluster.set_binary_and_env(NODE_BINARY.as_ref(), "CONFMAN_HTTPS_ADDRESS", &address);
     use_certificate(&mut cluster, "CONFMAN_HTTPS_TLS_DIR");
     cluster.start_node(0);
@@ -36,7 +36,7 @@ async fn start(settings: Settings) -> Cluster {
 /// Reads `/apps/a` over a new connection.
 async fn read(cluster: &Cluster, (scheme, port): (&str, u16)) -> reqwest::Result<StatusCode> {
     let builder = Client::builder().tls_backend_preconfigured(tls_client(Some(&cluster.authority), None));
-    let url = format!("{scheme}://{}:{port}/api/v1/config/apps/a", cluster.ip(0));
+    let url = format!("{scheme}://{}/api/v1/config/apps/a", cluster.address(0, port));
     let request = builder.no_proxy().build()?.get(url);
     let response = request.header("x-api-key", &cluster.reader_key).send().await?;
     Ok(response.status())

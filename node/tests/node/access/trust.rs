@@ -19,7 +19,7 @@ use crate::harness::cluster::{Cluster, INTERNAL_PORT, PEER_PORT, Settings};
 /// Whether the node on `port` accepts `identity`. Sends a request, since a TLS 1.3 client learns only after the
 /// handshake whether its certificate was accepted (RFC 8446, section 4.4.2.4).
 pub(crate) async fn is_accepted(cluster: &Cluster, port: u16, identity: Option<&Leaf>) -> bool {
-    let stream = TcpStream::connect((cluster.ip(0), port))
+    let stream = TcpStream::connect(cluster.address(0, port))
         .await
         .expect("the port is open");
     let name = ServerName::from(cluster.ip(0));

@@ -1,7 +1,7 @@
-//! Test harness that runs a cluster of `confman-node` processes. Each node has its own loopback address, so that
+//! Test harness that runs a cluster of `confman-node` processes. Each node has its own loopback addresses, so that
 //! concurrent tests never compete for a port.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
@@ -238,8 +238,13 @@ impl Cluster {
         self.network.ip(index).into()
     }
 
+    /// The address on which node `index` serves what a pod serves on `port`.
+    pub(crate) fn address(&self, index: u8, port: u16) -> SocketAddr {
+        self.network.address(index, port)
+    }
+
     fn addresses(&self, index: u8) -> Addresses {
-        Addresses::new(self.ip(index), DEFAULT_PORTS)
+        self.network.node_addresses(index, DEFAULT_PORTS)
     }
 
     pub(crate) fn peer_address(&self, index: u8) -> String {
