@@ -93,7 +93,12 @@ impl Terminal {
 
     /// Runs a command line on a pseudo-terminal and types `answer`.
     pub(crate) fn run_with_input(&self, line: &str, answer: &str) -> Output {
-        let mut command = self.command("script", &["--quiet", "--return", "--command", line, "/dev/null"]);
+        let mut command = if cfg!(target_os = "linux") {
+            self.command("script", &["--quiet", "--return", "--command", line, "/dev/null"])
+        } else {
+            // BSD's `script` takes the command last, and always returns its exit status.
+            self.command("script", &["-q", "/dev/null", "bash", "-c", line])
+        };
         let command = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

@@ -20,6 +20,7 @@ fn parse_accepts_only_directory_and_bucket_urls() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /dev/full")]
 async fn full_volume_is_reported_on_last_chunk() {
     let dir = tempfile::tempdir().expect("a temporary folder");
     let destination = Destination::Folder(dir.path().to_owned());
