@@ -60,6 +60,7 @@ pub fn run(args: DevArgs) -> anyhow::Result<()> {
     let temporary = tempfile::tempdir().context("cannot create a temporary directory")?;
     let dir = args.data_dir.unwrap_or_else(|| temporary.path().to_owned());
     let (webhooks, forge_secrets_dir) = (args.webhooks.into_options(true), args.forge_secrets_dir);
+    crate::cli::run::raise_file_limit();
     crate::cli::run::block_on(serve(&dir, args.port, args.samples, webhooks, forge_secrets_dir))
 }
 

@@ -66,10 +66,12 @@ pub fn run(args: Box<RunArgs>) -> anyhow::Result<()> {
 }
 
 /// Raises the soft limit on open files to the hard limit, because every connection needs a file descriptor.
-fn raise_file_limit() {
+pub(super) fn raise_file_limit() {
+    // macOS has no hard limit by default, but may refuse a soft limit above this.
+    const OPEN_MAX: u64 = 10_240;
     let limit = getrlimit(Resource::Nofile);
     let raised = Rlimit {
-        current: limit.maximum,
+        current: limit.maximum.or(limit.current.map(|current| current.max(OPEN_MAX))),
         ..limit
     };
     if let Err(error) = setrlimit(Resource::Nofile, raised) {
