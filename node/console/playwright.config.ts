@@ -4,8 +4,10 @@ import { delimiter, join } from "node:path";
 import { defineConfig } from "@playwright/test";
 
 // The headless shell comes first: the full browser builds a window and its toolbar for every profile.
-const chromium = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"]
+// Chrome precedes Chromium, which on Ubuntu is a snap with its own temporary directory.
+const chromium = ["chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"]
   .flatMap((name) => (process.env.PATH ?? "").split(delimiter).map((directory) => join(directory, name)))
+  .concat(["Google Chrome", "Chromium"].map((name) => `/Applications/${name}.app/Contents/MacOS/${name}`))
   .find((path) => existsSync(path));
 
 const launchOptions = { executablePath: process.env.CHROMIUM ?? chromium, args: ["--disable-gpu", "--disable-quic"] };
