@@ -27,4 +27,26 @@ jobs:
         with: { fetch-depth: 0, persist-credentials: false }
       - run: make ci-container
       - uses: ./.github/actions/test-tools
+      - id: cache
+        uses: ./.github/actions/build-cache
       - run: make ci
+      - if: github.ref == 'refs/heads/main' && steps.cache.outputs.cache-hit != 'true'
+        uses: ./.github/actions/build-cache
+        with: { mode: save }
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 180
+    env:
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - uses: ./.github/actions/test-tools
+      - id: cache
+        uses: ./.github/actions/build-cache
+      - run: make run-build
+      - run: make test
+      - if: github.ref == 'refs/heads/main' && steps.cache.outputs.cache-hit != 'true'
+        uses: ./.github/actions/build-cache
+        with: { mode: save }

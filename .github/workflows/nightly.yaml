@@ -39,6 +39,8 @@ jobs:
         with: { fetch-depth: 0, persist-credentials: false }
       - run: make ci-container PACKAGES="default-jdk-headless docker.io kubernetes-client maven"
       - uses: ./.github/actions/test-tools
+      # The suites start from CI's cache. A cache for each of them would exceed GitHub's limit and evict it.
+      - uses: ./.github/actions/build-cache
       - run: make nightly
         env:
           SUITES: ${{ matrix.suite }}

@@ -9,6 +9,7 @@ permissions:
 
 concurrency: release-${{ github.ref }}
 
+# No job restores a build cache: what is signed must come from the tagged sources, and not from what another run left.
 jobs:
   check:
     runs-on: ubuntu-24.04
