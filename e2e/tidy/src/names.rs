@@ -15,6 +15,7 @@ const ALLOWED_TOP_LEVEL: &[&str] = &[
     ".ci",
     ".config",
     ".dockerignore",
+    ".gitattributes",
     ".github",
     ".gitignore",
     "CHANGELOG.md",
