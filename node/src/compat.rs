@@ -223,9 +223,22 @@ pub(crate) mod raft_peer_auth {
     pub use crate::raft::peer_auth::PeerAuthInterceptor as Senders;
 }
 pub(crate) mod raft_status {
-    pub use crate::raft::status::{
-        is_lagging_on_stalled_disk as is_left_behind_by_its_disk, not_ready_reason as not_ready,
-    };
+    pub use self::not_ready_reason as not_ready;
+    pub use crate::raft::status::is_lagging_on_stalled_disk as is_left_behind_by_its_disk;
+
+    pub fn not_ready_reason(
+        raft: &crate::raft::Raft,
+        initialised: bool,
+        uptime: std::time::Duration,
+    ) -> Option<&'static str> {
+        let startup = crate::raft::status::Startup {
+            uptime,
+            is_initialised: initialised,
+            has_applied_join: true,
+            has_heard_from_leader: true,
+        };
+        crate::raft::status::raft_not_ready_reason(raft, startup)
+    }
 }
 pub(crate) mod raft_upgrade {
     pub async fn run(

@@ -17,7 +17,7 @@ pub use crate::compat::raft_status::*;
 const MAX_READY_LAG: u64 = 1000;
 
 /// A node without a leader becomes ready this long after startup, so that stale reads survive quorum loss.
-pub(crate) const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
+const LEADERLESS_READY_DELAY: Duration = Duration::from_secs(15);
 
 /// The disk counts as stalled once a single write has taken longer than this.
 const DISK_STALL_THRESHOLD: Duration = Duration::from_secs(5);
@@ -81,23 +81,39 @@ pub(super) fn member_role(metrics: &RaftMetrics<TypeConfig>, id: NodeId) -> Memb
     }
 }
 
+/// What readiness depends on, besides Raft's metrics.
+#[derive(Clone, Copy)]
+pub(crate) struct Startup {
+    pub(crate) uptime: Duration,
+    pub(crate) is_initialised: bool,
+    /// Whether the applied state lists this node. A new member's log does so before its state has the values, and
+    /// until then it would answer 404.
+    pub(crate) has_applied_join: bool,
+    /// A volume names a leader and lists its node even if that member was removed long ago. Only a message from a
+    /// leader shows that the state is current. Waiting for one also gives the operator time to keep such a node out.
+    pub(crate) has_heard_from_leader: bool,
+}
+
 /// Returns why this node should not receive requests, or `None` if it is ready. Does not require a quorum.
-pub fn not_ready_reason(raft: &Raft, initialised: bool, uptime: Duration) -> Option<&'static str> {
+pub(crate) fn raft_not_ready_reason(raft: &Raft, startup: Startup) -> Option<&'static str> {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
     let member = metrics.membership_config.membership().get_node(&metrics.id).is_some();
+    let has_leader = metrics.current_leader.is_some() && startup.has_heard_from_leader;
     let committed = metrics.cluster_committed.map_or(0, |log_id| log_id.index);
     let applied = metrics.last_applied.map_or(0, |log_id| log_id.index);
     if metrics.running_state.is_err() {
         Some("raft has stopped")
-    } else if !initialised {
+    } else if !startup.is_initialised {
         Some("the cluster is not initialised")
     } else if !member {
         Some("this node is not a member")
-    } else if metrics.current_leader.is_none() && uptime < LEADERLESS_READY_DELAY {
+    } else if !has_leader && startup.uptime < LEADERLESS_READY_DELAY {
         Some("no leader is known")
     } else if committed.saturating_sub(applied) > MAX_READY_LAG {
         Some("this node is far behind")
+    } else if !startup.has_applied_join {
+        Some("this node has not caught up since it started")
     } else {
         None
     }

@@ -324,7 +324,7 @@ impl StateReader {
     /// Returns true if the applied state lists node `id` as a member. The log may be ahead of it.
     pub fn has_member(&self, id: NodeId) -> bool {
         let membership = &self.shared.visible_state().applied.membership;
-        membership.nodes().any(|(member, _)| *member == id)
+        membership.membership().get_node(&id).is_some()
     }
 
     /// Returns true if node `id` was removed from the cluster. A removed node may never rejoin.

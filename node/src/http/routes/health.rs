@@ -13,7 +13,7 @@ use crate::http::App;
 use crate::http::cut_off::is_cut_off;
 use crate::http::extract::context::{RequestContext, bad_parameter};
 use crate::http::response::reply;
-use crate::raft::status::{LEADERLESS_READY_DELAY, is_lagging_on_stalled_disk, not_ready_reason};
+use crate::raft::status::{Startup, is_lagging_on_stalled_disk, raft_not_ready_reason};
 use crate::telemetry::metrics::CONTENT_TYPE;
 
 /// Timeout of the quorum check for `level=linearizable`; short, because probes time out quickly.
@@ -54,11 +54,14 @@ pub async fn readiness_probe(app: &App, ctx: &RequestContext) -> Result<Response
 
 /// Returns why this node should not receive requests, without asking another node.
 pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
-    let initialised = app.reader.state().cluster().is_some();
-    let mut reason = not_ready_reason(&app.raft, initialised, app.started.elapsed());
-    if reason.is_none() && is_catching_up(app) {
-        reason = Some("this node has not caught up since it started");
-    }
+    let state = app.reader.state();
+    let startup = Startup {
+        uptime: app.started.elapsed(),
+        is_initialised: state.cluster().is_some(),
+        has_applied_join: state.has_member(*app.raft.node_id()),
+        has_heard_from_leader: app.reader.state_age().is_some(),
+    };
+    let mut reason = raft_not_ready_reason(&app.raft, startup);
     if reason.is_none() && is_lagging_on_stalled_disk(&app.stats, app.reader.committed_index()) {
         reason = Some("the disk of this node is stalled, and the other nodes continue without it");
     }
@@ -69,16 +72,6 @@ pub(super) fn local_not_ready_reason(app: &App) -> Option<&'static str> {
         reason = Some("this node is stopping");
     }
     reason
-}
-
-/// Whether this node has yet to reach a state that is recent enough to enter the Service with.
-fn is_catching_up(app: &App) -> bool {
-    // A new member's log has its own membership before its state has the values. Until then, it would answer 404.
-    let has_joined = app.reader.state().has_member(*app.raft.node_id());
-    // A volume names a leader and lists its node even if that member was removed long ago. Only a message from a
-    // leader shows that the state is current. The delay also gives the operator time to keep such a node out.
-    let awaits_leader = app.reader.state_age().is_none() && app.started.elapsed() < LEADERLESS_READY_DELAY;
-    !has_joined || awaits_leader
 }
 
 fn health_response(
