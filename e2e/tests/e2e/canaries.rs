@@ -1,9 +1,13 @@
 //! Tests canaries for mounted files with nginx, Traefik, Redis and Argo Rollouts. The cases are in `e2e/gitops/pods`.
 
-use crate::go_tests;
+use crate::go_tests::{Suite, run_on_new_clusters};
 
 #[test]
 #[ignore = "starts a Kubernetes with real pods: `make canaries`"]
 fn bad_file_reaches_one_pod_and_good_file_reaches_all() -> anyhow::Result<()> {
-    go_tests::run_on_new_cluster("canaries", &["./pods"], "Canary")
+    run_on_new_clusters(&[Suite {
+        name: "canaries",
+        arguments: &["./pods"],
+        tests: "Canary",
+    }])
 }

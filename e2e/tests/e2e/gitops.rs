@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use confman_e2e::harness::repository_root;
 use serde_json::Value;
 
-use crate::go_tests;
+use crate::go_tests::{Suite, run_on_new_clusters};
 
 /// Argo CD retries a rejected sync at the same revision, and starts no other sync meanwhile.
 #[test]
@@ -38,7 +38,15 @@ fn git_changes_reach_reviewers_and_stay_as_applied() -> anyhow::Result<()> {
     // The flags of Argo CD's build in the Makefile, to share its compiled packages.
     let flags = "-gcflags=all=-N -l -dwarf=false";
     // Adoption gets a Kubernetes of its own: it names no ConfmanCluster, and the other tests leave several behind.
-    let adoption = go_tests::run_on_new_cluster("adoption", &[flags, "./pods"], "Adoption");
-    let syncs = go_tests::run_on_new_cluster("gitops", &[flags, ".", "./live"], "ArgoCD|Flux|PullRequest|Waves");
-    adoption.and(syncs)
+    let adoption = Suite {
+        name: "adoption",
+        arguments: &[flags, "./pods"],
+        tests: "Adoption",
+    };
+    let syncs = Suite {
+        name: "gitops",
+        arguments: &[flags, ".", "./live"],
+        tests: "ArgoCD|Flux|PullRequest|Waves",
+    };
+    run_on_new_clusters(&[adoption, syncs])
 }

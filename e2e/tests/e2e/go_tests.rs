@@ -1,6 +1,6 @@
 //! Runs the Go tests in `e2e/gitops` against a local cluster on which Confman serves.
 
-use std::process::Command;
+use std::process::{Command, Stdio};
 
 use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
@@ -9,15 +9,63 @@ use confman_e2e::harness::processes::workspace_binary;
 use confman_e2e::harness::repository_root;
 use confman_e2e::story;
 
-/// Installs Confman on a temporary cluster, and runs the tests that `CONFMAN_GITOPS_CASES` selects, or else `all_cases`.
-pub(crate) fn run_on_new_cluster(suite: &str, arguments: &[&str], all_cases: &str) -> anyhow::Result<()> {
-    let name = format!("confman-{suite}-{}", std::process::id());
-    let selected = std::env::var("CONFMAN_GITOPS_CASES").unwrap_or_default();
-    let cases = if selected.is_empty() { all_cases } else { &selected };
+/// The tests that share one cluster.
+pub(crate) struct Suite<'a> {
+    pub(crate) name: &'a str,
+    /// The flags and packages for `go test`.
+    pub(crate) arguments: &'a [&'a str],
+    /// A pattern that matches the names of its tests.
+    pub(crate) tests: &'a str,
+}
+
+/// Runs the tests that `CONFMAN_GITOPS_CASES` selects, or else all. Each suite that has one gets a temporary cluster.
+pub(crate) fn run_on_new_clusters(suites: &[Suite<'_>]) -> anyhow::Result<()> {
+    let selection = std::env::var("CONFMAN_GITOPS_CASES").unwrap_or_default();
+    let (selected_tests, subtests) = selection.split_once('/').unwrap_or((&selection, ""));
+    let mut results = Vec::new();
+    for suite in suites {
+        let mut tests = list(suite.arguments, suite.tests)?;
+        if !selected_tests.is_empty() {
+            let selected = list(suite.arguments, selected_tests)?;
+            tests.retain(|test| selected.contains(test));
+        }
+        if !tests.is_empty() {
+            results.push(run_on_new_cluster(
+                suite,
+                &format!("^({})$/{subtests}", tests.join("|")),
+            ));
+        }
+    }
+    anyhow::ensure!(!results.is_empty(), "CASES={selection} selects no test");
+    results.into_iter().collect()
+}
+
+fn run_on_new_cluster(suite: &Suite<'_>, cases: &str) -> anyhow::Result<()> {
+    let name = format!("confman-{}-{}", suite.name, std::process::id());
     Kubernetes::with_temporary_cluster(&Console::default(), &name, Origin::Local, |console, kubernetes| {
         story::run_setup(console, kubernetes)?;
-        run(kubernetes, arguments, cases)
+        run(kubernetes, suite.arguments, cases)
     })
+}
+
+fn go() -> Command {
+    let mut command = Command::new(repository_root().join("e2e/scripts/go"));
+    command.current_dir(repository_root().join("e2e/gitops"));
+    command
+}
+
+/// Returns the names of the tests that match `pattern`.
+fn list(arguments: &[&str], pattern: &str) -> anyhow::Result<Vec<String>> {
+    let output = go()
+        .args(["test", "-list", pattern])
+        .args(arguments)
+        .stderr(Stdio::inherit())
+        .output()
+        .context("run go")?;
+    let listed = String::from_utf8_lossy(&output.stdout);
+    anyhow::ensure!(output.status.success(), "e2e/gitops: {listed}");
+    let tests = listed.lines().filter(|line| line.starts_with("Test"));
+    Ok(tests.map(str::to_owned).collect())
 }
 
 /// Runs `go test` with `arguments`, for the tests that match the pattern `cases`.
@@ -29,11 +77,10 @@ pub(crate) fn run(kubernetes: &Kubernetes, arguments: &[&str], cases: &str) -> a
     let plugin = workspace_binary("kubectl-confman")?;
     let binaries = plugin.parent().context("the plugin is in a folder")?;
     let path = std::env::var("PATH").context("read PATH")?;
-    let status = Command::new(repository_root().join("e2e/scripts/go"))
+    let status = go()
         .args("test -count=1 -p=1 -parallel=3 -v -timeout=90m -run".split(' '))
         .arg(cases)
         .args(arguments)
-        .current_dir(repository_root().join("e2e/gitops"))
         .env("PATH", format!("{}:{}:{path}", dir.display(), binaries.display()))
         .env("CONFMAN_GITOPS_KUBECONFIG", kubeconfig)
         .status()
