@@ -13,8 +13,8 @@ export PATH := $(HOME)/.cargo/bin:$(HOME)/.cache/confman/tools/bin:$(PATH):/usr/
 
 # These targets spend their time compiling, so they build without optimisation, as plain `cargo` does. The others run
 # long enough to gain from it. Both builds share the target directory.
-UNOPTIMISED_GOALS := run demo demo-down install-plugin krew prepare build check lint lint-all verify fix generate \
-	plugin-output rustdoc test e2e
+UNOPTIMISED_GOALS := run run-build demo demo-down install-plugin krew prepare build check lint lint-all verify fix generate \
+	plugin-output rustdoc check-macos test e2e
 ifneq ($(filter-out $(UNOPTIMISED_GOALS),$(MAKECMDGOALS)),)
 export CARGO_PROFILE_DEV_OPT_LEVEL ?= 1
 endif
@@ -31,6 +31,8 @@ CONTROLLERS := $(HOME)/.cache/confman/gitops
 # Other projects' controllers do little work in a test, and compile faster without optimisation.
 BUILD_CONTROLLER := build -gcflags 'all=-N -l -dwarf=false' -ldflags '-s -w' -o "$(CONTROLLERS)/"
 BUILT_CONSUL := $(HOME)/.cache/confman/consul/consul
+# The long suites start at a new seed on each run, and print it. SEED=N repeats a run.
+FIRST_SEED := $(or $(SEED),$(shell echo $$((RANDOM * 32768 + RANDOM))))
 NEWEST := $(HOME)/.cache/confman/kube/bin/newest
 
 ##@ Getting started
@@ -41,11 +43,14 @@ help: ## List the targets
 	/^[a-z0-9-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' Makefile
 
 .PHONY: run
-run: ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
-	@e2e/scripts/prepare node
-	@$(STEP) "build the node and the plugin" cargo build --workspace --locked --bin confman-node --bin kubectl-confman
+run: run-build ## Start one local node with sample data, without Kubernetes (DATA_DIR=~/.local/share/confman/dev PORT=8080)
 	@CONFMAN_LOG=$${CONFMAN_LOG:-warn,confman::access=info} exec "$(BINARIES)/confman-node" dev --samples --port "$${PORT:-8080}" \
 	--data-dir "$${DATA_DIR:-$${XDG_DATA_HOME:-$$HOME/.local/share}/confman/dev}"
+
+.PHONY: run-build
+run-build:
+	@e2e/scripts/prepare node
+	@$(STEP) "build the node and the plugin" cargo build --workspace --locked --bin confman-node --bin kubectl-confman
 
 .PHONY: demo
 demo: prepare build ## Run the demo on Kubernetes with real pods, and leave it running (CLUSTER=local|kind|current)
@@ -81,34 +86,24 @@ build: ## Build all binaries
 	@$(STEP) "build" cargo build --workspace --locked
 
 .PHONY: check
-check: lint ## Quick check: formatting, clippy and the unit tests
+check: ## Quick check: Rust's formatting, clippy and the unit tests
+	@e2e/scripts/prepare node
+	@e2e/scripts/lint rust
 	@$(STEP) "unit tests" cargo test --workspace --locked --quiet --lib --bins
 
 .PHONY: lint
-lint:
-	@e2e/scripts/prepare node
-	@$(STEP) "format" cargo fmt --all --check
-	@$(STEP) "clippy" cargo clippy --workspace --all-targets --locked --quiet -- -D warnings
+lint: prepare ## Check formatting and run every linter, as CI does first
+	@e2e/scripts/lint
 
 .PHONY: verify
-verify: lint-all ## Check format, lints, links, dependencies, imports and generated files; writes nothing
+verify: lint ## Check format, lints, links, dependencies, imports and generated files; writes nothing
 	@$(STEP) "repository checks" cargo test --workspace --locked --quiet --test tidy
 	@$(STEP) "generated files" cargo test --workspace --locked --quiet committed
 
-# The part of `verify` that the test suites do not cover.
-.PHONY: lint-all
-lint-all: prepare lint actionlint
-	@$(STEP) "shellcheck" e2e/scripts/tool shellcheck --severity warning $$(git grep -l '^#!/usr/bin/env bash' -- ':!*.rs' ':!*.md')
-	@$(STEP) "go vet" e2e/scripts/go -C e2e/kube vet ./local ./pause
-	@$(STEP) "tests on real pods: go vet" e2e/scripts/go -C e2e/gitops vet ./pods/...
-	@$(STEP) "console: format, tsc, ESLint, dist" e2e/scripts/console check
-	@$(STEP) "libraries without the client feature" cargo check --package confman-api --package confman-crds --locked --quiet
-	@$(STEP) "examples: go vet" e2e/scripts/go vet docs/examples/watch.go
-	@$(STEP) "examples: ESLint" bash -c 'cd docs/examples && ../../node/console/node_modules/.bin/eslint --max-warnings 0 -c ../../node/console/eslint.config.js .'
-	@$(STEP) "clients: Ruff, go vet, ESLint" e2e/scripts/clients lint
-	@$(STEP) "cargo-deny: bans, licences, sources" e2e/scripts/tool cargo-deny --all-features --locked check --hide-inclusion-graph bans licenses sources
-	@$(STEP) "lock file of the fuzzers" cargo update --workspace --locked --quiet --manifest-path node/fuzz/Cargo.toml
-	@$(STEP) "mutation patches apply" e2e/scripts/mutations check
+.PHONY: check-macos
+check-macos: ## Type-check the workspace and its tests for macOS on Apple silicon, from Linux or a Mac
+	@e2e/scripts/prepare node
+	@$(STEP) "type check for macOS" e2e/scripts/check-macos
 
 .PHONY: actionlint
 actionlint: ## Check the GitHub workflows
@@ -146,11 +141,11 @@ test: ## Run the unit, core and store tests, and smoke tests of the nodes, opera
 	@e2e/scripts/test quick
 
 .PHONY: test-all
-test-all: ## Run make test and make test-rest, as CI does
+test-all: lint ## Run make lint, make test and make test-rest, as CI does
 	@e2e/scripts/test all
 
 .PHONY: test-rest
-test-rest: ## Run the integration and end-to-end tests that make test leaves out, and the lints of make verify
+test-rest: ## Run the integration and end-to-end tests that make test leaves out
 	@e2e/scripts/test rest
 
 .PHONY: test-long
@@ -226,8 +221,8 @@ test-install: prepare build ## Install from archives, Cargo, Helm 3 and Helm 4, 
 ##@ Fault injection and upgrades
 
 .PHONY: sim
-sim: prepare ## Run the deterministic simulation with crashes and network faults (SEEDS=5000 from SEED=1; TRACE=1 prints events)
-	@$(STEP) "simulated clusters" env SEEDS=$${SEEDS:-5000} SEED=$${SEED:-1} $${TRACE:+TRACE=$$TRACE} \
+sim: prepare ## Run the deterministic simulation with crashes and network faults (SEEDS=5000 SEED=; TRACE=1 prints events)
+	@$(STEP) "simulated clusters, SEED=$(FIRST_SEED)" env SEEDS=$${SEEDS:-5000} SEED=$(FIRST_SEED) $${TRACE:+TRACE=$$TRACE} \
 	cargo test --workspace --locked --test sim -- whatever_the_seed --nocapture
 
 .PHONY: chaos
@@ -244,7 +239,7 @@ small-volumes: prepare build ## Test erasure, re-encryption and retention at fiv
 
 .PHONY: corruption
 corruption: prepare ## Corrupt a volume with bit flips and truncated files, and check that it is detected (FLIPS=10000 SEED=)
-	@$(STEP) "corrupted volumes" env FLIPS=$${FLIPS:-10000} SEED=$${SEED:-$$RANDOM$$RANDOM} \
+	@$(STEP) "corrupted volumes, SEED=$(FIRST_SEED)" env FLIPS=$${FLIPS:-10000} SEED=$(FIRST_SEED) \
 	cargo test --workspace --locked --test store -- flips:: --nocapture
 
 .PHONY: upgrades
@@ -265,11 +260,18 @@ github: prepare ## Test approval through pull requests against a stand-in for Gi
 schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from its OpenAPI document (EXAMPLES=25 per operation)
 	@$(STEP) "schemathesis" e2e/scripts/schemathesis
 
+.PHONY: histories
+histories: prepare build ## Check the rules, a real node and the rollout planner on new random histories (SEEDS=100 of each kind, SEED=)
+	@$(STEP) "random histories, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) \
+	$(foreach kind,INHERITANCE LIVENESS READER ROLLOUT UNSETTLED,CONFMAN_$(kind)_SEEDS=$(or $(SEEDS),100)) \
+	cargo test --workspace --locked --no-fail-fast --lib --test core --test node -- \
+	histories:: invariants:: liveness:: tests::properties:: tests::disruptions::
+
 .PHONY: model-check
-model-check: prepare ## Check a million random workflows (WORKFLOWS=) and every ordering of six commands (tuning build)
-	@$(STEP) "random workflows, checked against their audit export" env CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
+model-check: prepare ## Check a million random workflows (WORKFLOWS= SEED=) and every ordering of six commands (tuning build)
+	@$(STEP) "random workflows, checked against their audit export, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_WORKFLOWS=$${WORKFLOWS:-1000000} \
 	cargo test --workspace --locked --profile tuning --test audit -- random_workflows_never_break_audit_rules --nocapture
-	@$(STEP) "all orderings of commands" env CONFMAN_MODEL_DEPTH=6 \
+	@$(STEP) "all orderings of commands, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_MODEL_DEPTH=6 \
 	cargo test --workspace --locked --profile tuning --test core -- model:: --nocapture
 
 .PHONY: mutation-tests
@@ -460,7 +462,8 @@ ci-container ci-suites ci-destinations ci-login ci-release:
 	@e2e/scripts/github-actions $(@:ci-%=%)
 
 # Aliases for the target names of earlier releases.
-.PHONY: proofs mistakes damage readers profile pgo-profile screens
+.PHONY: proofs mistakes damage readers profile pgo-profile screens lint-all
+lint-all: lint
 proofs: model-check
 mistakes: mutation-tests
 damage: corruption

@@ -1,4 +1,4 @@
-//! Runs the scripts behind `make nightly` and `make release` in scratch checkouts. Only a tiny crate is built.
+//! Runs the scripts behind CI, `make nightly` and `make release` in scratch checkouts. Only a tiny crate is built.
 
 #![cfg(target_os = "linux")]
 
@@ -6,3 +6,4 @@ mod check_release;
 mod checkout;
 mod nightly;
 mod release;
+mod steps;

@@ -1,0 +1,190 @@
+#!/usr/bin/env python3
+"""Runs the steps of the lints and tests, stops those that hang, and reports how long each one took.
+
+Results are appended to the file that CONFMAN_STEP_RESULTS names. A step that has passed there is not run again, which
+is how `.ci/run --failed` selects its steps.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from dataclasses import asdict, dataclass
+from pathlib import Path
+
+# Rust's test harness names a test once it has run for a minute, and again when it ends.
+SLOW_TEST = re.compile(r"test (\S+) has been running for over (\d+) seconds")
+ENDED_TEST = re.compile(r"test (\S+)(?: - should panic)? \.\.\. ")
+TEST_TIMEOUT = int(os.environ.get("CONFMAN_TEST_TIMEOUT") or 900)
+STEP_TIMEOUT = int(os.environ.get("CONFMAN_STEP_TIMEOUT") or 3600)
+POLL_SECONDS = 0.1
+GRACE_SECONDS = 10
+
+
+@dataclass
+class Result:
+    name: str
+    has_passed: bool
+    seconds: float
+    cpu_seconds: float
+
+
+def read_results() -> dict[str, Result]:
+    """Returns the latest result of each step."""
+    file = Path(os.environ.get("CONFMAN_STEP_RESULTS", os.devnull))
+    lines = file.read_text().splitlines() if file.exists() else []
+    results = [Result(**json.loads(line)) for line in lines]
+    return {result.name: result for result in results}
+
+
+def record(result: Result) -> None:
+    with open(os.environ.get("CONFMAN_STEP_RESULTS", os.devnull), "a") as file:
+        file.write(json.dumps(asdict(result)) + "\n")
+
+
+class Step:
+    """A running command. Its output is printed in one piece when it ends, unless it is a setup step."""
+
+    def __init__(self, name: str, command: str, log: Path, is_setup: bool) -> None:
+        self.name = name
+        self.command = command
+        self.log = log
+        self.is_setup = is_setup
+        self.started_at = time.monotonic()
+        self.stopped_at: float | None = None
+        self.errors: list[str] = []
+        self.slow_tests: dict[str, float] = {}
+        self.scanned_bytes = 0
+        if is_setup:
+            print(f"==> {name}", flush=True)
+        # A file, because a server that outlives the step would keep a pipe open.
+        with log.open("ab") as output:
+            self.process = subprocess.Popen(
+                ["bash", "-c", command],
+                stdin=subprocess.DEVNULL,
+                stdout=None if is_setup else output,
+                stderr=subprocess.STDOUT,
+                # Not a new session, which would get its own share of the CPUs whatever its priority.
+                preexec_fn=os.setpgrp,  # noqa: PLW1509 (this program has no threads)
+            )
+
+    def send_signal(self, number: int) -> None:
+        # macOS denies a signal to a group whose processes have all exited.
+        with contextlib.suppress(ProcessLookupError, PermissionError):
+            os.killpg(self.process.pid, number)
+
+    def track_slow_tests(self, now: float) -> None:
+        with self.log.open("rb") as log:
+            log.seek(self.scanned_bytes)
+            lines, newline, _ = log.read().rpartition(b"\n")
+        self.scanned_bytes += len(lines + newline)
+        for line in lines.decode(errors="replace").splitlines():
+            if slow := SLOW_TEST.search(line):
+                self.slow_tests[slow[1]] = now - int(slow[2])
+            elif ended := ENDED_TEST.search(line):
+                self.slow_tests.pop(ended[1], None)
+
+    def stop_if_hung(self, now: float) -> None:
+        if self.stopped_at is not None:
+            if now - self.stopped_at > GRACE_SECONDS:
+                self.send_signal(signal.SIGKILL)
+            return
+        self.track_slow_tests(now)
+        for test, started_at in self.slow_tests.items():
+            if now - started_at > TEST_TIMEOUT:
+                self.errors.append(f"test {test} timed out after {TEST_TIMEOUT} s (CONFMAN_TEST_TIMEOUT)")
+        if now - self.started_at > STEP_TIMEOUT and not self.is_setup:
+            self.errors.append(f"step {self.name} timed out after {STEP_TIMEOUT} s (CONFMAN_STEP_TIMEOUT)")
+        if self.errors:
+            self.stopped_at = now
+            self.send_signal(signal.SIGTERM)
+
+    def poll(self) -> Result | None:
+        """Prints and returns the result, once the command has ended."""
+        now = time.monotonic()
+        pid, status, usage = os.wait4(self.process.pid, os.WNOHANG)
+        if pid == 0:
+            self.stop_if_hung(now)
+            return None
+        self.process.returncode = os.waitstatus_to_exitcode(status)
+        has_passed = self.process.returncode == 0 and not self.errors
+        result = Result(self.name, has_passed, now - self.started_at, usage.ru_utime + usage.ru_stime)
+        self.print_output(result)
+        return result
+
+    def print_output(self, result: Result) -> None:
+        lines = [] if self.is_setup else [f"==> {self.name}", *self.log.read_text(errors="replace").splitlines()]
+        lines += [f"error: {error}" for error in self.errors]
+        if result.has_passed:
+            lines.append(f"    {self.name}: done in {result.seconds:.0f} s")
+        else:
+            status = self.process.returncode
+            lines.append(f"    {self.name}: FAILED with status {status} after {result.seconds:.0f} s: {self.command}")
+        print("\n".join(lines), flush=True)
+
+
+def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
+    """Runs `steps` in order, `jobs` at a time, and returns whether all passed. A failure stops none of the others."""
+    passed_before = {name for name, result in read_results().items() if result.has_passed}
+    waiting = [(name, command) for name, command in steps if is_setup or name not in passed_before]
+    running: list[Step] = []
+    have_all_passed = True
+    with tempfile.TemporaryDirectory() as logs:
+        try:
+            while waiting or running:
+                while waiting and len(running) < jobs:
+                    name, command = waiting.pop(0)
+                    running.append(Step(name, command, Path(logs, str(len(waiting))), is_setup))
+                time.sleep(POLL_SECONDS)
+                for step in running.copy():
+                    if result := step.poll():
+                        running.remove(step)
+                        record(result)
+                        have_all_passed &= result.has_passed
+        finally:
+            for step in running:
+                step.send_signal(signal.SIGTERM)
+    return have_all_passed
+
+
+def format_duration(seconds: float) -> str:
+    minutes, rest = divmod(round(seconds), 60)
+    return f"{minutes}:{rest:02}"
+
+
+def print_table() -> None:
+    row = "{:<42} {:<6} {:>6} {:>6}"
+    print(row.format("STEP", "RESULT", "TIME", "CPU"))
+    for result in read_results().values():
+        verdict = "passed" if result.has_passed else "FAILED"
+        print(row.format(result.name, verdict, format_duration(result.seconds), format_duration(result.cpu_seconds)))
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--jobs", type=int, default=1, help="how many steps run at once")
+    parser.add_argument("--setup", action="store_true", help="always run the steps, with live output and no timeout")
+    parser.add_argument("--table", action="store_true", help="print the recorded results")
+    parser.add_argument("words", nargs="*", metavar="NAME COMMAND")
+    arguments = parser.parse_args()
+    if arguments.table:
+        print_table()
+        return 0
+    steps = list(zip(arguments.words[::2], arguments.words[1::2]))
+    if len(dict(steps)) * 2 != len(arguments.words) or arguments.jobs < 1:
+        parser.error("each step needs a name of its own and a command, and --jobs must be at least 1")
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
+        signal.signal(number, lambda received, _frame: sys.exit(128 + received))
+    return 0 if run(steps, arguments.jobs, arguments.setup) else 1
+
+
+if __name__ == "__main__":
+    sys.exit(main())

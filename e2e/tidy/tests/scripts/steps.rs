@@ -1,0 +1,60 @@
+//! Tests `.ci/run` and `e2e/scripts/steps.py` with a Makefile of stand-in steps.
+
+use crate::checkout::{Checkout, assert_contains};
+
+/// A step fails while a file has its name.
+const MAKEFILE: &str = r"
+lint test test-rest:
+	@e2e/scripts/steps.py $@ 'echo $@ >>runs; test ! -e $@.fails'
+";
+
+fn checkout(name: &str) -> Checkout {
+    let checkout = Checkout::new(name, &[".ci/run", "e2e/scripts/steps.py"]);
+    checkout.write("Makefile", MAKEFILE);
+    checkout.run("chmod +x .ci/run e2e/scripts/steps.py", 0);
+    checkout
+}
+
+#[test]
+fn failed_lint_stops_the_run_before_the_tests() {
+    let checkout = checkout("failed-lint");
+    assert_contains(&checkout.run("touch lint.fails; .ci/run", 2), "lint FAILED 0:");
+    assert_eq!(checkout.read("runs"), "lint\n");
+    checkout.run("rm lint.fails runs; .ci/run --failed", 0);
+    assert_eq!(checkout.read("runs"), "lint\ntest\ntest-rest\n");
+}
+
+#[test]
+fn rerun_runs_only_failed_steps_and_lists_all() {
+    let checkout = checkout("rerun");
+    checkout.run("touch test.fails; .ci/run", 2);
+    assert_eq!(checkout.read("runs"), "lint\ntest\ntest-rest\n");
+    checkout.run(".ci/run --failed", 2);
+    let output = checkout.run("rm test.fails runs; .ci/run --failed", 0);
+    assert_eq!(checkout.read("runs"), "test\n");
+    for step in ["lint", "test", "test-rest"] {
+        assert_contains(&output, &format!("\n{step} passed 0:"));
+    }
+    checkout.run("rm runs; .ci/run", 0);
+    assert_eq!(checkout.read("runs"), "lint\ntest\ntest-rest\n");
+}
+
+#[test]
+fn hung_test_fails_by_name_and_later_steps_run() {
+    let checkout = checkout("hung");
+    let harness_output = "test slow has been running for over 60 seconds\n\
+        test store::hangs has been running for over 60 seconds\n\
+        test slow ... ok\n";
+    checkout.write("output", harness_output);
+    let script = "CONFMAN_TEST_TIMEOUT=60 e2e/scripts/steps.py suite 'cat output; sleep 600' later true";
+    let output = checkout.run(script, 1);
+    assert_contains(&output, "error: test store::hangs timed out after 60 s");
+    assert!(!output.contains("error: test slow"), "{output}");
+    assert_contains(&output, "later: done");
+}
+
+#[test]
+fn silent_step_times_out() {
+    let output = checkout("silent").run("CONFMAN_STEP_TIMEOUT=1 e2e/scripts/steps.py silent 'sleep 600'", 1);
+    assert_contains(&output, "error: step silent timed out after 1 s");
+}
