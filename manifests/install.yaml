@@ -7435,7 +7435,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: admission
-          image: localhost/confman-operator:0.6.0
+          image: localhost/confman-operator:0.7.0
           imagePullPolicy: IfNotPresent
           args: [admission]
           env:
@@ -7448,7 +7448,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.6.0"
+              value: "localhost/confman-node:0.7.0"
           ports:
             - name: webhook
               containerPort: 8443
@@ -7515,7 +7515,7 @@ spec:
                   matchLabels: *selector
       containers:
         - name: operator
-          image: localhost/confman-operator:0.6.0
+          image: localhost/confman-operator:0.7.0
           imagePullPolicy: IfNotPresent
           args: [run]
           env:
@@ -7528,7 +7528,7 @@ spec:
                 fieldRef:
                   fieldPath: metadata.name
             - name: CONFMAN_NODE_IMAGE
-              value: "localhost/confman-node:0.6.0"
+              value: "localhost/confman-node:0.7.0"
           ports:
             - name: observe
               containerPort: 8081

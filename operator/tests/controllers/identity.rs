@@ -61,7 +61,10 @@ async fn role_sessions_and_cloud_service_accounts_cannot_approve() {
     world.decide("sso", &format!("{SSO_DEV}/bob"), Decision::Approve).await;
     world.wait_state("sso", "Published").await;
     let status = world.cluster().await.status.unwrap_or_default();
-    assert_eq!(status.cluster_version, Some(6));
+    assert_eq!(
+        status.cluster_version,
+        Some(confman_core::cluster::NEWEST_VERSION.into())
+    );
     let differs = status.conditions.iter().find(|it| it.type_ == "GovernanceDiffers");
     assert_eq!(differs, None, "the default preset is no drift");
 }

@@ -1403,3 +1403,50 @@ resolve! {
     confman_validate::large_work [diff json_bytes run run_on set_concurrency value_bytes with_write_priority]
     confman_validate::offline [Cluster ClusterSettings Report folder_paths]
 }
+
+// Added by release 0.6.0.
+resolve! {
+    confman_api [promotion]
+    confman_api::client [ActivityFilter]
+    confman_api::cluster [TimeResetBody TimeResetView]
+    confman_api::delivery [CarrierView]
+    confman_api::history [FailureView]
+    confman_api::merge [CONFLICT_END CONFLICT_START ConflictedFile has_conflict_markers]
+    confman_api::promotion [KeyProgressView PromotedChangeView PromotedEdit PromotedValue PromotionConflictView
+        PromotionPlanBody PromotionPlanView PromotionSourceBody PromotionSourceView]
+    confman_api::text [is_file]
+    confman_core [backlog log_time openapi]
+    confman_core::apply [list_deletion_obstacles]
+    confman_core::backlog [MAX_QUEUED_CHANGES MAX_QUEUED_VALUES MAX_STANDBY_CHANGES MAX_TEMPORARY_VALUES find_refusal]
+    confman_core::entry [VersionFailure VersionOutcomes]
+    confman_core::folder_owner [awaited_folders refuse_partial_handover]
+    confman_core::log_time [TimeReset TimeResets seconds_ahead]
+    confman_core::openapi [RolesSchema]
+    confman_core::proposal [ResetTime]
+    confman_core::publish_request [StandbyProblem]
+    confman_core::rollout [was_skipped]
+    confman_core::sweep [SettingsText]
+    confman_core::text [is_file]
+    confman_core::unsettled [Carried ValueChange]
+    confman_crds [ADOPT_ANNOTATION CANARY_LABEL CanaryOffer PAUSED_ANNOTATION RELOAD_ANNOTATION SparedPods UnusedKeys]
+    confman_formats [ParseError check_file]
+    confman_formats::config_set::objects [Retyped]
+    confman_formats::content [find_unportable]
+    confman_formats::spring [SHARED_FILES Setting file_stem is_named_after is_spring_file visit_file_settings]
+    confman_node::schema [SENSITIVE]
+    confman_operator::publish_request::changes [may_hide_more]
+    confman_operator::translate [adoption pod_template]
+    confman_operator::translate::adoption [IGNORED_ANNOTATION IgnoredChange REPAIRED_ANNOTATION adopt consents_to
+        disown_content entries forget_published_changes ignored_changes import_command is_adopted is_paused
+        record_ignored_changes release release_keeping_consent restore]
+    confman_operator::translate::changes [may_hide_more]
+    confman_operator::translate::pod_template [Reference Usage config_maps secrets]
+    confman_schema [SENSITIVE]
+    confman_translate [adoption pod_template]
+    confman_translate::adoption [IGNORED_ANNOTATION IgnoredChange REPAIRED_ANNOTATION adopt consents_to disown_content
+        entries forget_published_changes ignored_changes import_command is_adopted is_paused record_ignored_changes
+        release release_keeping_consent restore]
+    confman_translate::changes [may_hide_more]
+    confman_translate::pod_template [Reference Usage config_maps secrets]
+    confman_validate [standby_warnings_for_final standby_warnings_for_settings]
+}

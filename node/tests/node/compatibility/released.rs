@@ -4,6 +4,7 @@
 mod record;
 mod version_five;
 mod version_four;
+mod version_six;
 mod version_three;
 mod version_two;
 
@@ -198,6 +199,9 @@ async fn assert_unchanged_and_usable(recording: &Recording, cluster: &Cluster) {
     }
     if recording.release.cluster_version >= 5 {
         Box::pin(version_five::assert_content_is_validated(cluster)).await;
+    }
+    if recording.release.cluster_version >= 6 {
+        Box::pin(version_six::finish(recording, cluster)).await;
     }
     assert_audit_chain_valid(cluster).await;
 

@@ -14,7 +14,8 @@ use reqwest::Method;
 use serde_json::{Value, json};
 
 use super::{
-    CLUSTER_ID, idempotent_write, post_as, released_node, run, version_five, version_four, version_three, version_two,
+    CLUSTER_ID, idempotent_write, post_as, released_node, run, version_five, version_four, version_six, version_three,
+    version_two,
 };
 use crate::approval::workflow::{APPS, expect_request, publish};
 use crate::harness::bodies::request_path;
@@ -257,6 +258,10 @@ async fn record_released_data() {
     }
     if release.cluster_version >= 5 {
         Box::pin(version_five::record(&cluster, &people)).await;
+    }
+    if release.cluster_version >= 6 {
+        let temporary = Box::pin(version_six::record(&cluster, &people)).await;
+        write(version_six::TEMPORARY_FILE, &temporary.to_string());
     }
     if release.cluster_version >= 4 {
         let delivery = Box::pin(version_four::record(&cluster, &people)).await;
