@@ -2,7 +2,7 @@
 
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, PublishHeld, RaiseClusterVersion, RecoverAdmins};
+use confman_core::proposal::{Command, PublishHeld, RecoverAdmins};
 use confman_testing::alter::rechained;
 use confman_testing::world::World;
 
@@ -11,8 +11,6 @@ use crate::{assert_valid, export, verify_lines};
 #[test]
 fn recovery_is_valid_only_from_nodes_and_after_delay() {
     let mut world = World::new();
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
-    world.apply(raise).expect("a supported version");
     let recovery = Command::RecoverAdmins(RecoverAdmins {
         admins: [Principal::user("zoe")].into(),
         reason: "the others left".to_owned(),

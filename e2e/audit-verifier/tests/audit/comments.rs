@@ -1,7 +1,7 @@
 //! The verifier must accept comments at any time, and never count one as an approval.
 
 use confman_core::access::Role;
-use confman_core::proposal::{AddComment, Command, RaiseClusterVersion};
+use confman_core::proposal::{AddComment, Command};
 use confman_testing::alter::rechained;
 use confman_testing::builders::{caller, governance, request_id, spec, workflow};
 use confman_testing::world::World;
@@ -11,8 +11,6 @@ use crate::{assert_valid, export, verify_lines};
 #[test]
 fn comment_is_valid_but_is_no_approval() {
     let mut world = World::with_request(workflow(1));
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 3 });
-    world.apply(raise).expect("a supported version");
     let comment = Command::AddComment(AddComment {
         actor: caller("bob"),
         request_id: request_id("r1"),
@@ -34,8 +32,6 @@ fn comment_is_valid_but_is_no_approval() {
 #[test]
 fn request_amended_by_another_person_is_valid() {
     let mut world = World::with_request(workflow(1));
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
-    world.apply(raise).expect("a supported version");
     let mut amendment = spec("payments", "rate", "2");
     amendment.amends = Some(request_id("r1"));
     world.submit_spec("eve", "r2", amendment).expect("an amendment");
@@ -46,7 +42,6 @@ fn request_amended_by_another_person_is_valid() {
 #[test]
 fn approval_of_a_machine_and_passing_it_are_valid_but_replace_no_person() {
     let mut world = World::new();
-    world.raise_version(5);
     let mut settings = governance(&[(Role::Viewer, &["serviceaccount:ci/lint"])]);
     settings.workflow = Some(workflow(1));
     let rules = r#"[{"keys": ["*"], "subjects": ["serviceaccount:ci/lint"], "machines": true}]"#;

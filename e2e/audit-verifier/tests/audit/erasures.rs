@@ -6,8 +6,8 @@ use confman_core::audit::{AuditAction, AuditEvent};
 use confman_core::namespace::{RollbackMode, Workflow};
 use confman_core::principal::Principal;
 use confman_core::proposal::{
-    AddComment, Command, FinishSweep, MoveRollout, Precondition, PutDraft, RaiseClusterVersion, RollBackEntry,
-    RolloutOutcome, RolloutResult, RolloutStep, StartReencryption,
+    AddComment, Command, FinishSweep, MoveRollout, Precondition, PutDraft, RollBackEntry, RolloutOutcome,
+    RolloutResult, RolloutStep, StartReencryption,
 };
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::state::Change;
@@ -34,8 +34,6 @@ fn leaked() -> World {
         (Role::Viewer, &["user:system:confman-courier"]),
     ];
     world.add_namespace("/payments", governance(roles));
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
-    world.apply(raise).expect("a supported version");
     let with_reason = RequestSpec {
         reason: Some(SECRET.to_owned()),
         ..spec("payments", "rate", "1")

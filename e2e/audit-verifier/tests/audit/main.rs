@@ -18,9 +18,11 @@ use confman_core::ids::NamespacePath;
 use confman_testing::acts::any_history;
 use confman_testing::alter::{TamperedExport, edits, moves, rechained, rehash};
 use confman_testing::builders::{UNREVIEWED, cluster_id, governance, path, seconds, spec, workflow};
+use confman_testing::seeds::first_seed;
 use confman_testing::world::World;
 use confman_testing::{acts, history};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
 /// Exports the audit log of `world`; events for which `is_shown` is false become hidden stubs.
@@ -340,7 +342,11 @@ fn unreviewed_writes_are_counted_separately() {
 
 proptest! {
     // Failing histories are printed, not persisted: tests write no files. `PROPTEST_CASES` sets the number of cases.
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(cases()) })]
+    #![proptest_config(ProptestConfig {
+        rng_seed: RngSeed::Fixed(first_seed()),
+        failure_persistence: None,
+        ..ProptestConfig::with_cases(cases())
+    })]
 
     #[test]
     fn random_history_is_valid_and_alterations_are_detected(

@@ -217,7 +217,6 @@ fn writers_approve_only_what_others_wrote() {
             min_approvers: 1,
             min_native_approvals: 0,
         });
-        git.raise_version();
         for action in actions {
             git.perform(*action);
         }

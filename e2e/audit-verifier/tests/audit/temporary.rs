@@ -4,8 +4,9 @@
 mod layers;
 mod time_reset;
 
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::{Period, StandbyName};
-use confman_core::proposal::{ActivateStandby, Command, PublishHeld, RaiseClusterVersion};
+use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
 use confman_core::publish_request::{Decision, RequestSpec, Terms};
 use confman_testing::builders::{caller, request_id, seconds, spec, value, workflow};
 use confman_testing::world::World;
@@ -18,10 +19,13 @@ const BOTH: &[&str] = &["rate", "limit"];
 
 /// A cluster in which `rate` is 1 and `limit` does not exist.
 fn start() -> World {
-    let mut world = World::with_request(workflow(1));
+    start_at(NEWEST_VERSION)
+}
+
+fn start_at(version: u16) -> World {
+    let mut world = World::with_payments_at(version, workflow(1));
+    world.submit("ada", "r1", "1").expect("a submission");
     world.approve("bob", "r1").expect("an approval");
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
-    world.apply(raise).expect("a supported version");
     world
 }
 
@@ -146,13 +150,13 @@ fn expiry_leaves_replaced_keys_alone() {
 }
 
 #[test]
-fn undo_never_restores_a_temporary_value() {
+fn undo_never_restores_a_temporary_value_before_version_five() {
     let undoable = Terms {
         undo_window: Some(Period::from_secs(60)),
         ..Terms::default()
     };
     for terms in [undoable, expiring()] {
-        let mut world = start();
+        let mut world = start_at(4);
         approved(&mut world, "t", &["rate"], "2", expiring());
         approved(&mut world, "u", &["rate"], "3", terms);
         world.review("carol", "u", Decision::Undo).expect("an undo");
@@ -168,8 +172,6 @@ fn undo_never_restores_a_temporary_value() {
 #[test]
 fn extended_activation_expires_later() {
     let mut world = start();
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 6 });
-    world.apply(raise).expect("a supported version");
     approved(&mut world, "s", BOTH, "2", standby());
     let id = activate(&mut world, "s");
     world.now = seconds(20);
@@ -180,13 +182,23 @@ fn extended_activation_expires_later() {
 
 #[test]
 fn activation_needs_an_available_standby_change() {
-    for keys in [&["rate"][..], BOTH] {
-        let mut world = start();
+    for (version, keys) in [4, NEWEST_VERSION]
+        .into_iter()
+        .flat_map(|it| [(it, &["rate"][..]), (it, BOTH)])
+    {
+        let mut world = start_at(version);
         approved(&mut world, "s", keys, "2", standby());
         let first = activate(&mut world, "s");
+        // From version 6, activating again only extends an activation that has not ended.
+        let end = if version >= 6 {
+            trigger(&mut world, &first, 30);
+            60
+        } else {
+            30
+        };
         let id = activate(&mut world, "s");
         trigger(&mut world, &first, 30);
-        trigger(&mut world, &id, 30);
+        trigger(&mut world, &id, end);
         let lines = valid_export(&world, 3);
         let (late, other) = (seconds(1000).to_string(), other_digest());
         for (reason, pointer, text) in [

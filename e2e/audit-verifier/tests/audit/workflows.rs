@@ -4,13 +4,16 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use confman_core::audit::{AuditAction, AuditEvent};
+use confman_core::cluster_version::REVIEW_RULES_VERSION;
 use confman_core::publish_request::RequestState;
 use confman_testing::acts::any_history;
 use confman_testing::git_history::{GitWorld, any_git_history};
 use confman_testing::history::play_at;
+use confman_testing::seeds::{first_seed, seeded_rng};
+use confman_testing::versions::any_versions;
 use confman_testing::world::World;
 use proptest::strategy::{Strategy, ValueTree as _};
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use proptest::test_runner::{Config, TestRunner};
 
 use crate::{export, verify_lines};
 
@@ -19,29 +22,18 @@ const DEFAULT_WORKFLOWS: u64 = 3000;
 
 /// Generates the history for the seed `number`, reproducibly.
 fn seeded<S: Strategy>(strategy: &S, number: u64) -> S::Value {
-    let mut seed = [0; 32];
-    seed[..8].copy_from_slice(&number.to_le_bytes());
-    let random = TestRng::from_seed(RngAlgorithm::ChaCha, &seed);
-    let mut runner = TestRunner::new_with_rng(Config::default(), random);
+    let mut runner = TestRunner::new_with_rng(Config::default(), seeded_rng(number));
     strategy.new_tree(&mut runner).expect("a history").current()
 }
 
 /// Plays the history for the seed `number`. Every eighth one has pull requests and approver rules.
 fn play_seeded(number: u64) -> World {
-    let version = match number % 5 {
-        3 => 4,
-        4 => 5,
-        _ => 1,
-    };
     if !number.is_multiple_of(8) {
-        return play_at(&seeded(&any_history(), number), version);
+        let (history, versions) = seeded(&(any_history(), any_versions()), number);
+        return play_at(&history, versions);
     }
-    let (policy, actions) = seeded(&any_git_history(), number);
-    let mut git = GitWorld::new(policy);
-    if version >= 4 {
-        git.raise_version();
-        git.world.raise_version(version);
-    }
+    let ((policy, actions), versions) = seeded(&(any_git_history(), any_versions()), number);
+    let mut git = GitWorld::created_at(versions.current.max(REVIEW_RULES_VERSION), policy);
     for action in actions {
         git.perform(action);
     }
@@ -94,7 +86,7 @@ impl Counters {
     /// Runs and verifies new histories until all threads together have run `target` workflows.
     fn run_until(&self, target: u64) {
         while self.workflows.load(Ordering::Relaxed) < target {
-            let number = self.histories.fetch_add(1, Ordering::Relaxed);
+            let number = first_seed() + self.histories.fetch_add(1, Ordering::Relaxed);
             let world = play_seeded(number);
             let report = verify_lines(&export(&world, |_| true), None);
             assert_eq!(report.objections, [], "history {number}: {:#?}", world.state.audit());

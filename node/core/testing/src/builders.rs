@@ -2,12 +2,12 @@
 
 use confman_core::access::Role;
 use confman_core::audit::AuditAction;
-use confman_core::cluster::StampKey;
-use confman_core::cluster_version::BindingVersion;
+use confman_core::cluster::{FIRST_VERSION, NEWEST_VERSION, StampKey};
+use confman_core::cluster_version::{BindingVersion, EFFECTIVE_VIEWS_VERSION};
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
-use confman_core::identity::Identity;
+use confman_core::identity::{Identity, Preset};
 use confman_core::ids::{ClusterId, ConfigKey, LogPosition, NamespacePath, RequestId, Timestamp};
 use confman_core::namespace::{Claim, ConfigNamespace, Governance, NamespaceSettings, Workflow};
 use confman_core::outcome::{Outcome, Rejection};
@@ -178,7 +178,13 @@ pub fn spec(namespace_ref: &str, name: &str, text: &str) -> RequestSpec {
     }
 }
 
+/// Creates a cluster at the newest cluster version.
 pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<StampKey>) -> Command {
+    initialise_at(NEWEST_VERSION, cluster, admins, floor, key)
+}
+
+/// Creates a cluster as the release with the cluster version `version` does.
+pub fn initialise_at(version: u16, cluster: &str, admins: &[&str], floor: Workflow, key: Option<StampKey>) -> Command {
     Command::InitialiseCluster(InitialiseCluster {
         cluster_id: cluster_id(cluster),
         kubernetes_namespace: KUBERNETES_NAMESPACE.to_owned(),
@@ -187,9 +193,12 @@ pub fn initialise(cluster: &str, admins: &[&str], floor: Workflow, key: Option<S
         workflow: floor,
         history_retention: None,
         stamp_key: key,
-        identity: Identity::default(),
+        identity: Identity {
+            preset: (version > FIRST_VERSION).then_some(Preset::Generic),
+            ..Identity::default()
+        },
         delegations: Delegations::default(),
-        initial_version: None,
+        initial_version: (version >= EFFECTIVE_VIEWS_VERSION).then_some(version),
     })
 }
 

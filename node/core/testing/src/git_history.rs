@@ -2,11 +2,13 @@
 //! the world that performs them.
 
 use confman_core::access::Role;
-use confman_core::cluster_version::{CONTRIBUTION_VERSION, REVIEW_RULES_VERSION};
+use confman_core::cluster::NEWEST_VERSION;
+use confman_core::cluster_version::CONTRIBUTION_VERSION;
+use confman_core::identity::Identity;
 use confman_core::ids::{Period, Timestamp};
 use confman_core::namespace::Governance;
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::proposal::{Command, RaiseClusterVersion, ReportPullRequestCheck, SetIdentity};
+use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
 use confman_core::publish_request::{Decision, PullRequestCheck};
 use confman_core::review_rules::{ApproverRule, PullRequestSource};
 use proptest::prelude::*;
@@ -64,6 +66,7 @@ pub struct GitWorld {
     policy: Policy,
     branch: Branch,
     request_ids: Vec<String>,
+    /// Whether contribution is by content. Ada then makes the direct pushes.
     is_by_content: bool,
     last_writer: Option<&'static str>,
 }
@@ -71,16 +74,23 @@ pub struct GitWorld {
 impl GitWorld {
     /// Both keys start as 0, on the branch and in version 1.
     pub fn new(policy: Policy) -> Self {
+        Self::created_at(NEWEST_VERSION, policy)
+    }
+
+    pub fn created_at(version: u16, policy: Policy) -> Self {
         let mut git = Self {
-            world: World::new(),
+            world: World::created_at(version, workflow(1)),
             policy,
             branch: Branch::default(),
             request_ids: Vec::new(),
-            is_by_content: false,
+            is_by_content: version >= CONTRIBUTION_VERSION,
             last_writer: None,
         };
-        let (actor, identity, to) = (caller("root"), forge_identity(), REVIEW_RULES_VERSION);
-        git.govern(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
+        let identity = Identity {
+            preset: git.world.cluster().identity.preset,
+            ..forge_identity()
+        };
+        let actor = caller("root");
         git.govern(Command::SetIdentity(SetIdentity { actor, identity }));
         let payments = Governance {
             workflow: Some(workflow(policy.min_approvers)),
@@ -98,14 +108,6 @@ impl GitWorld {
         git.perform(GitAction::ToggleSource);
         git.request_ids.clear();
         git
-    }
-
-    /// Moves on to the cluster version at which contribution is by content. Ada then makes the direct pushes.
-    pub fn raise_version(&mut self) {
-        self.govern(Command::RaiseClusterVersion(RaiseClusterVersion {
-            to: CONTRIBUTION_VERSION,
-        }));
-        self.is_by_content = true;
     }
 
     /// The version and the value of each key.

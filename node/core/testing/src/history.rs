@@ -17,6 +17,7 @@ use crate::builders::{
     register_key_command, request_id, seconds, settings, sign, signing_key, stamp_key, stamped_review_command, subject,
 };
 use crate::calls::{http_command, prefer_live_key, put_or_delete_spec, second_change};
+use crate::versions::Versions;
 use crate::world::{World, changes_governed_state};
 
 struct HistoryRunner {
@@ -28,29 +29,28 @@ struct HistoryRunner {
     request_ids: Vec<String>,
 }
 
+/// Plays `history` on a new cluster at the newest cluster version.
 pub fn play(history: &History) -> World {
-    play_with(history, |_, _| {})
+    play_at(history, Versions::NEWEST)
 }
 
-/// Like `play`, but raises the cluster to `version` ahead of the first action.
-pub fn play_at(history: &History, version: u16) -> World {
-    play_with(history, |world, step| {
-        if step == 0 {
-            world.raise_version(version);
-        }
-    })
+pub fn play_at(history: &History, versions: Versions) -> World {
+    play_with(history, versions, |_, _| {})
 }
 
-/// Like `play`, but calls `before` ahead of each action, with its number.
-pub fn play_with(history: &History, mut before: impl FnMut(&mut World, usize)) -> World {
+/// Like `play_at`, but calls `before` ahead of each action, with its number.
+pub fn play_with(history: &History, versions: Versions, mut before: impl FnMut(&mut World, usize)) -> World {
     let mut runner = HistoryRunner {
-        world: World::with_floor(history.floor),
+        world: World::created_at(versions.created, history.floor),
         seconds: 0,
         key: KEY.to_owned(),
         submitted: Vec::new(),
         request_ids: Vec::new(),
     };
     runner.create_namespaces(history.below);
+    if versions.current > versions.created {
+        runner.world.raise_version(versions.current);
+    }
     for (number, action) in history.actions.iter().enumerate() {
         runner.seconds += 1;
         runner.world.now = seconds(runner.seconds);
@@ -189,7 +189,7 @@ impl HistoryRunner {
             key: name,
             fingerprint: name,
         });
-        let applied = self.world.propose_idempotent(command.clone(), idempotency);
+        let applied = self.world.propose_validated(command.clone(), idempotency);
         let gets_approval = matches!(
             action,
             HistoryAction::AddAlias { .. }
@@ -213,7 +213,8 @@ impl HistoryRunner {
 
     fn approve_as_second_admin(&mut self, id: &str) {
         let statement = self.world.review_statement("ruth", id, Decision::Approve);
-        self.world.propose(http_review_command(id, caller("ruth"), &statement));
+        self.world
+            .propose_validated(http_review_command(id, caller("ruth"), &statement), None);
     }
 
     fn submit(&self, action: &HistoryAction) -> Option<Command> {

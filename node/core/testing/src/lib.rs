@@ -9,5 +9,8 @@ pub mod calls;
 pub mod forge;
 pub mod git_history;
 pub mod history;
+pub mod seeds;
 pub mod sweeps;
+pub mod verdicts;
+pub mod versions;
 pub mod world;

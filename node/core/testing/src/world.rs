@@ -6,7 +6,7 @@ use std::sync::Arc;
 use confman_core::access::Role;
 use confman_core::apply::{Transition, apply};
 use confman_core::audit::{AuditAction, AuditHead};
-use confman_core::cluster::ClusterRecord;
+use confman_core::cluster::{ClusterRecord, NEWEST_VERSION};
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::idempotency::Idempotency;
@@ -24,7 +24,7 @@ use confman_core::state::{Change, StateView as _};
 use confman_core::sweep::Sweep;
 
 use crate::builders::{
-    KEY, KEY_DAYS, KUBERNETES_NAMESPACE, claim, cluster_id, governance, initialise, key, nonce, path,
+    KEY, KEY_DAYS, KUBERNETES_NAMESPACE, claim, cluster_id, governance, initialise_at, key, nonce, path,
     put_entry_command, request_id, seconds, settings, sign, spec, stamp_key, stamped_review_command, user, workflow,
 };
 
@@ -61,10 +61,15 @@ impl World {
     }
 
     pub fn with_floor(floor: Workflow) -> Self {
+        Self::created_at(NEWEST_VERSION, floor)
+    }
+
+    /// A cluster at the cluster version `version`. Every other constructor uses the newest one.
+    pub fn created_at(version: u16, floor: Workflow) -> Self {
         let mut world = Self::empty();
         let key = stamp_key(KEY, seconds(KEY_DAYS * 24 * 3600));
         world
-            .apply(initialise("c1", &["root", "ruth"], floor, Some(key)))
+            .apply(initialise_at(version, "c1", &["root", "ruth"], floor, Some(key)))
             .expect("a bootstrap");
         world
     }
@@ -72,7 +77,11 @@ impl World {
     /// A cluster with `/payments`, declared by `root` from the object `payments`. Editors: ada and eve. Publishers:
     /// bob, carol and dan. Admin: ann.
     pub fn with_payments(floor: Workflow) -> Self {
-        let mut world = Self::with_floor(floor);
+        Self::with_payments_at(NEWEST_VERSION, floor)
+    }
+
+    pub fn with_payments_at(version: u16, floor: Workflow) -> Self {
+        let mut world = Self::created_at(version, floor);
         let roles: &[(Role, &[&str])] = &[
             (Role::Editor, &["ada", "eve"]),
             (Role::Publisher, &["bob", "carol", "dan"]),
@@ -144,6 +153,10 @@ impl World {
     }
 
     pub fn raise_version(&mut self, to: u16) {
+        assert!(
+            to >= self.cluster().version,
+            "to test version {to}, start with `World::created_at`"
+        );
         let command = Command::RaiseClusterVersion(RaiseClusterVersion { to });
         self.apply(command).expect("a supported version");
     }

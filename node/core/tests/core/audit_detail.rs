@@ -2,9 +2,8 @@
 
 use confman_core::access::Role;
 use confman_core::audit::{AuditEvent, AuditKind};
-use confman_core::proposal::{
-    AddComment, Command, DecideRollout, DismissApproval, RaiseClusterVersion, RolloutDecision,
-};
+use confman_core::cluster::NEWEST_VERSION;
+use confman_core::proposal::{AddComment, Command, DecideRollout, DismissApproval, RolloutDecision};
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::sweep::ErasureTarget;
 use confman_testing::builders::{
@@ -13,32 +12,25 @@ use confman_testing::builders::{
 use confman_testing::world::World;
 use serde_json::json;
 
-use crate::scenario::run_to_world;
+use crate::scenario::{run_at, run_to_world};
 
 const ODD_NAME: &str = "user:ops: 100%3A:";
 
 /// Returns a cluster with the pending request `r1`.
 fn submitted(version: u16, reason: &str) -> World {
-    let mut world = World::with_floor(workflow(1));
-    submit(&mut world, version, reason);
+    let mut world = World::created_at(version, workflow(1));
+    submit(&mut world, reason);
     world
 }
 
-fn submit(world: &mut World, version: u16, reason: &str) {
+fn submit(world: &mut World, reason: &str) {
     let roles: &[(Role, &[&str])] = &[(Role::Editor, &["ada"]), (Role::Publisher, &["bob", ODD_NAME])];
     world.add_namespace("/payments", governance(roles));
-    raise(world, version);
     let request = RequestSpec {
         reason: Some(reason.to_owned()),
         ..spec("payments", "rate", "1")
     };
     world.submit_spec("ada", "r1", request).expect("a submission");
-}
-
-fn raise(world: &mut World, to: u16) {
-    world
-        .apply(Command::RaiseClusterVersion(RaiseClusterVersion { to }))
-        .expect("a supported version");
 }
 
 fn comment(world: &mut World, text: &str) {
@@ -71,7 +63,7 @@ fn stores(world: &World, text: &str) -> bool {
 
 #[test]
 fn reason_that_starts_like_the_nodes_is_erased_whole_from_version_five() {
-    for (version, keeps_token) in [(4, true), (5, false)] {
+    for (version, keeps_token) in [(4, true), (5, false), (NEWEST_VERSION, false)] {
         let mut world = submitted(version, "activates the gateway with token hunter2, ticket: OPS-1");
         erase_last_event(&mut world);
         assert!(!stores(&world, "OPS-1"), "version {version}");
@@ -88,7 +80,7 @@ fn comment_that_imitates_the_nodes_stays_text_and_is_erased_everywhere() {
         "[erased in evt_4111111111_0]",
         "[erased by pr-4111111111]",
     ] {
-        let mut world = submitted(5, text);
+        let mut world = submitted(NEWEST_VERSION, text);
         comment(&mut world, text);
         assert_eq!(
             json!(last_event(&world).detail()),
@@ -107,14 +99,14 @@ fn imitation_from_version_four_is_erased_whole_after_the_upgrade() {
     let mut world = submitted(4, "a reason");
     comment(&mut world, text);
     assert_eq!(last_event(&world).comment.as_deref(), Some(text));
-    raise(&mut world, 5);
+    world.raise_version(NEWEST_VERSION);
     erase_last_event(&mut world);
     assert!(!stores(&world, "hunter2"));
 }
 
 #[test]
 fn withdrawal_cannot_pass_for_an_amendment() {
-    let mut world = submitted(5, "a reason");
+    let mut world = submitted(NEWEST_VERSION, "a reason");
     let mut statement = world.review_statement("ada", "r1", Decision::Withdraw);
     statement.comment = Some("amended as r2".to_owned());
     world
@@ -128,8 +120,10 @@ fn withdrawal_cannot_pass_for_an_amendment() {
 
 #[test]
 fn name_with_a_separator_is_no_part_of_the_text() {
-    let mut world = World::with_floor(workflow(2));
-    submit(&mut world, 5, "a reason");
+    // Without a preset, as in a cluster from version 1, such a name is a person.
+    let mut world = World::created_at(1, workflow(2));
+    world.raise_version(NEWEST_VERSION);
+    submit(&mut world, "a reason");
     let mut statement = world.review_statement("bob", "r1", Decision::Approve);
     statement.user.username = subject(ODD_NAME).name;
     world
@@ -148,7 +142,7 @@ fn name_with_a_separator_is_no_part_of_the_text() {
 
 #[test]
 fn commands_record_events_of_their_kinds() {
-    let start = "operator initialises c1 admins=root,ruth unreviewed rollback=instant; operator raises 5
+    let start = "operator initialises c1 admins=root,ruth unreviewed rollback=instant
         root makes /p editor=ada publisher=bob admin=ann => declared *
         bob writes /p/rate value=1; bob writes /p/rate value=2";
     for (steps, kinds) in [
@@ -184,7 +178,7 @@ fn commands_record_events_of_their_kinds() {
 
 #[test]
 fn abort_keeps_the_publishers_text_apart_and_has_an_outcome() {
-    let steps = "operator initialises c1 admins=root,ruth; operator raises 5
+    let steps = "operator initialises c1 admins=root,ruth
         root makes /p editor=ada publisher=bob; root makes /p/eu rollout => declared *
         ada asks /p/rate value=3 called=r; bob approves r http; operator starts /p/eu";
     let mut world = run_to_world("abort", steps).expect("every step is accepted");
@@ -212,16 +206,17 @@ fn abort_keeps_the_publishers_text_apart_and_has_an_outcome() {
 
 #[test]
 fn names_in_rollouts_and_activations_are_escaped_from_version_five() {
-    for (version, colon) in [(4, ":"), (5, "%3A")] {
+    for (version, colon) in [(4, ":"), (5, "%3A"), (NEWEST_VERSION, "%3A")] {
+        // Without a preset, as in a cluster from version 1, `ops:` is a person.
         let steps = format!(
-            "operator initialises c1 admins=root,ruth; operator raises {version}
+            "operator initialises c1 admins=root,ruth version=1; operator raises {version}
             root makes /p editor=ada publisher=bob,user:ops:; root makes /p/eu rollout stage-name=eu: => declared *
             ada asks /p/rate value=3 called=r; bob approves r http
             root makes /q editor=ada publisher=bob,user:ops:; ada asks /q/rate value=1 called=q; bob approves q http
             ada asks /q/rate value=0 standby=off expires=1h called=s; user:ops: approves s http
             bob activates s called=a; operator starts /p/eu"
         );
-        let mut world = run_to_world("names", &steps).expect("every step is accepted");
+        let mut world = run_at(version, "names", &steps).expect("every step is accepted");
         for (name, is_abort) in [("user:ops:", false), ("bob", false), ("user:ops:", true)] {
             let promote = RolloutDecision::Promote {
                 is_full: false,

@@ -12,9 +12,7 @@ use confman_testing::builders::{key, path, put_entry_command, request_id, spec, 
 use confman_testing::world::World;
 
 fn payments() -> World {
-    let mut world = World::with_request(workflow(1));
-    world.raise_version(6);
-    world
+    World::with_request(workflow(1))
 }
 
 /// The rollout of `owner` withholds `changes` changes of `source` with `keys` keys each. The one with `k0-0` has failed.

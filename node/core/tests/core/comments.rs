@@ -2,7 +2,7 @@
 
 use confman_core::access::Role;
 use confman_core::namespace::NamespaceSettings;
-use confman_core::proposal::{AddComment, Command, RaiseClusterVersion};
+use confman_core::proposal::{AddComment, Command};
 use confman_core::state::Change;
 use confman_core::webhook::{TargetHealth, WebhookEvent};
 use confman_testing::builders::{
@@ -24,8 +24,6 @@ fn world() -> World {
     let command = world.declaration_with_settings("root", "/payments", "payments", settings);
     world.apply(Command::DeclareNamespace(command)).expect("a declaration");
     world.submit("ada", "r1", "1").expect("a submission");
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 3 });
-    world.apply(raise).expect("a supported version");
     world
 }
 

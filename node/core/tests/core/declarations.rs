@@ -1,6 +1,7 @@
 //! Tests that only the latest governance stamp is accepted, so an older declaration cannot be replayed.
 
 use confman_core::access::Role;
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::digest::Digest;
 use confman_core::namespace::SchemaBinding;
 use confman_core::proposal::{Command, DeclareNamespace};
@@ -87,17 +88,16 @@ fn description_change_without_stamp_is_attributed_to_operator() {
 
 #[test]
 fn declaring_an_old_schema_again_does_not_bind_it_again() {
-    let mut world = World::new();
-    world.raise_version(4);
+    let mut world = World::created_at(4, workflow(1));
     let mut governance = payments(Some(workflow(1)));
     governance.schema = Some(SchemaBinding::Inline("{}".to_owned()));
     let first = world.declaration("root", "/payments", "payments", governance.clone());
     world.apply_declaration(&first).expect("a declaration");
-    world.raise_version(5);
+    world.raise_version(NEWEST_VERSION);
     world.apply_declaration(&first).expect("the stamp in force may repeat");
     world.now = seconds(10);
     governance.workflow = Some(workflow(2));
-    for (path, bound_at) in [("/payments", None), ("/shop", Some(5))] {
+    for (path, bound_at) in [("/payments", None), ("/shop", Some(NEWEST_VERSION))] {
         world.add_namespace(path, governance.clone());
         let namespace = world.namespace(path).expect("a namespace");
         assert_eq!(namespace.settings.governance.workflow, governance.workflow);

@@ -4,7 +4,6 @@ use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
 use confman_core::effect::MAX_DESCENDANTS;
 use confman_core::namespace::Governance;
 use confman_core::outcome::Rejection;
-use confman_core::proposal::{Command, RaiseClusterVersion};
 use confman_core::state::Change;
 use confman_testing::builders::{UNREVIEWED, path, put_entry_command, stored_namespace};
 use confman_testing::world::World;
@@ -23,14 +22,11 @@ fn add_children(world: &mut World, numbers: std::ops::Range<usize>, inherit: boo
 
 #[test]
 fn write_with_too_many_descendants_is_rejected_from_version_3() {
-    let mut world = World::with_payments(UNREVIEWED);
+    let mut world = World::with_payments_at(2, UNREVIEWED);
     add_children(&mut world, 0..MAX_DESCENDANTS + 1, true);
     world.put("bob", "1").expect("no limit before version 3");
 
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion {
-        to: EFFECTIVE_VIEWS_VERSION,
-    });
-    world.apply(raise).expect("a higher version");
+    world.raise_version(EFFECTIVE_VIEWS_VERSION);
     let refused = world.put("bob", "2");
     assert!(matches!(&refused, Err(Rejection::InvalidField { detail, .. }) if detail.contains("20000")));
 

@@ -8,7 +8,9 @@ use confman_core::effective::{EffectiveKey, EffectiveKeys, OwnKey, resolve_key};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, Governance, inheritance_chain};
 use confman_testing::builders::{key, path, stored_namespace};
+use confman_testing::seeds::first_seed;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 /// The version and `final` flag of each live key of a namespace.
 type Keys = BTreeMap<ConfigKey, (u64, bool)>;
@@ -103,7 +105,11 @@ fn page(tree: &Tree, at: &NamespacePath, after: Option<&ConfigKey>, limit: usize
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        rng_seed: RngSeed::Fixed(first_seed()),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn paged_view_matches_reference(tree in any_tree(), limit in 1..5_usize) {

@@ -10,7 +10,7 @@ use proptest::test_runner::TestRunner;
 
 use crate::scenario::ScenarioRunner;
 
-const SETUP: &str = "operator initialises c1 admins=root,ruth; operator raises 4; root makes /p; \
+const SETUP: &str = "operator initialises c1 admins=root,ruth; root makes /p; \
     root asks /p/db¦url called=g; ruth approves g http";
 
 /// Each leaves a request, if any, under the name `g`, so that other actions can come before its approval.

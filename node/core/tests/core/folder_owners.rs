@@ -9,13 +9,14 @@ use confman_core::setting_name::to_stored;
 use confman_core::snapshot::Snapshot;
 use confman_core::state::StateView as _;
 use confman_testing::builders::{key, path};
+use confman_testing::seeds::{first_seed, seeded_rng};
 use confman_testing::world::World;
 use proptest::strategy::{Strategy as _, ValueTree as _};
-use proptest::test_runner::TestRunner;
+use proptest::test_runner::{Config, TestRunner};
 
 use crate::scenario::ScenarioRunner;
 
-const SETUP: &str = "operator initialises c1 admins=root,ruth; operator raises 5; root makes /p; \
+const SETUP: &str = "operator initialises c1 admins=root,ruth; root makes /p; \
     root asks /p/db¦pool¦size called=g; ruth approves g http";
 const CONSUL_PATH: &str = "p/db/pool/size";
 /// The namespaces that can own the path, deepest first.
@@ -60,7 +61,7 @@ fn value_at_a_path_changes_only_by_a_review_in_its_owner() {
         assert!(!start.execute_line(action).starts_with("refused"), "{action}");
     }
     let histories = proptest::collection::vec(proptest::sample::select(ACTIONS.as_slice()), 20);
-    let mut random = TestRunner::deterministic();
+    let mut random = TestRunner::new_with_rng(Config::default(), seeded_rng(first_seed()));
     let mut providers = BTreeSet::new();
     for _ in 0..300 {
         let history = histories.new_tree(&mut random).expect("a history").current();

@@ -161,7 +161,7 @@ fn disabling_require_approval_needs_approval() {
 fn declare_root(world: &mut World, own: Option<Workflow>) -> String {
     let governance = Governance {
         workflow: own,
-        ..governance(&[(Role::Admin, &["root"])])
+        ..governance(&[(Role::Admin, &["root", "ruth"])])
     };
     result_label(&world.declare("root", "/", "root", governance))
 }

@@ -12,11 +12,13 @@ use confman_core::publish_request::RequestState;
 use confman_core::state::Change;
 use confman_testing::acts::any_history;
 use confman_testing::builders::reason;
-use confman_testing::history::{play, play_at};
+use confman_testing::history::play_at;
+use confman_testing::seeds::first_seed;
+use confman_testing::versions::{Versions, any_versions};
 use confman_testing::world::{LoggedProposal, World, changes_governed_state};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
-use proptest::test_runner::TestRunner;
+use proptest::test_runner::{RngSeed, TestRunner};
 
 use crate::oracle::{Oracle, version_of};
 
@@ -30,27 +32,24 @@ fn check_log(log: &[LoggedProposal]) {
 fn config() -> ProptestConfig {
     ProptestConfig {
         cases: 128,
+        rng_seed: RngSeed::Fixed(first_seed()),
         // A failing history is printed; a test writes no files.
         failure_persistence: None,
         ..ProptestConfig::default()
     }
 }
 
-fn any_version() -> impl Strategy<Value = u16> {
-    prop::sample::select(vec![1, 4, 5, 6])
-}
-
 proptest! {
     #![proptest_config(config())]
 
     #[test]
-    fn published_had_enough_distinct_eligible_approvers(history in any_history()) {
-        check_log(&play(&history).log);
+    fn published_had_enough_distinct_eligible_approvers(history in any_history(), versions in any_versions()) {
+        check_log(&play_at(&history, versions).log);
     }
 
     #[test]
-    fn rejected_commands_change_nothing(history in any_history(), version in any_version()) {
-        let world = play_at(&history, version);
+    fn rejected_commands_change_nothing(history in any_history(), versions in any_versions()) {
+        let world = play_at(&history, versions);
         let mut state = MemoryState::default();
         for entry in &world.log {
             if entry.applied.result.is_err() {
@@ -65,8 +64,8 @@ proptest! {
     }
 
     #[test]
-    fn replaying_log_gives_same_state(history in any_history(), version in any_version()) {
-        let world = play_at(&history, version);
+    fn replaying_log_gives_same_state(history in any_history(), versions in any_versions()) {
+        let world = play_at(&history, versions);
         let mut state = MemoryState::default();
         for entry in &world.log {
             let text = serde_json::to_string(&entry.proposal).expect("a proposal serialises");
@@ -80,8 +79,8 @@ proptest! {
     }
 
     #[test]
-    fn repeating_each_proposal_changes_nothing(history in any_history(), version in any_version()) {
-        let world = play_at(&history, version);
+    fn repeating_each_proposal_changes_nothing(history in any_history(), versions in any_versions()) {
+        let world = play_at(&history, versions);
         let mut state = MemoryState::default();
         for entry in &world.log {
             let applied = apply(&state, entry.at, &entry.proposal).expect("memory is always readable");
@@ -92,14 +91,22 @@ proptest! {
     }
 
     #[test]
-    fn audit_log_is_complete_and_verifies(history in any_history()) {
-        let world = play(&history);
+    fn audit_log_is_complete_and_verifies(history in any_history(), versions in any_versions()) {
+        let world = play_at(&history, versions);
         prop_assert_eq!(audit::verify(world.state.audit(), &world.audit_head()), Ok(()));
         let mut event_counts = BTreeMap::new();
         for event in world.state.audit() {
             *event_counts.entry(event.position.index).or_insert(0) += 1;
         }
+        let mut namespaces = BTreeMap::new();
         for entry in &world.log {
+            let mut updated = false;
+            for change in &entry.applied.changes {
+                if let Change::PutNamespace(it) = change {
+                    let new = (&it.settings, &it.claim);
+                    updated |= namespaces.insert(&it.path, new) != Some(new);
+                }
+            }
             let in_force = |change: &Change| {
                 matches!(
                     change,
@@ -119,13 +126,17 @@ proptest! {
                 (false, true) => 2,
             };
             let further_keys = entry.applied.changes.iter().filter_map(version_of).skip(1).count();
+            // From version 4, part of a pending spec can apply at once, and releasing a claim withdraws its request.
+            let pending = matches!(entry.applied.result, Ok(Outcome::GovernancePending { .. }));
+            let released = matches!(entry.proposal.command, Command::ReleaseNamespace(_));
+            let expected = expected + usize::from(versions.current >= 4 && updated && (pending || (released && withdrawn)));
             prop_assert_eq!(event_counts.get(&entry.at.index).copied().unwrap_or(0), expected + further_keys);
         }
     }
 
     #[test]
-    fn versions_are_gapless_and_immutable(history in any_history(), version in any_version()) {
-        let world = play_at(&history, version);
+    fn versions_are_gapless_and_immutable(history in any_history(), versions in any_versions()) {
+        let world = play_at(&history, versions);
         let mut last = BTreeMap::new();
         let mut written = Vec::new();
         for change in world.log.iter().flat_map(|entry| &entry.applied.changes) {
@@ -141,7 +152,7 @@ proptest! {
 
     #[test]
     fn version_5_decides_like_version_4_while_nothing_is_unsettled(history in any_history()) {
-        let (old, new) = (play_at(&history, 4), play_at(&history, 5));
+        let [old, new] = [4, 5].map(|version| play_at(&history, Versions::upgraded_to(version)));
         for (before, after) in old.log.iter().zip(&new.log) {
             let refusal = |entry: &LoggedProposal| entry.applied.result.as_ref().err().map(reason);
             let is_rejection = matches!(before.proposal.command, confman_core::proposal::Command::RejectRequest(_));
@@ -155,9 +166,9 @@ proptest! {
     }
 
     #[test]
-    fn closed_requests_never_change(history in any_history()) {
+    fn closed_requests_never_change(history in any_history(), versions in any_versions()) {
         let mut ended: BTreeMap<String, RequestState> = BTreeMap::new();
-        for change in play(&history).log.iter().flat_map(|entry| &entry.applied.changes) {
+        for change in play_at(&history, versions).log.iter().flat_map(|entry| &entry.applied.changes) {
             if let Change::PutRequest(request) = change {
                 let id = request.id.to_string();
                 prop_assert_eq!(ended.get(&id), None, "{} is final", id);
@@ -171,15 +182,20 @@ proptest! {
 
 /// The worlds after `count` random histories, which are the same on every run.
 pub(crate) fn sample_worlds(count: usize) -> impl Iterator<Item = World> {
+    sample_worlds_at(Versions::NEWEST, count)
+}
+
+fn sample_worlds_at(versions: Versions, count: usize) -> impl Iterator<Item = World> {
     let mut runner = TestRunner::deterministic();
     let strategy = any_history();
-    (0..count).map(move |_| play(&strategy.new_tree(&mut runner).expect("a history").current()))
+    (0..count).map(move |_| play_at(&strategy.new_tree(&mut runner).expect("a history").current(), versions))
 }
 
 /// Mutations name this test, because its histories are the same on every run.
 #[test]
 fn oracle_accepts_fixed_sample_of_histories() {
-    for world in sample_worlds(512) {
+    // Logs from before the rules for inherited values must still replay.
+    for world in sample_worlds(512).chain(sample_worlds_at(Versions::upgraded_to(1), 512)) {
         check_log(&world.log);
     }
 }

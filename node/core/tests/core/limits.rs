@@ -1,8 +1,9 @@
 //! Boundary tests: each limit accepts its maximum and rejects one more.
 
 use confman_core::access::Role;
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::namespace::{Claim, NamespaceSettings, Workflow};
-use confman_core::proposal::{Command, InitialiseCluster, RaiseClusterVersion};
+use confman_core::proposal::{Command, InitialiseCluster};
 use confman_core::publish_request::{Decision, RequestSpec};
 use confman_core::stamp::{RequesterStatement, StampedUser};
 use confman_core::value::ConfigValue;
@@ -58,20 +59,24 @@ fn requested_value_may_have_1_mib_from_cluster_version_six() {
     let mut wanted = spec("payments", "rate", "1");
     wanted.value = Some(ConfigValue::from_text(&text(1 << 20)).expect("a value"));
     assert_eq!(wanted.newest_feature(), Some((6, "a value over 128 KiB")));
-    for (version, expected) in [(5, "InvalidField"), (6, "ok")] {
-        let mut world = World::with_payments(workflow(1));
-        world.raise_version(version);
+    for (version, expected) in [(5, "InvalidField"), (6, "ok"), (NEWEST_VERSION, "ok")] {
+        let mut world = World::with_payments_at(version, workflow(1));
         assert_eq!(result_label(&world.submit_spec("ada", "r1", wanted.clone())), expected);
     }
 }
 
 #[test]
-fn requested_value_is_limited_to_128_kib() {
+fn requested_value_is_limited_to_128_kib_before_cluster_version_six() {
+    let submit = |value| {
+        let wanted = RequestSpec {
+            value: Some(value),
+            ..spec("payments", "rate", "1")
+        };
+        result_label(&World::with_payments_at(5, workflow(1)).submit_spec("ada", "r1", wanted))
+    };
+    assert_limit(128 * 1024, |bytes| submit(value(&text(bytes))));
     assert_limit(128 * 1024, |bytes| {
-        submit(|spec| spec.value = Some(value(&"x".repeat(bytes))))
-    });
-    assert_limit(128 * 1024, |bytes| {
-        submit(|spec| spec.value = Some(ConfigValue::from_bytes(vec![0; bytes]).expect("a value")))
+        submit(ConfigValue::from_bytes(vec![0; bytes]).expect("a value"))
     });
 }
 
@@ -259,7 +264,7 @@ fn submit_with(change: impl FnOnce(&mut RequesterStatement)) -> String {
 }
 
 #[test]
-fn stamped_user_needs_valid_names_and_at_most_64_groups() {
+fn stamped_user_needs_valid_names_and_at_most_200_groups() {
     let groups = |count: usize| (0..count).map(|at| format!("g{at}")).collect::<Vec<_>>();
     let with = |username: &str, groups: Vec<String>| StampedUser {
         groups,
@@ -267,8 +272,8 @@ fn stamped_user_needs_valid_names_and_at_most_64_groups() {
     };
     let long = "g".repeat(256);
     let cases = [
-        (with("ada", groups(64)), "ok"),
-        (with("ada", groups(65)), "InvalidStamp"),
+        (with("ada", groups(200)), "ok"),
+        (with("ada", groups(201)), "InvalidStamp"),
         (with("ada", vec![long.clone()]), "ok"),
         (with("ada", vec![format!("{long}g")]), "InvalidStamp"),
         (with("ada", vec![String::new()]), "InvalidStamp"),
@@ -287,10 +292,13 @@ fn stamped_user_needs_valid_names_and_at_most_64_groups() {
 
 #[test]
 fn stamp_allows_200_groups_from_cluster_version_2() {
-    for (count, expected) in [(200, "ok"), (201, "InvalidStamp")] {
-        let mut world = World::with_payments(workflow(1));
-        let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to: 2 }));
-        assert_eq!(result_label(&raised), "ok");
+    for (version, count, expected) in [
+        (1, 64, "ok"),
+        (1, 65, "InvalidStamp"),
+        (2, 200, "ok"),
+        (2, 201, "InvalidStamp"),
+    ] {
+        let mut world = World::with_payments_at(version, workflow(1));
         let groups: Vec<_> = (0..count).map(|at| format!("+g{at}")).collect();
         let command = world.submission(&format!("ada{}", groups.concat()), "r1", spec("payments", "rate", "1"));
         assert_eq!(result_label(&world.apply(Command::SubmitRequest(command))), expected);

@@ -6,10 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_testing::builders::seconds;
+use confman_testing::seeds::{seeded_rng, seeds};
 use proptest::prelude::RngExt as _;
-use proptest::test_runner::{RngAlgorithm, TestRng};
+use proptest::test_runner::TestRng;
 use serde_json::{Value, json};
 
 use crate::scenario::ScenarioRunner;
@@ -254,30 +256,31 @@ impl Generator {
 
 #[test]
 fn people_who_are_left_can_always_publish_or_remove_obstacle() {
-    for version in [4, 5] {
+    // A cluster stays at an older version until its upgrade is finished. Those before 4 have dead ends.
+    for version in [4, 5, NEWEST_VERSION] {
         check_histories(version);
     }
 }
 
 fn check_histories(version: u16) {
-    let raise = format!("operator raises {version}");
     let mut counts = BTreeMap::new();
-    for seed in 0..SEEDS {
+    // The first seeds are known to reach every case below, which as many others may not.
+    let chosen = seeds("CONFMAN_LIVENESS_SEEDS", SEEDS).filter(|seed| *seed >= SEEDS);
+    for seed in chosen.chain(0..SEEDS) {
         let mut history = History {
-            runner: ScenarioRunner::new(),
+            runner: ScenarioRunner::at_version(version),
             present: PEOPLE.to_vec(),
             script: String::new(),
         };
         for line in [
             "operator initialises c1 admins=root,ruth,rex channels=http,kubernetes",
-            raise.as_str(),
             "root makes /a publisher=bob admin=ann",
             "root makes /a/b publisher=kim",
             "root makes /a/b/c",
         ] {
             history.run(line);
         }
-        let random = TestRng::from_seed(RngAlgorithm::ChaCha, &seed.to_le_bytes().repeat(4));
+        let random = seeded_rng(seed);
         let mut generator = Generator {
             history,
             random,

@@ -5,15 +5,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use confman_core::access::Role;
 use confman_core::apply::apply;
-use confman_core::ids::{LogPosition, NamespacePath};
+use confman_core::cluster::NEWEST_VERSION;
+use confman_core::ids::{LogPosition, NamespacePath, Timestamp};
 use confman_core::memory::MemoryState;
 use confman_core::namespace::Governance;
 use confman_core::outcome::{Outcome, Rejection};
 use confman_core::principal::{Actor, Principal};
-use confman_core::proposal::{AuthenticatedReview, Command, Review, ReviewRequest};
+use confman_core::proposal::{AuthenticatedReview, Command, Proposal, Review, ReviewRequest};
 use confman_core::publish_request::RequestState;
 use confman_core::state::StateView as _;
-use confman_testing::builders::{governance, initialise, proposal, put_namespace_command, settings, workflow};
+use confman_testing::builders::{
+    KEY, governance, initialise_at, proposal, put_namespace_command, seconds, settings, stamp_key, workflow,
+};
+use confman_testing::world::World;
 
 const ADMINS: [&str; 2] = ["ann", "amy"];
 /// The users who may become viewers. Each is a separate loosening.
@@ -45,6 +49,7 @@ const ACTIONS: [Action; 12] = [
 
 #[derive(Clone)]
 struct Model {
+    version: u16,
     memory: MemoryState,
     index: u64,
     /// The viewers in the manifest, and which admin wrote each.
@@ -54,17 +59,24 @@ struct Model {
 }
 
 impl Model {
-    fn new() -> Self {
+    fn new(version: u16) -> Self {
         let mut model = Self {
+            version,
             memory: MemoryState::default(),
             index: 0,
             manifest: BTreeMap::new(),
             requester: 0,
             history: Vec::new(),
         };
-        let begun = model.apply(initialise("c1", &ADMINS, workflow(1), None));
+        let key = stamp_key(KEY, seconds(3600));
+        let begun = model.apply(initialise_at(version, "c1", &ADMINS, workflow(1), Some(key)));
         begun.expect("a bootstrap");
+        model.write(0, &[]);
         model
+    }
+
+    fn now(&self) -> Timestamp {
+        seconds(self.index.try_into().expect("a short log"))
     }
 
     fn apply(&mut self, command: Command) -> Result<Outcome, Rejection> {
@@ -73,7 +85,11 @@ impl Model {
             term: 1,
             index: self.index,
         };
-        let applied = apply(&self.memory, at, &proposal(command)).expect("memory is always readable");
+        let proposal = Proposal {
+            proposed_at: self.now(),
+            ..proposal(command)
+        };
+        let applied = apply(&self.memory, at, &proposal).expect("memory is always readable");
         self.memory.commit(applied.changes);
         applied.result
     }
@@ -99,7 +115,15 @@ impl Model {
             workflow: Some(workflow(1)),
             ..governance(&roles)
         };
-        let written = self.apply(put_namespace_command(ADMINS[admin], "/", settings(governance)));
+        // From version 4, a request over HTTP covers only the fields that it changes, so only an object is a manifest.
+        let command = if self.version < 4 {
+            put_namespace_command(ADMINS[admin], "/", settings(governance))
+        } else {
+            let mut world = World::empty();
+            (world.state, world.now) = (self.memory.clone(), self.now());
+            Command::DeclareNamespace(world.declaration(ADMINS[admin], "/", "root", governance))
+        };
+        let written = self.apply(command);
         written.expect("an admin may ask for it");
     }
 
@@ -170,5 +194,10 @@ impl Model {
 
 #[test]
 fn authors_cannot_approve_own_loosening_and_never_deadlock() {
-    Model::new().explore(DEPTH);
+    Model::new(NEWEST_VERSION).explore(DEPTH);
+}
+
+#[test]
+fn authors_cannot_approve_own_loosening_over_http_before_version_four() {
+    Model::new(3).explore(DEPTH);
 }

@@ -7,9 +7,10 @@ use confman_core::identity::spiffe_subject;
 use confman_core::proposal::{AddComment, Command};
 use confman_core::publish_request::{Decision, RequestState};
 use confman_testing::builders::{caller, http_review_command, request_id, spec};
+use confman_testing::seeds::{first_seed, seeded_rng};
 use confman_testing::world::World;
 use proptest::prelude::*;
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use proptest::test_runner::{Config, TestRunner};
 use serde_json::json;
 
 use crate::scenario::{ScenarioRunner, run, run_to_world};
@@ -24,7 +25,7 @@ fn waiting_for(machines: &[&str], count: usize) -> World {
     let viewers = machines.join(",");
     let rule = rule(machines, count);
     let text = format!(
-        "operator initialises c1 admins=root,ruth; operator raises 5
+        "operator initialises c1 admins=root,ruth
         root makes /p min=1 viewer={viewers} editor=ada publisher=bob; root patches /p {rule}
         root declares /p/app as=payments; ada submits r1 => PendingReview *"
     );
@@ -39,7 +40,7 @@ fn state(world: &World, id: &str) -> RequestState {
 fn rules_and_rejections_need_version_five() {
     let rule = rule(&["key:lint"], 1);
     let text = format!(
-        "operator initialises c1 admins=root,ruth unreviewed; operator raises 4
+        "operator initialises c1 admins=root,ruth unreviewed version=4
         root makes /p unreviewed editor=ada publisher=bob,key:lint; ada asks /p/rate called=r
         key:lint rejects r http saying=no => refused NotHuman
         operator raises 5; root patches /p {rule} => declared *
@@ -53,7 +54,7 @@ fn rules_and_rejections_need_version_five() {
 
 #[test]
 fn repeated_approval_after_removal_of_a_rule_changes_nothing_before_version_five() {
-    let text = r#"operator initialises c1 admins=root,ruth; operator raises 4
+    let text = r#"operator initialises c1 admins=root,ruth version=4
         root makes /p min=1 editor=ada publisher=bob,carol
         root patches /p workflow.approvers=[{"keys":["*"],"subjects":["user:carol"]}]
         ada asks /p/rate called=r; bob approves r http; root patches /p workflow.approvers=[] seconded
@@ -186,7 +187,7 @@ impl Oracle {
 fn check_history(mut oracle: Oracle, reviews: &[(usize, u8)]) {
     let mut runner = ScenarioRunner::new();
     let setup = format!(
-        "operator initialises c1 admins=root,ruth; operator raises 5; ruth issues lint;
+        "operator initialises c1 admins=root,ruth; ruth issues lint;
         root makes /p min=1 viewer=key:lint,serviceaccount:ci/lint editor=ada,key:build publisher=bob,key:judge admin=ann;
         root patches /p {}; {} asks /p/rate called=r {}",
         rule(&NAMED, oracle.machines_needed),
@@ -232,7 +233,7 @@ fn request_is_published_exactly_when_people_and_machines_suffice() {
         failure_persistence: None,
         ..Config::default()
     };
-    let mut runner = TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
+    let mut runner = TestRunner::new_with_rng(config, seeded_rng(first_seed()));
     let reviews = prop::collection::vec((0..ACTORS.len(), 0..20_u8), 5..20);
     let histories = (0..5_usize, any::<bool>(), 1..=2_usize, reviews);
     let result = runner.run(&histories, |(requester, is_urgent, machines_needed, reviews)| {

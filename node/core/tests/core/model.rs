@@ -16,7 +16,6 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use action::Action;
 use confman_core::access::Role;
 use confman_core::apply::apply;
-use confman_core::identity::Identity;
 use confman_core::ids::LogPosition;
 use confman_core::memory::MemoryState;
 use confman_core::namespace::{Governance, PublishMode, Workflow};
@@ -90,10 +89,7 @@ impl Model {
         let mut memory = MemoryState::default();
         let mut first = initialise("c1", &["root"], workflow(1), None);
         if let Command::InitialiseCluster(command) = &mut first {
-            command.identity = Identity {
-                aliases: [(Principal::user("ada-admin"), Principal::user("ada"))].into(),
-                ..Identity::default()
-            };
+            command.identity.aliases = [(Principal::user("ada-admin"), Principal::user("ada"))].into();
         }
         let everyone: Vec<&str> = LOGINS.iter().map(|(login, _)| *login).collect();
         let governance = Governance {

@@ -1,5 +1,6 @@
 //! A test oracle that checks every publication from the log alone, with an independent implementation of the rules.
 
+mod inheritance;
 mod keys;
 mod pending;
 mod requests;
@@ -29,6 +30,9 @@ use rights::Rights;
 #[derive(Default)]
 pub(crate) struct Oracle {
     cluster: Option<ClusterId>,
+    version: u16,
+    /// The default of `workflow.protectInherited`, which no history sets.
+    protects_inherited: bool,
     rights: Rights,
     /// Path by object name.
     claims: BTreeMap<String, NamespacePath>,
@@ -42,20 +46,25 @@ pub(crate) struct Oracle {
 impl Oracle {
     /// Updates the model with one log entry. Panics if the entry published something that the rules forbid.
     pub(crate) fn check_entry(&mut self, entry: &LoggedProposal) {
+        if let Command::RaiseClusterVersion(command) = &entry.proposal.command {
+            self.version = command.to;
+            return;
+        }
         let (Ok(outcome), true) = (&entry.applied.result, changes_governed_state(&entry.applied)) else {
             return;
         };
         let published: Vec<&Version> = entry.applied.changes.iter().filter_map(version_of).collect();
         let mut may_publish = false;
         if let Outcome::GovernancePending { request_id, .. } = outcome {
-            // A pending change is not in force yet.
+            // A pending loosening is not in force yet.
+            self.apply_tightening(&entry.proposal.command);
             let pending = Pending::from_command(&entry.proposal.command);
             self.pending.insert(request_id.to_string(), pending);
             return;
         }
         match &entry.proposal.command {
             Command::ApproveRequest(review) if self.pending.contains_key(review.request_id.as_str()) => {
-                self.on_governance_approved(review);
+                self.on_governance_approved(review, outcome);
             }
             Command::InitialiseCluster(command) => self.on_initialise(command),
             Command::DeclareNamespace(command) => {
@@ -131,9 +140,9 @@ impl Oracle {
             | Command::RecoverAdmins(_)
             | Command::ResetTime(_)
             | Command::ReportPullRequestCheck(_)
+            | Command::RaiseClusterVersion(_)
             | Command::RecoverCluster(_)
-            | Command::CompareReplicas(_)
-            | Command::RaiseClusterVersion(_) => unreachable!("histories do not try {:?}", entry.proposal.command),
+            | Command::CompareReplicas(_) => unreachable!("histories do not try {:?}", entry.proposal.command),
         }
         assert!(published.is_empty() || may_publish, "this command may not publish");
         for version in published {
@@ -155,6 +164,8 @@ impl Oracle {
 
     fn on_initialise(&mut self, command: &InitialiseCluster) {
         let admins = command.root_admins.iter().cloned().collect();
+        self.version = command.initial_version.unwrap_or(1);
+        self.protects_inherited = self.version >= 3;
         self.cluster = Some(command.cluster_id.clone());
         let governance = Governance {
             roles: BTreeMap::from([(Role::Admin, admins)]),
@@ -187,6 +198,8 @@ impl Oracle {
         assert!(expected.is_some() || is_live, "deleted a key that was not live");
         let workflow = self.rights.workflow(namespace.as_str());
         assert!(!workflow.require_approval, "approval was required in {namespace}");
+        let required = self.required_below(&key_path(namespace, key), expected);
+        assert_eq!(required, 0, "approval was required below {namespace}");
         self.assert_role(by, Role::Publisher, namespace);
     }
 

@@ -137,7 +137,7 @@ fn replica_comparison_changes_nothing() {
 
 #[test]
 fn cluster_version_never_decreases_and_survives_recovery() {
-    let mut world = World::with_payments(workflow(1));
+    let mut world = World::with_payments_at(1, workflow(1));
     let mut raise = |to| {
         let applied = world.propose(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
         (applied.result, world.cluster().version, applied.changes.len())

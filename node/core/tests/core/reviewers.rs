@@ -6,8 +6,10 @@ use confman_core::reviewers::{count_approvals, eligible_subjects, is_waiting_for
 use confman_testing::acts::{PEOPLE, any_history};
 use confman_testing::builders::{KEY, path, sign, spec, stamped_review_command, user, workflow};
 use confman_testing::history::play;
+use confman_testing::seeds::first_seed;
 use confman_testing::world::{World, lineage};
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 
 fn waits_for_name(world: &World, request: &PublishRequest, name: &str) -> bool {
     let actor = user(name).actor();
@@ -21,7 +23,7 @@ fn would_be_counted(world: &World, request: &PublishRequest, name: &str) -> bool
     let id = request.id.as_str();
     let statement = world.review_statement(name, id, Decision::Approve);
     let mut tried = world.clone();
-    let applied = tried.propose(stamped_review_command(id, sign(statement, KEY)));
+    let applied = tried.propose_validated(stamped_review_command(id, sign(statement, KEY)), None);
     !applied.changes.is_empty() || matches!(applied.result, Err(Rejection::FinalKey { .. }))
 }
 
@@ -33,7 +35,12 @@ fn eligible(world: &World, id: &str) -> String {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        rng_seed: RngSeed::Fixed(first_seed()),
+        cases: 64,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn waits_for_matches_approvals_that_would_count(history in any_history()) {

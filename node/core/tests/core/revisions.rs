@@ -2,16 +2,13 @@
 
 use confman_core::audit::AuditAction;
 use confman_core::config_set::request_name;
-use confman_core::proposal::{Command, RaiseClusterVersion, SubmitRequest};
+use confman_core::proposal::{Command, SubmitRequest};
 use confman_core::publish_request::{RequestSpec, RequestState};
 use confman_testing::builders::{KEY, request_id, seconds, sign, spec, subject, workflow};
 use confman_testing::world::World;
 
 fn world(approvers: u8) -> World {
-    let mut world = World::with_request(workflow(approvers));
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: 4 });
-    world.apply(raise).expect("a supported version");
-    world
+    World::with_request(workflow(approvers))
 }
 
 fn amending(id: &str, key: &str, value: &str) -> RequestSpec {

@@ -1,22 +1,15 @@
 //! Tests that rollout rules are validated, and that their fields and their label describe the same rules.
 
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::cluster_version::Feature;
 use confman_core::namespace::{NamespaceSettings, SettingsDocument};
 use confman_core::outcome::{Outcome, Rejection};
-use confman_core::proposal::{Command, RaiseClusterVersion};
 use confman_core::safeguards::{InvalidSafeguards, SAFEGUARDS_LABEL};
-use confman_testing::builders::{put_namespace_command, settings};
+use confman_testing::builders::{put_namespace_command, settings, workflow};
 use confman_testing::world::World;
 use serde_json::{Value, json};
 
 use crate::governance::payments;
-
-fn raise(world: &mut World, feature: Feature) {
-    for to in world.cluster().version + 1..=feature.version() {
-        let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
-        raised.expect("the version rises");
-    }
-}
 
 fn labelled(label: &Value) -> NamespaceSettings {
     let mut labelled = settings(payments(None));
@@ -54,7 +47,6 @@ fn invalid_labels() -> Vec<(Value, &'static str)> {
 #[test]
 fn invalid_rules_are_rejected_with_their_field() {
     let mut world = World::new();
-    raise(&mut world, Feature::RolloutSettings);
     for (label, expected) in invalid_labels() {
         let declaration = world.declaration_with_settings("root", "/payments", "payments", labelled(&label));
         for result in [world.apply_declaration(&declaration), put(&mut world, labelled(&label))] {
@@ -67,10 +59,10 @@ fn invalid_rules_are_rejected_with_their_field() {
 #[test]
 fn stored_invalid_rules_do_not_block_other_updates() {
     for (label, _) in invalid_labels() {
-        let mut world = World::new();
-        raise(&mut world, Feature::StagedReads);
+        // Only a cluster from before the validation can have stored them.
+        let mut world = World::created_at(Feature::StagedReads.version(), workflow(1));
         put(&mut world, labelled(&label)).expect("the old rule accepts it");
-        raise(&mut world, Feature::RolloutSettings);
+        world.raise_version(NEWEST_VERSION);
         let mut document = json!(SettingsDocument::from(&labelled(&label)));
         document["description"] = json!("Cards");
         let result = put(&mut world, requested(document).expect("settings"));

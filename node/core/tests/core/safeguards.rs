@@ -2,22 +2,13 @@
 
 use confman_core::namespace::NamespaceSettings;
 use confman_core::outcome::Outcome;
-use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, RaiseClusterVersion, UndoRollout};
-use confman_core::safeguards::{SAFEGUARDS_LABEL, SAFEGUARDS_MIN_CLUSTER_VERSION, Safeguards};
-use confman_testing::builders::{path, result_label, settings, spec};
+use confman_core::proposal::{Command, DeclareNamespace, FailedRollout, UndoRollout};
+use confman_core::safeguards::{SAFEGUARDS_LABEL, Safeguards};
+use confman_testing::builders::{path, result_label, settings, spec, workflow};
 use confman_testing::world::World;
 use serde_json::{Value, json};
 
 use crate::governance::payments;
-
-fn world() -> World {
-    let mut world = World::new();
-    for to in 2..=SAFEGUARDS_MIN_CLUSTER_VERSION {
-        let raised = world.apply(Command::RaiseClusterVersion(RaiseClusterVersion { to }));
-        raised.expect("the version rises");
-    }
-    world
-}
 
 fn stages(checks: &Value) -> Value {
     let health = json!({"workloads": ["Deployment shop"], "checks": checks});
@@ -46,7 +37,7 @@ fn in_force(world: &World) -> Safeguards {
 
 #[test]
 fn adding_check_is_immediate_but_removal_needs_approval() {
-    let mut world = world();
+    let mut world = World::new();
     let (plain, checked) = (stages(&json!({})), stages(&checks()));
     let declare = |world: &mut World, by, safeguards| world.apply_declaration(&declaration(world, by, safeguards));
     assert_eq!(result_label(&declare(&mut world, "root", Some(&plain))), "ok");
@@ -67,7 +58,7 @@ fn adding_check_is_immediate_but_removal_needs_approval() {
 
 #[test]
 fn existing_stamp_may_only_record_plain_stages_once() {
-    let mut world = world();
+    let mut world = World::new();
     let stored = declaration(&world, "root", None);
     world.apply_declaration(&stored).expect("it is declared");
     let mut again = |safeguards: Option<&Value>| {
@@ -87,7 +78,7 @@ fn existing_stamp_may_only_record_plain_stages_once() {
 #[test]
 fn watch_allows_operator_undo_without_viewer_role() {
     for (watch, expected) in [(json!({"watch": {"health": {}}}), "ok"), (json!({}), "UndoUnavailable")] {
-        let mut world = world();
+        let mut world = World::new();
         let declared = declaration(&world, "root", Some(&watch));
         world.apply_declaration(&declared).expect("it is declared");
         let mut change = spec("payments", "rate", "1");
@@ -110,7 +101,7 @@ fn watch_allows_operator_undo_without_viewer_role() {
 
 #[test]
 fn safeguards_label_is_ungoverned_before_version_3() {
-    let mut world = World::new();
+    let mut world = World::created_at(2, workflow(1));
     for safeguards in [Some(&stages(&json!({}))), Some(&json!(1)), None] {
         let declared = world.apply_declaration(&declaration(&world, "root", safeguards));
         let is_declared = matches!(declared, Ok(Outcome::NamespaceDeclared { .. }));

@@ -24,8 +24,11 @@
 //! and one without a result must be accepted. In a result, `*` matches any text, and a refusal may be followed by
 //! `: MESSAGE`. `define WORD TEXT` replaces the word throughout the file.
 //!
-//! A line that starts with `before 5:` or `from 5:` runs only at those cluster versions. `ledger PATH` lists the states of a
-//! rollout's changes, and `good PATH KEY` gives the value in its last good view.
+//! A scenario runs once for each cluster version, up to the newest. `initialises` creates the cluster at that version, and
+//! `raises 4` raises it to that version, but at least to 4. A scenario about an upgrade starts at a fixed version, such
+//! as `version=3`, and says why. A line that starts with `before 5:` or `from 5:` runs only at those cluster versions.
+//!
+//! `ledger PATH` lists the states of a rollout's changes, and `good PATH KEY` gives the value in its last good view.
 
 mod git;
 mod http;
@@ -38,6 +41,7 @@ use std::fmt::Write as _;
 
 use confman_core::apply::Transition;
 use confman_core::audit;
+use confman_core::cluster::{FIRST_VERSION, NEWEST_VERSION};
 use confman_core::digest::Digest;
 use confman_core::idempotency::Idempotency;
 use confman_core::identity::glob_matches;
@@ -70,13 +74,20 @@ const QUERIES: [&str; 11] = [
     "would",
 ];
 
-/// Fails with the first unexpected result of each case.
+/// Runs a scenario for each cluster version, the newest first. Fails with the first unexpected result of each case.
 pub(crate) fn run(name: &str, text: &str) -> Result<(), String> {
-    run_to_world(name, text).map(|_| ())
+    for version in (FIRST_VERSION..=NEWEST_VERSION).rev() {
+        run_at(version, name, text).map_err(|failures| format!("{failures} (cluster version {version})"))?;
+    }
+    Ok(())
 }
 
-/// Like `run`, but returns the final world.
+/// Runs a scenario for the newest cluster version, and returns the final world.
 pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
+    run_at(NEWEST_VERSION, name, text)
+}
+
+pub(crate) fn run_at(version: u16, name: &str, text: &str) -> Result<World, String> {
     let mut text = text.to_owned();
     while let Some((_, rest)) = text.split_once("\ndefine ") {
         let definition = rest.lines().next().and_then(|line| line.split_once(' '));
@@ -88,7 +99,7 @@ pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
         .filter(|(_, line)| !line.is_empty() && !line.starts_with('#'))
         .collect();
     let mut parts = lines.split(|(_, line)| line.starts_with("case "));
-    let mut runner = ScenarioRunner::new();
+    let mut runner = ScenarioRunner::at_version(version);
     runner.run_lines(name, parts.next().unwrap_or_default())?;
     let failures: Vec<_> = parts
         .filter_map(|case| runner.clone().run_lines(name, case).err())
@@ -102,6 +113,8 @@ pub(crate) fn run_to_world(name: &str, text: &str) -> Result<World, String> {
 #[derive(Clone)]
 pub(crate) struct ScenarioRunner {
     pub(crate) world: World,
+    /// The cluster version under test.
+    version: u16,
     branch: Branch,
     /// Request IDs by the names that the scenario gives them.
     names: BTreeMap<String, String>,
@@ -111,8 +124,13 @@ pub(crate) struct ScenarioRunner {
 
 impl ScenarioRunner {
     pub(crate) fn new() -> Self {
+        Self::at_version(NEWEST_VERSION)
+    }
+
+    pub(crate) fn at_version(version: u16) -> Self {
         Self {
             world: World::empty(),
+            version,
             branch: Branch::default(),
             names: BTreeMap::new(),
             refusal: String::new(),
@@ -158,10 +176,13 @@ impl ScenarioRunner {
 
     /// Returns `line` without its condition on the cluster version, or `None` if that is not met.
     fn for_cluster_version<'l>(&self, line: &'l str) -> Option<&'l str> {
-        match line.split_once(": ") {
-            Some(("before 5", rest)) => (self.world.cluster().version < 5).then_some(rest),
-            Some(("before 6", rest)) => (self.world.cluster().version < 6).then_some(rest),
-            Some(("from 5", rest)) => (self.world.cluster().version >= 5).then_some(rest),
+        let Some((condition, rest)) = line.split_once(": ") else {
+            return Some(line);
+        };
+        let has_reached = |version: &str| self.world.cluster().version >= version.parse().expect("a cluster version");
+        match condition.split_once(' ') {
+            Some(("before", version)) => (!has_reached(version)).then_some(rest),
+            Some(("from", version)) => has_reached(version).then_some(rest),
             Some(_) | None => Some(line),
         }
     }
@@ -220,7 +241,7 @@ impl ScenarioRunner {
             key: Digest::of(format!("{who} {name}").as_bytes()),
             fingerprint: Digest::of(format!("{who} {verb} {target} {options:?}").as_bytes()),
         });
-        let step = Step::new(who, &target, &options);
+        let step = Step::new(self.version, who, &target, &options);
         let is_seconded = step.has("seconded");
         let command = self.build_command(&step, verb);
         assert_eq!(step.remaining_options(), BTreeMap::new(), "no such options");

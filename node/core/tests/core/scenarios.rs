@@ -1,5 +1,7 @@
 //! Runs every scenario in `tests/scenarios`.
 
+use confman_core::cluster::NEWEST_VERSION;
+
 use std::path::Path;
 
 use crate::scenario::run;
@@ -22,8 +24,9 @@ pub(crate) fn all() -> Vec<(String, String)> {
     files.iter().map(|file| read(file)).collect()
 }
 
-fn assert_all_pass(scenarios: Vec<(String, String)>) {
-    let failed: Vec<String> = scenarios
+#[test]
+fn every_scenario_gives_expected_results() {
+    let failed: Vec<String> = all()
         .into_iter()
         // A step that cannot be built panics, which must not hide its file or the results of the others.
         .filter_map(|(name, text)| match std::panic::catch_unwind(|| run(&name, &text)) {
@@ -35,31 +38,6 @@ fn assert_all_pass(scenarios: Vec<(String, String)>) {
 }
 
 #[test]
-fn every_scenario_gives_expected_results() {
-    assert_all_pass(all());
-}
-
-#[test]
-fn scenarios_of_version_4_give_expected_results_at_version_5() {
-    let mut scenarios = all();
-    scenarios.retain(|(_, text)| text.contains("raises 4") && !text.contains("raises 5"));
-    for (_, text) in &mut scenarios {
-        *text = text.replace("raises 4", "raises 5");
-    }
-    assert_all_pass(scenarios);
-}
-
-#[test]
-fn scenarios_of_temporary_changes_give_expected_results_at_version_6() {
-    let mut scenarios = all();
-    scenarios.retain(|(name, _)| ["expiry.txt", "unsettled-storage.txt"].contains(&name.as_str()));
-    for (_, text) in &mut scenarios {
-        *text = text.replace("raises 4", "raises 6").replace("raises 5", "raises 6");
-    }
-    assert_all_pass(scenarios);
-}
-
-#[test]
 fn merged_writes_stay_withheld_after_a_temporary_change() {
     let writes = |key: &str, last: u32| {
         let steps = (2..=last).map(|number| format!("bob writes /p/{key} value={number}"));
@@ -67,10 +45,11 @@ fn merged_writes_stay_withheld_after_a_temporary_change() {
     };
     // The last write of `rate` has an entry of its own in the first case, and is merged in the second.
     for (rates, sizes) in [(70, 2), (5, 70)] {
-        for version in [4, 5] {
+        // At the older versions, the writes are merged before the upgrade.
+        for version in [4, 5, NEWEST_VERSION] {
             let (rate_writes, size_writes) = (writes("rate", rates), writes("size", sizes));
             let text = format!(
-                "operator initialises c1 admins=root,ruth unreviewed; operator raises {version}
+                "operator initialises c1 admins=root,ruth unreviewed version={version}
                 root makes /p editor=ada publisher=bob keep=2 rollout; bob writes /p/rate value=1
                 operator starts /p; operator advances /p; operator advances /p
                 {rate_writes}; {size_writes}; operator raises 5; ledger /p => [queued (merged) queued *

@@ -6,11 +6,12 @@ mod histories;
 use std::sync::Arc;
 
 use confman_core::audit::{AuditEvent, ChainError, VerifiedChain};
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::digest::Digest;
 use confman_core::namespace::ConfigNamespace;
 use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
-use confman_core::proposal::{Command, FinishSweep, RaiseClusterVersion, StartReencryption, SweepRows};
+use confman_core::proposal::{Command, FinishSweep, StartReencryption, SweepRows};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::state::Change;
 use confman_core::sweep::{ErasureTarget, Part, RowId, Sweep};
@@ -23,8 +24,12 @@ use crate::scenario::run_to_world;
 
 /// Runs `steps` on a cluster with the namespace `/p`.
 fn world_after(steps: &str) -> World {
+    world_at(NEWEST_VERSION, steps)
+}
+
+fn world_at(version: u16, steps: &str) -> World {
     let text = format!(
-        "operator initialises c1 admins=root,ruth unreviewed; operator raises 4
+        "operator initialises c1 admins=root,ruth unreviewed version={version}
          root declares /p as=p editor=ada publisher=bob admin=ann => declared *
          {steps}"
     );
@@ -55,12 +60,6 @@ fn value_that_ancestor_rollout_holds_is_not_erased() {
     assert_eq!(reason(&refusal), "ValueInUse");
 }
 
-fn raise_to_five(world: &mut World) {
-    world
-        .apply(Command::RaiseClusterVersion(RaiseClusterVersion { to: 5 }))
-        .expect("a supported version");
-}
-
 #[test]
 fn place_must_exist_within_scope_and_needs_version_five() {
     let mut world = world_after("root makes /q; bob writes /p/rate value=1; bob writes /p/rate value=2");
@@ -69,7 +68,6 @@ fn place_must_exist_within_scope_and_needs_version_five() {
         part: Part::Value(key("rate")),
     };
     assert_eq!(erasure_command("root", "/p", place(1)).min_cluster_version(), 5);
-    raise_to_five(&mut world);
     world.erase("/p", place(1)).expect("an old version");
     for (scope, number) in [("/p", 1), ("/q", 2), ("/p", 3)] {
         let refusal = world.erase(scope, place(number)).expect_err("nothing to erase");
@@ -80,7 +78,6 @@ fn place_must_exist_within_scope_and_needs_version_five() {
 #[test]
 fn value_is_not_erased_while_operator_keeps_snapshots() {
     let mut world = world_after("bob writes /p/rate value=1; bob writes /p/rate value=2");
-    raise_to_five(&mut world);
     // These are the settings of a projection's rollout, without the ledger that the handover creates.
     let mut namespace = ConfigNamespace::clone(&world.namespace("/p").expect("a namespace"));
     let rollouts = r#"{"rollouts":{"shop":{"stages":[]}}}"#;

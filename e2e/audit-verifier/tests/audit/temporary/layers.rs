@@ -3,25 +3,23 @@
 mod beneath;
 
 use confman_core::audit::AuditEvent;
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::Period;
 use confman_core::proposal::{ActivateStandby, Command, PublishHeld};
 use confman_core::publish_request::{Decision, Terms};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_testing::builders::{caller, request_id, seconds, value};
+use confman_testing::seeds::first_seed;
 use confman_testing::world::World;
 use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::Value;
 
 use super::{
-    BOTH, ROLLED_BACK, activate, approved, assert_objection, edit, expiring, standby, submit, trigger, valid_export,
+    BOTH, ROLLED_BACK, activate, approved, assert_objection, edit, expiring, standby, start, start_at, submit, trigger,
+    valid_export,
 };
 use crate::{PUBLISHED, assert_valid, export, is_event, other_digest, set, verify_lines};
-
-fn start() -> World {
-    let mut world = super::start();
-    world.raise_version(5);
-    world
-}
 
 fn undoable() -> Terms {
     Terms {
@@ -193,15 +191,21 @@ fn take_step(world: &mut World, number: u8, action: u8, choice: u8) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 128, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig {
+        rng_seed: RngSeed::Fixed(first_seed()),
+        cases: 128,
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
 
     #[test]
     fn overlapping_changes_verify_across_the_upgrade(
         steps in prop::collection::vec((0..16_u8, 0..8_u8), 60),
         upgrade in 0..20_u8,
-        version in 5..=6_u16,
+        version in 5..=NEWEST_VERSION,
     ) {
-        let mut world = super::start();
+        // Version 4 has temporary changes without layers, and they must survive the upgrade.
+        let mut world = start_at(4);
         approved(&mut world, "s", &["rate"], "0", standby());
         for (number, (action, choice)) in (0_u8..).zip(steps) {
             if number == upgrade {

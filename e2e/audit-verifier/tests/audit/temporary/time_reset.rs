@@ -16,7 +16,6 @@ const WRONG: i64 = 30 * 86_400;
 /// `before` was published at the right time; `during` and `temporary` were published a month ahead.
 fn ahead() -> World {
     let mut world = start();
-    world.raise_version(6);
     let undoable = Terms {
         undo_window: Some(Period::from_secs(600)),
         ..Terms::default()

@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 
+use confman_core::cluster::NEWEST_VERSION;
+use confman_core::cluster_version::REVIEW_RULES_VERSION;
 use confman_testing::git_history::{GitAction, GitWorld, MACHINE, Policy, any_git_history, edited};
 use proptest::strategy::{Strategy as _, ValueTree as _};
 use proptest::test_runner::TestRunner;
@@ -39,7 +41,14 @@ struct Request {
     by_machine: bool,
     values: [u8; 2],
     base: [(u64, u8); 2],
+    /// `Oracle::standing` at the submission.
+    standing: [Option<usize>; 2],
     contributors: People,
+    /// Those who wrote the change in Git, if pull requests do not cover it.
+    writers: People,
+    /// Whether the writers replace a machine's extra approval.
+    has_known_writers: bool,
+    was_published_under_rule: bool,
     approvers: People,
     evidence: Evidence,
     stage: Stage,
@@ -53,6 +62,7 @@ impl Request {
 
 #[derive(Clone, Hash)]
 struct Oracle {
+    version: u16,
     policy: Policy,
     has_rule: bool,
     has_source: bool,
@@ -65,11 +75,17 @@ struct Oracle {
     overwritten: [usize; 2],
     requests: Vec<Request>,
     live: [(u64, u8); 2],
+    /// For each key, the last request that changed it and was not undone.
+    standing: [Option<usize>; 2],
+    last_writer: Option<&'static str>,
+    /// For each rejected key and value, how many of `pulls` precede the rejection.
+    rejected: BTreeMap<(usize, u8), usize>,
 }
 
 impl Oracle {
-    fn new(policy: Policy) -> Self {
+    fn new(version: u16, policy: Policy) -> Self {
         Self {
+            version,
             policy,
             has_rule: false,
             has_source: true,
@@ -80,6 +96,9 @@ impl Oracle {
             overwritten: [0, 0],
             requests: Vec::new(),
             live: [(1, 0); 2],
+            standing: [None; 2],
+            last_writer: None,
+            rejected: BTreeMap::new(),
         }
     }
 
@@ -90,7 +109,7 @@ impl Oracle {
         match action {
             GitAction::Merge(author, approvers, edit) => {
                 let (before, after) = (self.tip, edited(self.tip, edit));
-                self.tip = after;
+                (self.tip, self.last_writer) = (after, Some(author));
                 self.pulls.push(PullRequest {
                     author,
                     approvers,
@@ -98,14 +117,14 @@ impl Oracle {
                     after,
                 });
             }
-            GitAction::Push(edit) => self.tip = edited(self.tip, edit),
+            GitAction::Push(edit) => (self.tip, self.last_writer) = (edited(self.tip, edit), Some("ada")),
             GitAction::Sync(who) => self.submit(who, self.tip),
             GitAction::Ask(edit) => self.submit("ada", edited(self.live.map(|(_, value)| value), edit)),
             GitAction::Verify(which) => find(which).into_iter().for_each(|at| self.verify(at)),
             GitAction::Approve(who, which) => find(which).into_iter().for_each(|at| self.approve(who, at)),
             GitAction::Reject(which) => {
                 if let Some(at) = find(which).filter(|_| is_audited) {
-                    (self.requests[at].stage, self.expired) = (Stage::Closed, self.pulls.len());
+                    self.reject(at);
                 }
             }
             GitAction::Undo(which) => find(which).into_iter().for_each(|at| self.undo(at)),
@@ -121,7 +140,11 @@ impl Oracle {
             by_machine: who == MACHINE,
             values,
             base: self.live,
+            standing: self.standing,
             contributors: [who].into(),
+            writers: People::new(),
+            has_known_writers: false,
+            was_published_under_rule: false,
             approvers: People::new(),
             evidence: Evidence::new(),
             stage: if is_live { Stage::Closed } else { Stage::Open },
@@ -132,28 +155,101 @@ impl Oracle {
         request.evidence.keys().map(|at| self.pulls[*at].author).collect()
     }
 
-    /// The publishers who may approve `request` in Confman.
+    /// From version 4, a rejection uses up only the pull requests that set one of its values.
+    fn reject(&mut self, at: usize) {
+        let request = &mut self.requests[at];
+        request.stage = Stage::Closed;
+        if self.version < 4 {
+            self.expired = self.pulls.len();
+        } else {
+            for key in request.changed_keys() {
+                self.rejected.insert((key, request.values[key]), self.pulls.len());
+            }
+        }
+    }
+
+    /// From version 4, a writer who requests the change in their own name lets the other writers approve it.
+    fn barred_writers(&self, request: &Request) -> People {
+        let writers = &self.authors(request) | &request.writers;
+        if self.version < 4 || writers.is_disjoint(&request.contributors) {
+            writers
+        } else {
+            People::new()
+        }
+    }
+
+    /// The publishers whose approval in Confman counts for all of `request`.
     fn eligible(&self, request: &Request) -> People {
-        &(&self.publishers - &request.contributors) - &self.authors(request)
+        &(&self.publishers - &request.contributors) - &self.barred_writers(request)
+    }
+
+    /// From version 4, an approval in Confman counts for each pull request that its giver did not write.
+    fn eligible_for(&self, request: &Request, pull: usize) -> People {
+        if self.version < 4 {
+            return self.eligible(request);
+        }
+        &(&self.publishers - &request.contributors)
+            - &(&self.barred_writers(request) & &People::from([self.pulls[pull].author]))
+    }
+
+    fn has_later_version(&self, request: &Request) -> bool {
+        request.changed_keys().any(|key| request.base[key] != self.live[key])
+    }
+
+    /// From version 5, a change that was undone outdates only a request that relies on Git.
+    fn is_outdated(&self, request: &Request) -> bool {
+        if request.base == self.live {
+            return false;
+        }
+        let relies_on_git =
+            self.drops_extra_approval(request) || (!request.evidence.is_empty() && !self.is_approved_natively(request));
+        let is_used_up = request.evidence.keys().any(|at| *at < self.expired);
+        self.version < 5
+            || request.standing != self.standing
+            || (relies_on_git && (is_used_up || self.has_later_version(request)))
     }
 
     fn approve(&mut self, who: &'static str, at: usize) {
-        if self.requests[at].stage == Stage::Open && self.eligible(&self.requests[at]).contains(who) {
+        let request = &self.requests[at];
+        let counts_for = |pull: &usize| self.eligible_for(request, *pull).contains(who);
+        let counts = self.eligible(request).contains(who) || request.evidence.keys().any(counts_for);
+        if request.stage != Stage::Open || !counts || (request.approvers.contains(who) && !self.is_approved(request)) {
+            return;
+        }
+        if self.is_outdated(request) {
+            self.requests[at].stage = Stage::Closed;
+        } else {
             self.requests[at].approvers.insert(who);
             self.publish_if_approved(at);
         }
     }
 
     fn verify(&mut self, at: usize) {
-        let request = &self.requests[at];
+        let mut request = self.requests[at].clone();
         if request.stage != Stage::Open {
             return;
         }
-        if !self.has_source {
-            let contributors = &request.contributors | &self.authors(request);
-            (self.requests[at].contributors, self.requests[at].evidence) = (contributors, Evidence::new());
-        } else if let Some(evidence) = self.find_evidence(request) {
-            self.requests[at].evidence = evidence;
+        let evidence = self.find_evidence(&request).filter(|_| self.has_source);
+        let is_covered = evidence.is_some();
+        if let Some(evidence) = evidence {
+            (request.evidence, request.writers, request.has_known_writers) = (evidence, People::new(), false);
+        } else if !self.has_source {
+            let authors = self.authors(&request);
+            if self.version < 4 {
+                request.contributors.extend(authors);
+            } else {
+                request.writers.extend(authors);
+            }
+            request.evidence.clear();
+        } else if let Some(writer) = self.last_writer
+            && self.version >= 4
+            && request.evidence.is_empty()
+        {
+            request.writers.insert(writer);
+            request.has_known_writers = writer != "guest" && !self.has_later_version(&request);
+        }
+        self.requests[at] = request;
+        if is_covered {
             self.publish_if_approved(at);
         }
     }
@@ -165,7 +261,7 @@ impl Oracle {
     }
 
     fn find_evidence(&self, request: &Request) -> Option<Evidence> {
-        (request.values == self.tip && request.base == self.live).then_some(())?;
+        (request.values == self.tip && !self.is_outdated(request)).then_some(())?;
         let mut needed = BTreeSet::<(usize, usize)>::new();
         for key in request.changed_keys() {
             let replay =
@@ -188,6 +284,12 @@ impl Oracle {
         let mut evidence = Evidence::new();
         for (at, key) in needed {
             let pull = &self.pulls[at];
+            let is_rejected = |key: usize| {
+                pull.before[key] != pull.after[key] && self.rejected.get(&(key, pull.after[key])) > Some(&at)
+            };
+            if KEYS.into_iter().any(is_rejected) {
+                return None;
+            }
             let approvers = pull.approvers.iter().copied();
             let approvers = approvers.filter(|who| *who != pull.author && self.publishers.contains(who));
             let (keys, _) = evidence.entry(at).or_insert((BTreeSet::new(), approvers.collect()));
@@ -196,42 +298,67 @@ impl Oracle {
         Some(evidence)
     }
 
-    fn is_approved(&self, request: &Request) -> bool {
-        let needs_carol = self.has_rule && request.changed_keys().any(|key| key == RULED_KEY);
-        let are_enough = |people: &People, has_ruled_key: bool, has_human_author: bool| {
-            people.len()
-                >= usize::from(self.policy.min_approvers) + usize::from(request.by_machine && !has_human_author)
-                && (!needs_carol || !has_ruled_key || people.contains("carol"))
-        };
+    fn drops_extra_approval(&self, request: &Request) -> bool {
+        self.has_source && request.by_machine && request.has_known_writers
+    }
+
+    fn are_enough(&self, request: &Request, people: &People, has_ruled_key: bool, has_human_author: bool) -> bool {
+        let needs_carol = self.has_rule && has_ruled_key && request.changed_keys().any(|key| key == RULED_KEY);
+        people.len() >= usize::from(self.policy.min_approvers) + usize::from(request.by_machine && !has_human_author)
+            && (!needs_carol || people.contains("carol"))
+    }
+
+    fn is_approved_natively(&self, request: &Request) -> bool {
         let native = &request.approvers & &self.eligible(request);
+        self.are_enough(request, &native, true, self.drops_extra_approval(request))
+    }
+
+    fn is_approved(&self, request: &Request) -> bool {
         let each_has_enough = request.evidence.iter().all(|(at, (keys, approvers))| {
+            let native = &request.approvers & &self.eligible_for(request, *at);
             let people = &(&(approvers & &self.publishers) - &request.contributors) | &native;
-            are_enough(&people, keys.contains(&RULED_KEY), self.pulls[*at].author != "guest")
+            let has_human_author = self.pulls[*at].author != "guest";
+            native.len() >= usize::from(self.policy.min_native_approvals)
+                && self.are_enough(request, &people, keys.contains(&RULED_KEY), has_human_author)
         });
-        let may_use_evidence = self.has_source && native.len() >= usize::from(self.policy.min_native_approvals);
-        are_enough(&native, true, false) || (may_use_evidence && !request.evidence.is_empty() && each_has_enough)
+        self.is_approved_natively(request) || (self.has_source && !request.evidence.is_empty() && each_has_enough)
     }
 
     fn publish_if_approved(&mut self, at: usize) {
         let request = &self.requests[at];
-        if request.base != self.live || !self.is_approved(request) {
+        if self.is_outdated(request) || !self.is_approved(request) {
             return;
         }
         let last = request.evidence.keys().last();
         self.expired = self.expired.max(last.map_or(0, |last| last + 1));
         for key in request.changed_keys() {
             self.live[key] = (self.live[key].0 + 1, request.values[key]);
+            self.standing[key] = Some(at);
             self.overwritten[key] = if last.is_some() { 0 } else { self.pulls.len() };
         }
         self.requests[at].stage = Stage::Published;
+        self.requests[at].was_published_under_rule = self.has_rule;
+    }
+
+    /// From version 4, a rule that was added since stops an undo, unless the request's approvals meet it.
+    fn rule_stops_undo(&self, request: &Request) -> bool {
+        let mut ruled = request.evidence.values().filter(|(keys, _)| keys.contains(&RULED_KEY));
+        let is_met_on_forge =
+            self.has_source && !request.evidence.is_empty() && ruled.all(|(_, people)| people.contains("carol"));
+        let is_met = request.was_published_under_rule || request.approvers.contains("carol") || is_met_on_forge;
+        self.version >= 4 && self.has_rule && !is_met && request.changed_keys().any(|key| key == RULED_KEY)
     }
 
     fn undo(&mut self, at: usize) {
         let request = &self.requests[at];
-        let is_latest = |key: usize| self.live[key].0 == request.base[key].0 + 1;
-        if request.stage == Stage::Published && request.changed_keys().all(is_latest) {
+        let is_latest = |key: usize| {
+            self.standing[key] == Some(at) && (self.version >= 5 || self.live[key].0 == request.base[key].0 + 1)
+        };
+        if request.stage == Stage::Published && request.changed_keys().all(is_latest) && !self.rule_stops_undo(request)
+        {
             for key in request.changed_keys() {
                 self.live[key] = (self.live[key].0 + 1, request.base[key].1);
+                self.standing[key] = request.standing[key];
                 self.overwritten[key] = self.pulls.len();
             }
             self.requests[at].stage = Stage::Closed;
@@ -277,10 +404,10 @@ struct Run {
 }
 
 impl Run {
-    fn new(policy: Policy) -> Self {
+    fn new(version: u16, policy: Policy) -> Self {
         Self {
-            real: GitWorld::new(policy),
-            oracle: Oracle::new(policy),
+            real: GitWorld::created_at(version, policy),
+            oracle: Oracle::new(version, policy),
             actions: Vec::new(),
         }
     }
@@ -322,7 +449,7 @@ fn check_all_orders(min_native_approvals: u8) {
         min_native_approvals,
     };
     let mut seen = BTreeMap::new();
-    let published = Run::new(policy).explore(depth() - 2, &mut seen);
+    let published = Run::new(NEWEST_VERSION, policy).explore(depth() - 2, &mut seen);
     eprintln!("{} states", seen.len());
     assert!(published > 0, "the model is too small");
 }
@@ -338,13 +465,12 @@ fn no_command_order_publishes_without_native_approvals() {
 }
 
 /// The histories are the same on every run.
-#[test]
-fn random_histories_publish_exactly_what_was_approved() {
+fn check_random_histories(version: u16) {
     let (mut runner, strategy) = (TestRunner::deterministic(), any_git_history());
     let (mut on_one, mut on_several) = (0, 0);
     for _ in 0..(5..depth()).fold(300, |histories, _| histories * 100) {
         let (policy, actions) = strategy.new_tree(&mut runner).expect("a history").current();
-        let run = Run::new(policy).after(&actions);
+        let run = Run::new(version, policy).after(&actions);
         on_one += run.published_on(1);
         on_several += run.published_on(2);
     }
@@ -352,4 +478,11 @@ fn random_histories_publish_exactly_what_was_approved() {
         on_one > 200 && on_several > 50,
         "only {on_one} and {on_several} published"
     );
+}
+
+#[test]
+fn random_histories_publish_exactly_what_was_approved() {
+    check_random_histories(NEWEST_VERSION);
+    // Logs from before contribution by content must still replay.
+    check_random_histories(REVIEW_RULES_VERSION);
 }

@@ -8,10 +8,12 @@ use std::collections::BTreeSet;
 use confman_core::access::Role;
 use confman_core::apply::apply;
 use confman_core::audit::AuditAction;
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::entry::Version;
 use confman_core::ids::{LogPosition, Period, StandbyName};
+use confman_core::namespace::Workflow;
 use confman_core::namespace::{Freeze, Governance};
-use confman_core::proposal::{ActivateStandby, Command, OpenRequest, Proposal, PublishHeld, RaiseClusterVersion};
+use confman_core::proposal::{ActivateStandby, Command, OpenRequest, Proposal, PublishHeld};
 use confman_core::publish_request::{Decision, RequestSpec, Terms};
 use confman_core::state::Change;
 use confman_core::value::ConfigValue;
@@ -373,15 +375,14 @@ impl State {
 
 #[test]
 fn every_served_value_was_approved_and_every_temporary_one_ends() {
-    for version in [4, 5, 6] {
+    // Versions 4 and 5 each have rules of their own, by which old logs replay.
+    for version in [4, 5, NEWEST_VERSION] {
         explore(version);
     }
 }
 
 fn explore(version: u16) {
-    let mut world = World::new();
-    let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: version });
-    world.apply(raise).expect("a supported version");
+    let mut world = World::created_at(version, Workflow::REVIEWED);
     world.apply(put_payments(None)).expect("a namespace");
     world.log.clear();
     let mut frontier = vec![State {

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use confman_core::access::Role;
 use confman_core::apply::{Transition, apply};
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::ids::{LogPosition, Period};
 use confman_core::namespace::{Freeze, Governance};
 use confman_core::outcome::Outcome;
@@ -14,7 +15,7 @@ use confman_core::proposal::{Command, FailedRollout, OpenRequest, Proposal, Publ
 use confman_core::publish_request::{Decision, RequestSpec, Terms};
 use confman_testing::builders::{
     caller, governance, http_review_command, path, proposal, put_namespace_command, request_id, seconds, settings,
-    spec, value,
+    spec, value, workflow,
 };
 use confman_testing::world::World;
 
@@ -53,6 +54,7 @@ struct Request {
     scheduled: bool,
     /// `None` without an undo window; otherwise whether the operator may undo.
     undo: Option<bool>,
+    /// The version that was reviewed or, once the request is published, the one that it replaced.
     base: (u64, Option<usize>),
     stage: Stage,
 }
@@ -60,6 +62,7 @@ struct Request {
 /// The expected state. Request `n` proposes the value `n`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Oracle {
+    cluster_version: u16,
     now: i64,
     frozen_until: i64,
     is_lift_pending: bool,
@@ -104,7 +107,7 @@ impl Oracle {
                 stage: Stage::Pending,
             }),
             Action::Approve(n) if self.requests[n].stage == Stage::Pending => {
-                let is_outdated = self.requests[n].base != self.last;
+                let is_outdated = self.is_outdated(n);
                 self.requests[n].stage = if is_outdated { Stage::Closed } else { Stage::Held };
                 self.publish(n);
             }
@@ -122,7 +125,22 @@ impl Oracle {
         }
     }
 
+    /// Whether the key is as it was at `version`. From cluster version 5, a change that was undone leaves no trace.
+    fn is_still_at(&self, version: (u64, Option<usize>)) -> bool {
+        self.last == version || (self.cluster_version >= 5 && self.last.1 == version.1)
+    }
+
+    fn is_outdated(&self, n: usize) -> bool {
+        // From version 4, a scheduled request follows one that was submitted before it, or scheduled for the same time.
+        let follows_other = self.requests[n..].iter().all(|it| it.scheduled);
+        !(self.is_still_at(self.requests[n].base) || (self.cluster_version >= 4 && follows_other))
+    }
+
     fn set_freeze(&mut self, until: i64) {
+        // From version 4, unchanged settings withdraw nothing.
+        if self.cluster_version >= 4 && until == self.frozen_until {
+            return;
+        }
         let is_shorter = self.now < self.frozen_until && until < self.frozen_until;
         // In this model, only requests that lift the freeze entirely are approved.
         self.is_lift_pending = is_shorter && until == 0;
@@ -132,13 +150,15 @@ impl Oracle {
     }
 
     fn publish(&mut self, n: usize) {
+        let is_outdated = self.is_outdated(n);
         let request = &mut self.requests[n];
         if request.stage != Stage::Held || self.now < self.frozen_until || (request.scheduled && self.now < PUBLISH_AT)
         {
             return;
         }
         request.stage = Stage::Closed;
-        if request.base == self.last {
+        if !is_outdated {
+            request.base = self.last;
             self.last = (self.last.0 + 1, Some(n));
             request.stage = Stage::Published {
                 at: self.now,
@@ -148,11 +168,12 @@ impl Oracle {
     }
 
     fn undo(&mut self, n: usize) {
-        let request = &mut self.requests[n];
-        if matches!(request.stage, Stage::Published { at, version } if version == self.last.0 && self.now < at + i64::from(UNDO_SECONDS))
+        if let Stage::Published { at, version } = self.requests[n].stage
+            && self.is_still_at((version, Some(n)))
+            && self.now < at + i64::from(UNDO_SECONDS)
         {
-            self.last = (self.last.0 + 1, request.base.1);
-            request.stage = Stage::Closed;
+            self.last = (self.last.0 + 1, self.requests[n].base.1);
+            self.requests[n].stage = Stage::Closed;
         }
     }
 }
@@ -248,9 +269,8 @@ impl SystemUnderTest {
 }
 
 /// The state space is finite, so this has no depth limit: it ends when no step leads to a new state of the oracle.
-#[test]
-fn no_command_order_publishes_or_undoes_at_wrong_time() {
-    let mut world = World::new();
+fn check_all_orders(cluster_version: u16) {
+    let mut world = World::created_at(cluster_version, workflow(1));
     world.apply(put_payments(None)).expect("a namespace");
     world.log.clear();
     let real = SystemUnderTest {
@@ -258,7 +278,11 @@ fn no_command_order_publishes_or_undoes_at_wrong_time() {
         ids: Vec::new(),
         lift: String::new(),
     };
-    let (mut seen, mut frontier) = (BTreeSet::new(), vec![(Oracle::default(), real, Vec::new())]);
+    let start = Oracle {
+        cluster_version,
+        ..Oracle::default()
+    };
+    let (mut seen, mut frontier) = (BTreeSet::new(), vec![(start, real, Vec::new())]);
     while !frontier.is_empty() {
         for (before, real, path) in std::mem::take(&mut frontier) {
             for action in before.actions() {
@@ -284,4 +308,14 @@ fn no_command_order_publishes_or_undoes_at_wrong_time() {
     eprintln!("{} states", seen.len());
     let both_undone = |oracle: &Oracle| oracle.last.0 == 4;
     assert!(seen.iter().any(both_undone), "the model is too small");
+}
+
+#[test]
+fn no_command_order_publishes_or_undoes_at_wrong_time() {
+    check_all_orders(NEWEST_VERSION);
+}
+
+#[test]
+fn every_later_version_outdates_a_request_before_version_four() {
+    check_all_orders(3);
 }

@@ -40,13 +40,21 @@ impl Keys {
         self.versions[location][at].clone()
     }
 
+    pub(super) fn live(&self, location: &KeyPath) -> Option<&ConfigValue> {
+        self.versions.get(location)?.last()?.as_ref()
+    }
+
     pub(super) fn is_live(&self, location: &KeyPath) -> bool {
-        let last = self.versions.get(location).and_then(|versions| versions.last());
-        last.is_some_and(Option::is_some)
+        self.live(location).is_some()
+    }
+
+    /// Whether the key is final whenever it has a value.
+    pub(super) fn is_marked_final(&self, location: &KeyPath) -> bool {
+        self.meta.get(location).is_some_and(|meta| meta.is_final)
     }
 
     pub(super) fn is_final(&self, location: &KeyPath) -> bool {
-        self.is_live(location) && self.meta.get(location).is_some_and(|meta| meta.is_final)
+        self.is_live(location) && self.is_marked_final(location)
     }
 
     pub(super) fn only_tightens(&self, location: &KeyPath, meta: &EntryMeta) -> bool {

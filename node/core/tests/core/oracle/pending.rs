@@ -6,11 +6,14 @@ use confman_core::access::Role;
 use confman_core::entry::EntryMeta;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{Governance, NamespaceSettings};
+use confman_core::outcome::Outcome;
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, Review, ReviewRequest};
+use confman_core::publish_request::RequestState;
 
 use super::Oracle;
 use super::keys::{KeyPath, key_path};
+use super::requests::request;
 
 /// A change that one admin may not make alone.
 #[allow(clippy::large_enum_variant, reason = "a history has few of them")]
@@ -60,8 +63,20 @@ impl Pending {
 }
 
 impl Oracle {
+    /// From cluster version 4, what a pending spec tightens applies at once, unless its object adopts the namespace. In
+    /// histories, only a new workflow both tightens and loosens.
+    pub(super) fn apply_tightening(&mut self, command: &Command) {
+        if let Command::DeclareNamespace(command) = command
+            && self.version >= 4
+            && self.claims.contains_key(&command.claim.name)
+        {
+            self.rights
+                .tighten_workflow(&command.path, command.settings.governance.workflow);
+        }
+    }
+
     /// Applies a pending change that another root admin has approved.
-    pub(super) fn on_governance_approved(&mut self, review: &ReviewRequest) {
+    pub(super) fn on_governance_approved(&mut self, review: &ReviewRequest, outcome: &Outcome) {
         let pending = self.pending.remove(review.request_id.as_str());
         let Pending { by, change } = pending.expect("a pending change");
         let Review::Authenticated(review) = &review.review else {
@@ -70,6 +85,13 @@ impl Oracle {
         let approver = &review.actor;
         assert_ne!(approver.principal, by, "self-approval");
         self.assert_role(approver, Role::Admin, &NamespacePath::root());
+        if let PendingChange::EntryMeta(location, meta) = &change
+            && self.required_for_edit(location, self.keys.live(location), meta.is_final) > 1
+        {
+            // A protected descendant needs a further approval, which no history gives.
+            assert_eq!(request(outcome).state, RequestState::PendingReview);
+            return;
+        }
         match change {
             PendingChange::Settings {
                 path,

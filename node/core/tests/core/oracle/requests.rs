@@ -41,6 +41,8 @@ struct TrackedKey {
     /// None for a deletion.
     value: Option<ConfigValue>,
     base: u64,
+    /// The values that a deletion would have revealed at submission.
+    revealed: Vec<ConfigValue>,
     /// False if a change set requests the value that is already live.
     changes: bool,
 }
@@ -109,6 +111,7 @@ impl Oracle {
                 key: change.key,
                 value,
                 base,
+                revealed: self.revealed(&location),
                 changes,
             });
         }
@@ -119,8 +122,8 @@ impl Oracle {
         };
         let tracked = TrackedRequest {
             namespace: namespace.clone(),
+            required: self.required(namespace, &keys, &login),
             keys,
-            required: self.rights.required(at, &login),
             is_manual: self.rights.is_manual(at),
             digest,
             requester: login,
@@ -129,6 +132,14 @@ impl Oracle {
             is_closed: false,
         };
         self.requests.insert(id.to_owned(), tracked);
+    }
+
+    /// The approvals that the namespace and its protected descendants require now.
+    fn required(&self, namespace: &NamespacePath, keys: &[TrackedKey], requester: &Principal) -> usize {
+        let extra = usize::from(!self.rights.is_human(requester));
+        keys.iter()
+            .map(|key| self.required_below(&key_path(namespace, &key.key), key.value.as_ref()) + extra)
+            .fold(self.rights.required(namespace.as_str(), requester), usize::max)
     }
 
     pub(super) fn on_close(&mut self, id: &str) {
@@ -186,16 +197,29 @@ impl Oracle {
             .collect()
     }
 
+    fn lacks_admin(&self, tracked: &TrackedRequest, eligible: &BTreeSet<Principal>) -> bool {
+        let at = &tracked.namespace;
+        let needs_admin = |key: &TrackedKey| key.value.is_some() && self.restores_final(&key_path(at, &key.key));
+        let is_admin =
+            |who: &Principal| self.rights.strongest_role(at.as_str(), &Actor::new(who.clone())) == Some(Role::Admin);
+        tracked.keys.iter().any(needs_admin) && !eligible.iter().any(is_admin)
+    }
+
     /// Asserts that the request is in the state that the model predicts. `waits` is true if it needs a manual publish.
     fn assert_decision(&mut self, id: &str, request: &PublishRequest, published: &[&Version], waits: bool) {
         let tracked = &self.requests[id];
-        let now = self.rights.required(tracked.namespace.as_str(), &tracked.requester);
+        let now = self.required(&tracked.namespace, &tracked.keys, &tracked.requester);
         let required = tracked.required.max(now);
         let eligible = self.eligible(tracked);
-        let has_moved = |key: &TrackedKey| self.keys.last_version(&key_path(&tracked.namespace, &key.key)) != key.base;
+        let has_moved = |key: &TrackedKey| {
+            let location = key_path(&tracked.namespace, &key.key);
+            // From cluster version 3, reviewers also approve the values that a deletion reveals.
+            let reveals = self.version >= 3 && key.changes && key.value.is_none();
+            self.keys.last_version(&location) != key.base || (reveals && self.revealed(&location) != key.revealed)
+        };
         let expected = if tracked.keys.iter().any(has_moved) {
             RequestState::Superseded
-        } else if eligible.len() < required {
+        } else if eligible.len() < required || self.lacks_admin(tracked, &eligible) {
             RequestState::PendingReview
         } else if waits {
             RequestState::Approved
@@ -222,7 +246,7 @@ impl Oracle {
     }
 }
 
-fn request(outcome: &Outcome) -> &PublishRequest {
+pub(super) fn request(outcome: &Outcome) -> &PublishRequest {
     let Outcome::Request(request) = outcome else {
         unreachable!("the answer is the request, not {outcome:?}");
     };

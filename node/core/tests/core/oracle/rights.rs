@@ -6,7 +6,7 @@ use confman_core::access::Role;
 use confman_core::ids::NamespacePath;
 use confman_core::namespace::{Governance, PublishMode, Workflow};
 use confman_core::principal::{Actor, Principal};
-use confman_testing::builders::{subject, workflow};
+use confman_testing::builders::{UNREVIEWED, subject, workflow};
 
 /// The governance of every namespace, and the aliases.
 #[derive(Default)]
@@ -53,6 +53,32 @@ impl Rights {
             }
         }
         above.split_off(1)
+    }
+
+    /// The descendants that inherit from `namespace`.
+    pub(super) fn heirs<'a>(&'a self, namespace: &'a str) -> impl Iterator<Item = &'a str> {
+        let paths = self.governance.keys().map(String::as_str);
+        paths.filter(move |path| self.inherited(path).contains(&namespace))
+    }
+
+    /// Applies those fields of `wanted` that loosen nothing. `requireApproval` and `minApprovers` are one field.
+    pub(super) fn tighten_workflow(&mut self, path: &NamespacePath, wanted: Option<Workflow>) {
+        let omitted = if path.is_root() { workflow(1) } else { UNREVIEWED };
+        let (old, before) = (self.governance[path.as_str()].clone(), self.workflow(path.as_str()));
+        let with = |workflow| Governance {
+            workflow,
+            ..old.clone()
+        };
+        self.set_governance(path, with(wanted));
+        let after = self.workflow(path.as_str());
+        let (mut own, wanted) = (old.workflow.unwrap_or(omitted), wanted.unwrap_or(omitted));
+        if after.require_approval >= before.require_approval && after.min_approvers >= before.min_approvers {
+            (own.require_approval, own.min_approvers) = (wanted.require_approval, wanted.min_approvers);
+        }
+        if after.publish >= before.publish {
+            own.publish = wanted.publish;
+        }
+        self.set_governance(path, with(Some(own)));
     }
 
     pub(super) fn strongest_role(&self, namespace: &str, actor: &Actor) -> Option<Role> {

@@ -2,6 +2,7 @@
 
 use confman_core::digest::Digest;
 use confman_core::effect::{Edit, Effect};
+use confman_core::identity::Identity;
 use confman_core::ids::Timestamp;
 use confman_core::proposal::{Command, ReportPullRequestCheck, SetIdentity};
 use confman_core::publish_request::{Evidence, PublishRequest, PullRequestCheck};
@@ -9,9 +10,9 @@ use confman_core::pull_request::{Directory, ManifestTerms, ReviewDecision, Team,
 use confman_core::reviewers::count_approvals;
 use confman_testing::builders::{caller, request_id};
 use confman_testing::forge::{Branch, Files, account, forge_identity, writers};
+use confman_testing::verdicts::verdict_on_views;
 use confman_testing::world::{World, lineage};
 
-use super::http::verdict_on_views;
 use super::step::Step;
 
 impl Step<'_> {
@@ -72,7 +73,10 @@ impl Step<'_> {
         Some(match verb {
             "connects" => Command::SetIdentity(SetIdentity {
                 actor: caller(self.who),
-                identity: forge_identity(),
+                identity: Identity {
+                    preset: world.cluster().identity.preset,
+                    ..forge_identity()
+                },
             }),
             "syncs" => {
                 let mut command = branch

@@ -18,13 +18,14 @@ use confman_core::proposal::{
 use confman_core::publish_request::{Operation, PublishRequest, RequestSpec};
 use confman_core::schema::{KeyRules, Violation};
 use confman_core::state::StateView as _;
-use confman_core::verdict::{ReadSet, Verdict};
+use confman_core::verdict::Verdict;
 use confman_core::warning::Warning;
 use confman_core::webhook::WebhookTarget;
 use confman_testing::builders::{
     caller, key, path, put_namespace_command, request_id, seconds, settings, spec, value, webhook_target,
 };
 use confman_testing::calls::put_or_delete_spec;
+use confman_testing::verdicts::verdict_on_views;
 use confman_testing::world::{World, lineage};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -357,16 +358,5 @@ impl Step<'_> {
             warnings: self.number("warned").map(|count| (0..count).map(warning).collect()),
             views: None,
         })
-    }
-}
-
-/// The verdict for the option `viewed`: the leader has found the views of `effect` valid.
-pub(super) fn verdict_on_views(world: &World, effect: Result<Option<Effect>, impl std::fmt::Debug>) -> Verdict {
-    let effect = effect.expect("memory is always readable").expect("an effect");
-    let fingerprint = effect.fingerprint(&world.state, &ReadSet::default());
-    let views = json!({"fingerprint": fingerprint.expect("memory is always readable"), "read": {}});
-    Verdict {
-        views: Some(serde_json::from_value(views).expect("validated views")),
-        ..Verdict::default()
     }
 }

@@ -23,7 +23,7 @@ use confman_core::publish_request::{Decision, Terms};
 use confman_core::safeguards::SAFEGUARDS_LABEL;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, Signed, StampKeyStatement, Statement};
 use confman_testing::builders::{
-    KEY, caller, claim, cluster_id, http_review_command, initialise, nonce, path, put_entry_command, request_id,
+    KEY, caller, claim, cluster_id, http_review_command, initialise_at, nonce, path, put_entry_command, request_id,
     seconds, settings, sign, signing_key, spec, stamp_key, stamped_review_command, subject, user, value,
 };
 use confman_testing::forge::source;
@@ -34,15 +34,18 @@ use confman_testing::world::World;
 pub(super) struct Step<'a> {
     pub(super) who: &'a str,
     pub(super) target: &'a str,
+    /// The cluster version under test.
+    pub(super) cluster_version: u16,
     options: std::cell::RefCell<BTreeMap<&'a str, &'a str>>,
 }
 
 impl<'a> Step<'a> {
-    pub(super) fn new(who: &'a str, target: &'a str, options: &[&'a str]) -> Self {
+    pub(super) fn new(cluster_version: u16, who: &'a str, target: &'a str, options: &[&'a str]) -> Self {
         let pairs = options
             .iter()
             .map(|option| option.split_once('=').unwrap_or((option, "")));
         Self {
+            cluster_version,
             who,
             target,
             options: std::cell::RefCell::new(pairs.collect()),
@@ -216,7 +219,9 @@ impl<'a> Step<'a> {
             "declares" => self.declare(world),
             "governs" => self.govern(world),
             "raises" => Command::RaiseClusterVersion(RaiseClusterVersion {
-                to: self.target.parse().expect("a cluster version"),
+                to: self
+                    .cluster_version
+                    .max(self.target.parse().expect("a cluster version")),
             }),
             "releases" => Command::ReleaseNamespace(ReleaseNamespace {
                 path: path(self.target),
@@ -278,7 +283,10 @@ impl<'a> Step<'a> {
     fn initialise(&self, world: &World) -> Command {
         let key = self.stamp_key(world, self.option_or("key", KEY));
         let floor = self.workflow().unwrap_or(Workflow::REVIEWED);
-        let mut command = initialise(self.target, &self.list("admins"), floor, Some(key));
+        let version = self
+            .option("version")
+            .map_or(self.cluster_version, |it| it.parse().expect("a cluster version"));
+        let mut command = initialise_at(version, self.target, &self.list("admins"), floor, Some(key));
         if let Command::InitialiseCluster(initialise) = &mut command {
             initialise.delegations = self.delegations().unwrap_or_default();
             initialise.history_retention = self.retention();

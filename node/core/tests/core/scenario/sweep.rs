@@ -34,7 +34,7 @@ impl Step<'_> {
     /// `key=KEY`, `reason`, `comment=NUMBER` or `step=INDEX`.
     fn erasure_target(&self, world: &World) -> ErasureTarget {
         if let Some((at, number)) = self.option("version").and_then(|it| it.split_once('@')) {
-            let (namespace, key) = Step::new(self.who, at, &[]).key_path();
+            let (namespace, key) = Step::new(self.cluster_version, self.who, at, &[]).key_path();
             let version = number.parse().expect("a version");
             return ErasureTarget::Version {
                 namespace,

@@ -1,5 +1,6 @@
 //! Tests erasing the texts that an erasure reaches from cluster version 6.
 
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::outcome::Outcome;
 use confman_core::publish_request::Decision;
 use confman_core::sweep::{ErasureTarget, TextSearch};
@@ -7,7 +8,7 @@ use confman_testing::builders::{caller, http_review_command, put_namespace_comma
 use confman_testing::sweeps::erasure_command;
 use confman_testing::world::World;
 
-use super::world_after;
+use super::{world_after, world_at};
 
 const SECRET: &str = "hunter2-long";
 
@@ -45,10 +46,11 @@ fn describe(world: &mut World, text: &str) -> ErasureTarget {
 
 #[test]
 fn either_event_erases_a_description_once_it_is_replaced() {
-    let mut world = world_after("operator raises 5; root makes /q");
+    // The upgrade brings earlier descriptions within reach.
+    let mut world = world_at(5, "root makes /q");
     let pasted = describe(&mut world, SECRET);
     assert_eq!(search(&world, SECRET), []);
-    world.raise_version(6);
+    world.raise_version(NEWEST_VERSION);
     let place = search(&world, SECRET).pop().expect("a place");
     assert_eq!(erasure_command("root", "/q", place).min_cluster_version(), 6);
     assert_eq!(
@@ -67,7 +69,7 @@ fn either_event_erases_a_description_once_it_is_replaced() {
 
 #[test]
 fn governance_request_keeps_a_description_only_while_it_is_open_or_the_text_is_in_force() {
-    let mut world = world_after("operator raises 6; root makes /q");
+    let mut world = world_after("root makes /q");
     // These settings grant more roles, and so need approval.
     let mut settings = world.namespace("/p").expect("a namespace").settings.clone();
     settings.description = Some(SECRET.to_owned());
@@ -100,7 +102,7 @@ fn governance_request_keeps_a_description_only_while_it_is_open_or_the_text_is_i
 #[test]
 fn cause_of_a_covered_failure_is_erased() {
     let mut world = world_after(
-        "operator raises 6; root makes /q editor=ada publisher=bob rollout
+        "root makes /q editor=ada publisher=bob rollout
          bob writes /q/rate value=9; operator starts /q; operator halts /q
          ada asks /q/rate value=5 urgent expires=1h called=t; bob approves t http
          operator advances /q; operator advances /q",

@@ -10,16 +10,18 @@ use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::memory::MemoryState;
 use confman_core::namespace::HistoryRetention;
 use confman_core::outcome::Rejection;
-use confman_core::proposal::{Command, Proposal, RaiseClusterVersion};
+use confman_core::proposal::Proposal;
 use confman_core::publish_request::PublishRequest;
 use confman_core::sweep::{ErasureTarget, Row, RowId, Sweep};
 use confman_core::value::ConfigValue;
 use confman_testing::acts::any_history;
 use confman_testing::builders::{path, put_namespace_command};
 use confman_testing::history::play_with;
+use confman_testing::seeds::{first_seed, seeded_rng};
+use confman_testing::versions::Versions;
 use confman_testing::world::World;
 use proptest::strategy::{Strategy as _, ValueTree as _};
-use proptest::test_runner::TestRunner;
+use proptest::test_runner::{Config, TestRunner};
 
 type Place = (NamespacePath, ConfigKey, Digest);
 
@@ -167,23 +169,24 @@ fn checked(world: &mut World, sweep: impl FnOnce(&mut World) -> &'static str) ->
 
 #[test]
 fn sweeps_change_no_served_value_or_digest_and_leave_no_copy() {
+    sweep_histories(Versions::NEWEST);
+    // Logs with the sweeps of these versions must still replay.
     for version in [4, 5] {
-        sweep_histories(version);
+        sweep_histories(Versions::upgraded_to(version));
     }
 }
 
-fn sweep_histories(version: u16) {
-    let (mut runner, mut seen) = (TestRunner::deterministic(), BTreeSet::new());
+fn sweep_histories(versions: Versions) {
+    let (mut runner, mut seen) = (
+        TestRunner::new_with_rng(Config::default(), seeded_rng(first_seed())),
+        BTreeSet::new(),
+    );
     for round in 0..32_usize {
         let history = any_history().new_tree(&mut runner).expect("a history").current();
         let has_retention = round.is_multiple_of(2);
-        let world = play_with(&history, |world, step| {
-            if step == 0 {
-                let raise = Command::RaiseClusterVersion(RaiseClusterVersion { to: version });
-                world.apply(raise).expect("a supported version");
-                if has_retention {
-                    opt_in_to_retention(world);
-                }
+        let world = play_with(&history, versions, |world, step| {
+            if step == 0 && has_retention {
+                opt_in_to_retention(world);
             } else if step.is_multiple_of(7) {
                 seen.insert(checked(world, |world| erase_any(world, round * 31 + step)));
             } else if step.is_multiple_of(20) {

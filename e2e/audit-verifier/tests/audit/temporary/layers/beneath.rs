@@ -5,15 +5,9 @@ use confman_testing::alter::rechained;
 use confman_testing::world::World;
 use serde_json::{Value, json};
 
-use super::{restoring, undo, undoable};
+use super::{restoring, start, undo, undoable};
 use crate::temporary::{BOTH, ROLLED_BACK, approved, assert_objection, expiring, trigger, valid_export};
 use crate::{PUBLISHED, assert_valid, export, forge, is_event, other_digest, set, verify_lines};
-
-fn start() -> World {
-    let mut world = super::start();
-    world.raise_version(6);
-    world
-}
 
 /// Request `p` writes version 2 of `rate`, and is undone beneath version 3 of `t`, which then expires.
 fn undone_and_expired(keys: &[&str]) -> Vec<String> {
