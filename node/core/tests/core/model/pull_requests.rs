@@ -340,12 +340,9 @@ impl Oracle {
         self.requests[at].was_published_under_rule = self.has_rule;
     }
 
-    /// From version 4, a rule that was added since stops an undo, unless the request's approvals meet it.
+    /// From version 4, a rule that was added since stops an undo, unless approvals in Confman meet it.
     fn rule_stops_undo(&self, request: &Request) -> bool {
-        let mut ruled = request.evidence.values().filter(|(keys, _)| keys.contains(&RULED_KEY));
-        let is_met_on_forge =
-            self.has_source && !request.evidence.is_empty() && ruled.all(|(_, people)| people.contains("carol"));
-        let is_met = request.was_published_under_rule || request.approvers.contains("carol") || is_met_on_forge;
+        let is_met = request.was_published_under_rule || request.approvers.contains("carol");
         self.version >= 4 && self.has_rule && !is_met && request.changed_keys().any(|key| key == RULED_KEY)
     }
 
