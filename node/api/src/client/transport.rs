@@ -19,6 +19,7 @@ use crate::problem::{Problem, ProblemType};
 /// Timeout for the TCP connection and its TLS handshake.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The kernel drops a connection whose data stays unacknowledged for this long.
+#[cfg(target_os = "linux")]
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long an idle connection stays in the pool. Kept short, so that the client closes it before a restarted node
 /// would reset it.
@@ -138,13 +139,14 @@ impl Transport {
             Some(proxy) => reqwest::Client::builder().proxy(proxy),
             None => reqwest::Client::builder().no_proxy(),
         };
+        #[cfg(target_os = "linux")]
+        let builder = builder.tcp_user_timeout(TCP_USER_TIMEOUT);
         let http = builder
             .tls_backend_preconfigured(tls)
             .http1_only()
             .user_agent(concat!("confman-client/", env!("CARGO_PKG_VERSION")))
             .redirect(reqwest::redirect::Policy::none())
             .connect_timeout(CONNECT_TIMEOUT.min(timeout))
-            .tcp_user_timeout(TCP_USER_TIMEOUT)
             .tcp_nodelay(true)
             .pool_idle_timeout(POOL_IDLE_TIMEOUT)
             .build()
