@@ -263,9 +263,10 @@ schemathesis: build ## Fuzz the HTTP API with valid and invalid requests from it
 .PHONY: histories
 histories: prepare build ## Check the rules, a real node and the rollout planner on new random histories (SEEDS=100 of each kind, SEED=)
 	@$(STEP) "random histories, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) \
-	$(foreach kind,INHERITANCE LIVENESS READER ROLLOUT UNSETTLED,CONFMAN_$(kind)_SEEDS=$(or $(SEEDS),100)) \
-	cargo test --workspace --locked --no-fail-fast --lib --test core --test node -- \
-	histories:: invariants:: liveness:: tests::properties:: tests::disruptions::
+	$(foreach kind,INHERITANCE READER ROLLOUT UNSETTLED,CONFMAN_$(kind)_SEEDS=$(or $(SEEDS),100)) \
+	cargo test --workspace --locked --no-fail-fast --lib --test node -- histories:: rollout::
+	@$(STEP) "rules and audit exports, SEED=$(FIRST_SEED)" env SEED=$(FIRST_SEED) CONFMAN_LIVENESS_SEEDS=$(or $(SEEDS),100) \
+	cargo test --workspace --locked --no-fail-fast --test core --test audit
 
 .PHONY: model-check
 model-check: prepare ## Check a million random workflows (WORKFLOWS= SEED=) and every ordering of six commands (tuning build)

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs the steps of the lints and tests, stops those that hang, and reports how long each one took.
 
-Results are appended to the file that CONFMAN_STEP_RESULTS names. A step that has passed there is not run again, which
-is how `.ci/run --failed` selects its steps.
+Results are appended to the file that CONFMAN_STEP_RESULTS names. With CONFMAN_SKIP_PASSED=true, a step that has passed
+there is not run again.
 """
 
 from __future__ import annotations
@@ -25,8 +25,11 @@ SLOW_TEST = re.compile(r"test (\S+) has been running for over (\d+) seconds")
 ENDED_TEST = re.compile(r"test (\S+)(?: - should panic)? \.\.\. ")
 TEST_TIMEOUT = int(os.environ.get("CONFMAN_TEST_TIMEOUT") or 900)
 STEP_TIMEOUT = int(os.environ.get("CONFMAN_STEP_TIMEOUT") or 3600)
+# A step that calls this program itself must not see these.
+RESULTS = Path(os.environ.pop("CONFMAN_STEP_RESULTS", os.devnull))
+SKIP_PASSED = os.environ.pop("CONFMAN_SKIP_PASSED", "") == "true"
 POLL_SECONDS = 0.1
-GRACE_SECONDS = 10
+GRACE_SECONDS = 5
 
 
 @dataclass
@@ -39,14 +42,13 @@ class Result:
 
 def read_results() -> dict[str, Result]:
     """Returns the latest result of each step."""
-    file = Path(os.environ.get("CONFMAN_STEP_RESULTS", os.devnull))
-    lines = file.read_text().splitlines() if file.exists() else []
+    lines = RESULTS.read_text().splitlines() if RESULTS.exists() else []
     results = [Result(**json.loads(line)) for line in lines]
     return {result.name: result for result in results}
 
 
 def record(result: Result) -> None:
-    with open(os.environ.get("CONFMAN_STEP_RESULTS", os.devnull), "a") as file:
+    with RESULTS.open("a") as file:
         file.write(json.dumps(asdict(result)) + "\n")
 
 
@@ -114,6 +116,9 @@ class Step:
         if pid == 0:
             self.stop_if_hung(now)
             return None
+        if self.stopped_at is not None:
+            time.sleep(max(0, self.stopped_at + GRACE_SECONDS - now))
+            self.send_signal(signal.SIGKILL)
         self.process.returncode = os.waitstatus_to_exitcode(status)
         has_passed = self.process.returncode == 0 and not self.errors
         result = Result(self.name, has_passed, now - self.started_at, usage.ru_utime + usage.ru_stime)
@@ -133,7 +138,7 @@ class Step:
 
 def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
     """Runs `steps` in order, `jobs` at a time, and returns whether all passed. A failure stops none of the others."""
-    passed_before = {name for name, result in read_results().items() if result.has_passed}
+    passed_before = {name for name, result in read_results().items() if result.has_passed and SKIP_PASSED}
     waiting = [(name, command) for name, command in steps if is_setup or name not in passed_before]
     running: list[Step] = []
     have_all_passed = True
@@ -152,6 +157,8 @@ def run(steps: list[tuple[str, str]], jobs: int, is_setup: bool) -> bool:
         finally:
             for step in running:
                 step.send_signal(signal.SIGTERM)
+            for step in running:
+                print(f"==> {step.name} (interrupted)", step.log.read_text(errors="replace"), sep="\n")
     return have_all_passed
 
 
