@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use confman_core::access::Role;
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::delegation::Delegations;
 use confman_core::digest::Digest;
 use confman_core::idempotency::{Idempotency, IdempotencyKey, key_digest};
-use confman_core::identity::Identity;
+use confman_core::identity::{Identity, Preset};
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath};
 use confman_core::namespace::{Governance, NamespaceSettings, Workflow};
 use confman_core::principal::{Actor, Principal};
@@ -49,9 +50,12 @@ pub(crate) fn setup_commands() -> Vec<Command> {
         workflow: UNREVIEWED,
         history_retention: None,
         stamp_key: None,
-        identity: Identity::default(),
+        identity: Identity {
+            preset: Some(Preset::Generic),
+            ..Identity::default()
+        },
         delegations: Delegations::default(),
-        initial_version: None,
+        initial_version: Some(NEWEST_VERSION),
     });
     vec![
         initialise,

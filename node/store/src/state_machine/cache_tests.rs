@@ -1,14 +1,14 @@
 //! Tests that no result depends on which rows are in memory.
 
 use confman_core::apply::apply;
-use confman_core::cluster::NEWEST_VERSION;
 use confman_core::publish_request::{PublishRequest, RequestState};
 use confman_core::state::{Change, StateView as _};
 use confman_store_samples::{request, request_id};
 use confman_testing::acts::any_history;
-use confman_testing::history::{play, play_at};
+use confman_testing::history::play_at;
+use confman_testing::versions::any_versions;
 use confman_testing::world::LoggedProposal;
-use proptest::prelude::{ProptestConfig, any, proptest};
+use proptest::prelude::{ProptestConfig, proptest};
 use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
 use crate::Store;
@@ -48,8 +48,8 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 8, max_shrink_iters: 64, ..ProptestConfig::default() })]
 
     #[test]
-    fn warm_and_cold_replicas_agree(history in any_history(), is_newest in any::<bool>(), batch in 1..9_usize) {
-        let world = if is_newest { play_at(&history, NEWEST_VERSION) } else { play(&history) };
+    fn warm_and_cold_replicas_agree(history in any_history(), versions in any_versions(), batch in 1..9_usize) {
+        let world = play_at(&history, versions);
         assert_warm_matches_cold(&world.log, batch);
     }
 }

@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::Path;
 
+use confman_core::cluster::NEWEST_VERSION;
 use confman_core::delegation::Delegations;
-use confman_core::identity::Identity;
+use confman_core::identity::{Identity, Preset};
 use confman_core::namespace::Workflow;
 use confman_core::principal::Principal;
 use confman_core::proposal::{Command, InitialiseCluster};
@@ -55,9 +56,12 @@ pub(crate) fn initialise_unreviewed() -> Command {
         },
         history_retention: None,
         stamp_key: None,
-        identity: Identity::default(),
+        identity: Identity {
+            preset: Some(Preset::Generic),
+            ..Identity::default()
+        },
         delegations: Delegations::default(),
-        initial_version: None,
+        initial_version: Some(NEWEST_VERSION),
     })
 }
 

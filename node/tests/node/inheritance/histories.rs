@@ -12,7 +12,7 @@ mod oracle;
 mod replica;
 mod violations;
 
-use std::ops::Range;
+use confman_testing::seeds::seeds;
 
 use self::generator::Generator;
 use self::oracle::Counts;
@@ -68,18 +68,9 @@ const REQUIRED_CASES: &[&str] = &[
 ];
 const MIN_OCCURRENCES: u32 = 2;
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("CONFMAN_INHERITANCE_SEEDS") else {
-        return 0..DEFAULT_SEEDS;
-    };
-    let (start, end) = text.split_once("..").unwrap_or(("0", &text));
-    let parse = |number: &str| number.parse().expect("a count, or a range such as 17..18");
-    parse(start)..parse(end)
-}
-
 #[test]
 fn random_histories_preserve_approval_and_schemas() {
-    let (seeds, mut counts) = (seeds(), Counts::new());
+    let (seeds, mut counts) = (seeds("CONFMAN_INHERITANCE_SEEDS", DEFAULT_SEEDS), Counts::new());
     for seed in seeds.clone() {
         for (case, count) in Generator::run(seed) {
             *counts.entry(case).or_default() += count;

@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::rollout::{RolloutChangeState, RolloutStep};
+use confman_testing::seeds::{seeded_rng, seeds};
 use proptest::prelude::Rng as _;
-use proptest::test_runner::{RngAlgorithm, TestRng};
+use proptest::test_runner::TestRng;
 use serde_json::{Value, json};
 
 use super::{Staged, canary_stage, fail, roles};
@@ -225,7 +226,7 @@ impl History {
     }
 }
 
-async fn run(seed: u8) {
+async fn run(seed: u64) {
     let has_schema = seed & 1 == 1;
     let rules = schema(json!({"dependentRequired": {"b": ["a"]}}));
     let governance = merged(roles(), json!({"workflow": {"minApprovers": 1}}));
@@ -237,7 +238,7 @@ async fn run(seed: u8) {
     let path = if seed & 2 == 2 { &tree.child } else { &tree.parent }.clone();
     let mut history = History {
         staged: Staged::enable(tree, path, canary_stage()).await,
-        random: TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]),
+        random: seeded_rng(seed),
         publishes: Vec::new(),
         stage: Reach::Nobody,
         log: vec![format!("seed {seed}")],
@@ -276,12 +277,11 @@ async fn run(seed: u8) {
     }
 }
 
-/// `CONFMAN_READER_SEEDS` sets the number of histories, up to 255.
+/// `CONFMAN_READER_SEEDS` sets the number of histories.
 #[tokio::test(flavor = "multi_thread")]
 async fn every_read_is_valid_view_of_whole_requests_that_reached_its_stage() {
-    let seeds = std::env::var("CONFMAN_READER_SEEDS").map_or(8, |it| it.parse().expect("a number"));
     let _shared_node = Tree::parent(json!({})).await;
-    for seed in 0..seeds {
+    for seed in seeds("CONFMAN_READER_SEEDS", 8) {
         run(seed).await;
     }
 }

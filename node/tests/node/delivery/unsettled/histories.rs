@@ -12,9 +12,9 @@ mod oracle;
 mod twins;
 mod world;
 
-use std::ops::Range;
 use std::panic::AssertUnwindSafe;
 
+use confman_testing::seeds::seeds;
 use futures::FutureExt as _;
 
 use self::command::Cases;
@@ -22,21 +22,13 @@ use super::site::shared_node;
 
 const DEFAULT_SEEDS: u64 = 20;
 
-fn seeds() -> Range<u64> {
-    let Ok(text) = std::env::var("CONFMAN_UNSETTLED_SEEDS") else {
-        return 0..DEFAULT_SEEDS;
-    };
-    let (start, end) = text.split_once("..").unwrap_or(("0", &text));
-    let parse = |number: &str| number.parse().expect("a count, or a range such as 17..18");
-    parse(start)..parse(end)
-}
-
 /// Runs every seed, also after a failure, and checks that the `required` cases have occurred.
 async fn run_seeds(run: impl AsyncFn(u64, &mut Cases), required: &[&str]) {
     let _node = shared_node().await;
     let mut cases = Cases::default();
     let mut failed = Vec::new();
-    for seed in seeds() {
+    let seeds = seeds("CONFMAN_UNSETTLED_SEEDS", DEFAULT_SEEDS);
+    for seed in seeds.clone() {
         let history = AssertUnwindSafe(Box::pin(run(seed, &mut cases)));
         if history.catch_unwind().await.is_err() {
             failed.push(seed);
@@ -44,7 +36,7 @@ async fn run_seeds(run: impl AsyncFn(u64, &mut Cases), required: &[&str]) {
     }
     eprintln!("{cases:#?}");
     assert!(failed.is_empty(), "these seeds fail: {failed:?}");
-    if seeds().count() as u64 >= DEFAULT_SEEDS {
+    if seeds.count() as u64 >= DEFAULT_SEEDS {
         let missing: Vec<_> = required.iter().filter(|case| !cases.has(case)).collect();
         assert!(missing.is_empty(), "the histories never reach {missing:?}");
     }

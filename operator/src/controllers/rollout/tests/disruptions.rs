@@ -1,6 +1,7 @@
 //! Tests of rollouts among lost nodes, disruption budgets, slow kubelets, pod churn and deploys.
 
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
+use confman_testing::seeds::seeds;
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Value, json};
@@ -197,8 +198,7 @@ fn check_laws(world: &World, good: &[(u64, String)]) {
 
 #[test]
 fn random_disruptions_keep_exposure_bounded_and_status_true() {
-    let seeds: u64 = std::env::var("CONFMAN_ROLLOUT_SEEDS").map_or(16, |count| count.parse().expect("a number"));
-    for seed in 0..seeds {
+    for seed in seeds("CONFMAN_ROLLOUT_SEEDS", 16) {
         let mut random = StdRng::seed_from_u64(seed);
         let kind = if random.random() { Deployment } else { StatefulSet };
         let mut workload = FakeWorkload::new(kind, "web", if random.random() { ENV_FROM } else { DIRECTORY }, 5);

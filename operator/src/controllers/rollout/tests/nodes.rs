@@ -10,7 +10,6 @@ use confman_api::rollout::{
 };
 use confman_core::access::Role;
 use confman_core::apply::apply;
-use confman_core::cluster_version::Feature;
 use confman_core::digest::Digest;
 use confman_core::entry::Version;
 use confman_core::ids::{LogPosition, Period, RequestId, StandbyName, Timestamp};
@@ -66,9 +65,6 @@ impl Nodes {
             channels: Some(Channels::BOTH),
             ..Workflow::REVIEWED
         });
-        for version in core.cluster().version + 1..=Feature::HiddenChanges.version() {
-            core.raise_version(version);
-        }
         core.add_namespace(
             PARENT_PATH,
             builders::governance(&[(Role::Editor, &["ada"]), (Role::Publisher, &["bob"])]),

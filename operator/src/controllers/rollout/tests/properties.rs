@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use confman_crds::WorkloadKind::{Deployment, StatefulSet};
+use confman_testing::seeds::seeds;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
@@ -126,9 +127,8 @@ impl RandomRun {
 
 #[test]
 fn harm_stops_at_canary_and_everything_else_arrives() {
-    let seeds: u64 = std::env::var("CONFMAN_ROLLOUT_SEEDS").map_or(16, |count| count.parse().expect("a number"));
     let mut undos = 0;
-    for seed in 0..seeds {
+    for seed in seeds("CONFMAN_ROLLOUT_SEEDS", 16) {
         let mut run = RandomRun::new(seed);
         for step in 0..8 {
             run.act(format!("k{step}"));

@@ -14,7 +14,7 @@ const HARMLESS: [&str; 3] = ["red", "green", "blue"];
 const HARMFUL: [&str; 7] = [BAD, BAD_IN_MAIN, SLOW, LATE, HANGS, FLAPS, ERRORS];
 
 fn seeds() -> std::ops::Range<u64> {
-    0..std::env::var("CONFMAN_ROLLOUT_SEEDS").map_or(24, |count| count.parse().expect("a number"))
+    confman_testing::seeds::seeds("CONFMAN_ROLLOUT_SEEDS", 24)
 }
 
 /// One random history, with a record of the pods in each second.
