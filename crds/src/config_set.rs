@@ -128,6 +128,9 @@ pub struct ConfigSetStatus {
     /// `spec.edit.requestedBy.nonce`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub published_edit: Option<String>,
+    /// ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub published_cluster_id: Option<String>,
     /// The live keys that this object has published. Only these are pruned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published_keys: Vec<String>,

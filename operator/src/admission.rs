@@ -15,6 +15,7 @@ mod config_map;
 mod config_namespace;
 mod config_set;
 mod confman_cluster;
+mod deletion;
 mod governance;
 mod key_ring;
 mod keys;

@@ -21,6 +21,12 @@ pub(crate) fn copied_values<'a>(config_map: &str, name: &'a str) -> Option<&'a s
     (values.len() == VALUES_ID_LEN && values.bytes().all(|byte| byte.is_ascii_hexdigit())).then_some(values)
 }
 
+/// If `name` is that of a copy, returns as much of its `ConfigMap`'s name as it holds.
+pub(crate) fn original_name(name: &str) -> Option<&str> {
+    let (original, _) = name.rsplit_once(COPY_INFIX)?;
+    copied_values(original, name).map(|_| original)
+}
+
 /// Whether `workload` owns `pod`. Its selector would not tell, since that can match the pods of other workloads too.
 pub(crate) fn owns(workload: &WorkloadRef, pod: &ObjectMeta) -> bool {
     let replica_set = |label: &str| Some(format!("{}-{}", workload.name, pod.labels.as_ref()?.get(label)?));

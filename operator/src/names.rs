@@ -136,6 +136,12 @@ impl ClusterNames {
         format!("{}{SERVER_CA_SUFFIX}", self.cluster)
     }
 
+    /// The command that gives the cluster the content of its held `ConfigMap`s.
+    pub(crate) fn recover_command(&self) -> String {
+        let namespace = confman_translate::kubectl::shell_quote(&self.namespace);
+        format!("kubectl confman -n {namespace} recover")
+    }
+
     /// The copy of the CAs in a Kubernetes namespace where [`SHARED_CA_CONFIG_MAP`] is taken.
     pub(crate) fn ca_copy_config_map(&self) -> String {
         format!("{}.{}{SERVER_CA_SUFFIX}", self.cluster, self.namespace)

@@ -1,5 +1,6 @@
 //! Background tasks that run alongside the controllers.
 
+mod abandoned_canaries;
 pub mod expiry;
 pub mod follow;
 mod guards;

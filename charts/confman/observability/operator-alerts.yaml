@@ -37,6 +37,14 @@ groups:
         annotations:
           summary: Some {{ $labels.kind }} objects are stalled and need manual action. See their Stalled condition.
           description: See docs/operations/monitoring.md#confmanobjectsstalled for the runbook.
+      # A ConfigMap with equal content resumes well within this time.
+      - alert: ConfmanConfigMapHeld
+        expr: max by (cluster_namespace, team_namespace, config_map) (confman_operator_config_map_held) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: ConfigMap {{ $labels.team_namespace }}/{{ $labels.config_map }} has content that the cluster has lost, and gets no changes. Run kubectl confman -n {{ $labels.cluster_namespace }} recover
+          description: See docs/operations/monitoring.md#confmanconfigmapheld and docs/operations/backup-and-recovery.md#held-configmaps for the runbook.
       # An automatic undo clears a failure well within this time.
       - alert: ConfmanRolloutFailed
         expr: sum(confman_operator_rollouts{state="Failed"}) > 0

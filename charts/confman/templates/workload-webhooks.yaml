@@ -61,3 +61,26 @@ webhooks:
     reinvocationPolicy: Never
     timeoutSeconds: 2
   {{- end }}
+  # Warns whoever deletes a ConfigNamespace during a rollout.
+  - name: deletion-warnings.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig:
+      service:
+        name: confman-admission
+        namespace: {{ .Release.Namespace }}
+        path: /deletions
+        port: 443
+    rules:
+      - apiGroups: [confman.io]
+        apiVersions: ["*"]
+        resources: [confignamespaces]
+        operations: [DELETE]
+        scope: Namespaced
+    matchConditions:
+      - name: has-unfinished-changes
+        expression: "oldObject.?status.?watchProgress.?rollout.?changes.hasValue()"
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
+    reinvocationPolicy: Never
+    timeoutSeconds: 2

@@ -10,6 +10,7 @@ use serde_json::json;
 
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
+use crate::names::ClusterNames;
 
 /// The API server waits for two seconds, and then lets the update pass unchanged.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
@@ -39,7 +40,8 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
     }
     // A deploy of the unchanged manifest must not wipe out what was edited by hand.
     let is_edit = is_by_hand(request) || !adoption::ignored_changes(&admitted.metadata).is_empty();
-    let warning = if is_abandoned(admission, request, owner).await {
+    let standing = look_up_standing(admission, request, owner).await;
+    let warning = if matches!(standing, Standing::Abandoned) {
         admitted.clone_from(&attempted);
         adoption::release_keeping_consent(&mut admitted.metadata);
         format!("ConfigNamespace {owner} no longer projects ConfigMap {name}, so this replaces the published values")
@@ -47,6 +49,11 @@ pub(super) async fn on_update(admission: &Admission, request: &AdmissionRequest<
         admitted.data.clone_from(&attempted.data);
         admitted.binary_data.clone_from(&attempted.binary_data);
         format!("ConfigMap {name} is paused, so this takes effect without a review or a canary")
+    } else if let Standing::Held(cluster) = &standing {
+        format!(
+            "ConfigMap {name} is held, because Confman has lost its values. Your manifest is ignored, but keep it. A root admin must run: {}",
+            cluster.recover_command()
+        )
     } else {
         describe_ignored_update(&admitted, &request.namespace, owner)
     };
@@ -63,19 +70,38 @@ fn is_by_hand(request: &AdmissionRequest<'_>) -> bool {
     )
 }
 
-/// Whether `owner` is known to project the `ConfigMap` no longer. Nothing else hands it back once `owner` is deleted.
-async fn is_abandoned(admission: &Admission, request: &AdmissionRequest<'_>, owner: &str) -> bool {
+/// What a `ConfigMap` is to the `ConfigNamespace` that has adopted it.
+#[derive(Debug)]
+enum Standing {
+    /// Also assumed if the lookup fails.
+    Projected,
+    /// This cluster lacks its content.
+    Held(ClusterNames),
+    /// It is projected no longer. Nothing but admission hands it back once its owner is deleted.
+    Abandoned,
+}
+
+async fn look_up_standing(admission: &Admission, request: &AdmissionRequest<'_>, owner: &str) -> Standing {
     let lookup = admission
         .lookup
         .get_object::<ConfigNamespace>(&request.namespace, owner);
     match tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await {
-        Ok(Ok(None)) => true,
-        Ok(Ok(Some(owner))) => {
-            let accepted = owner.status.iter().flat_map(|status| &status.projections);
-            let mut projections = owner.spec.projections.iter().chain(accepted);
-            !projections.any(|projection| projection.config_map_name == request.name)
-        }
-        Ok(Err(_)) | Err(_) => false,
+        Ok(Ok(None)) => Standing::Abandoned,
+        Ok(Ok(Some(owner))) => standing_with(&owner, &request.name),
+        Ok(Err(_)) | Err(_) => Standing::Projected,
+    }
+}
+
+fn standing_with(owner: &ConfigNamespace, name: &str) -> Standing {
+    let accepted = owner.status.iter().flat_map(|status| &status.projections);
+    let mut projections = owner.spec.projections.iter().chain(accepted);
+    let mut held = owner.status.iter().flat_map(|status| &status.held_config_maps);
+    if !projections.any(|projection| projection.config_map_name == name) {
+        Standing::Abandoned
+    } else if held.any(|map| map.name == name) {
+        Standing::Held(ClusterNames::referred_to_by(owner))
+    } else {
+        Standing::Projected
     }
 }
 
@@ -101,4 +127,20 @@ fn patch_between(attempted: &ConfigMap, admitted: &ConfigMap) -> Vec<PatchOp> {
         None => PatchOp::remove(path.to_owned()),
     });
     operations.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_listed_config_map_is_held() {
+        let projections = ["web", "jobs"].map(|name| json!({"configMapName": name}));
+        let owner = json!({"metadata": {"name": "shop"}, "status": {"heldConfigMaps": [{"name": "web"}]},
+            "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections}});
+        let owner = serde_json::from_value(owner).expect("a namespace");
+        assert!(matches!(standing_with(&owner, "web"), Standing::Held(_)));
+        assert!(matches!(standing_with(&owner, "jobs"), Standing::Projected));
+        assert!(matches!(standing_with(&owner, "other"), Standing::Abandoned));
+    }
 }

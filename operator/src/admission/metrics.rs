@@ -123,7 +123,15 @@ fn observe_latency<T>(histograms: &LatencyHistograms, outcome: &Result<T, Denial
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::metrics::ControllerKind;
+    use crate::telemetry::metrics::{ControllerKind, HeldLabels};
+
+    fn held(name: &str) -> HeldLabels {
+        HeldLabels {
+            cluster_namespace: "config".to_owned(),
+            team_namespace: "shop".to_owned(),
+            config_map: name.to_owned(),
+        }
+    }
 
     /// Renders the operator's and admission's metrics, after recording one event so that labelled metrics appear too.
     fn render_all_metrics() -> String {
@@ -132,6 +140,8 @@ mod tests {
         metrics.set_object_health(ControllerKind::ConfmanCluster, &[]);
         metrics.set_rollout_phases(&[]);
         metrics.set_missing_workloads(2);
+        metrics.set_held_config_maps([held("web"), held("recovered")].into());
+        metrics.set_held_config_maps([held("web")].into());
         let admission = Metrics::default();
         admission.record_review(&Ok(Vec::new()), Duration::ZERO);
         admission.record_signing(&Ok(()), Duration::ZERO);
@@ -183,5 +193,13 @@ mod tests {
     #[test]
     fn missing_workloads_are_exported_as_a_count() {
         assert!(render_all_metrics().contains("\nconfman_operator_missing_workloads 2\n"));
+    }
+
+    #[test]
+    fn config_map_is_named_only_while_it_is_held() {
+        let exposition = render_all_metrics();
+        let series = r#"config_map_held{cluster_namespace="config",team_namespace="shop",config_map="web"} 1"#;
+        assert!(exposition.contains(series), "{exposition}");
+        assert!(!exposition.contains("recovered"), "{exposition}");
     }
 }

@@ -1,5 +1,5 @@
-//! The HTTPS server of the admission service: `/review` and `/workloads` for the API server, and `/sign` for the
-//! operator. Body sizes, connection counts and durations are all bounded.
+//! The HTTPS server of the admission service: `/review`, `/workloads` and `/deletions` for the API server, and `/sign`
+//! for the operator. Body sizes, connection counts and durations are all bounded.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -24,7 +24,8 @@ use tokio_util::sync::CancellationToken;
 use super::review::{AdmissionRequest, AdmissionResult, AdmissionReview, Denial, Mutation, response_json};
 use super::state::Admission;
 use super::{
-    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, login, pod, publish_request, stored,
+    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, deletion, login, pod,
+    publish_request, stored,
 };
 use crate::signing_api::{self, SignRequest};
 
@@ -79,8 +80,9 @@ async fn serve_and_drain(
 ) {
     let router = Router::new()
         .route("/review", post(handle_review))
-        // Replicas of earlier releases deny an unknown resource at `/review`. For this path they fail, which is ignored.
+        // Replicas of earlier releases deny an unknown resource at `/review`. For a new path they fail, which is ignored.
         .route("/workloads", post(handle_review))
+        .route("/deletions", post(handle_review))
         .layer(DefaultBodyLimit::max(MAX_REVIEW_BODY_BYTES))
         .route(
             signing_api::PATH,
@@ -282,10 +284,11 @@ async fn handle_review(
     json_response(&response_json(&request.uid, &result, &warnings))
 }
 
-/// Handles the objects of teams, which pass unchanged if admission fails. Returns `None` for Confman's own kinds.
+/// Handles the objects of teams and deletions, which pass unchanged if admission fails. Returns `None` for the rest.
 async fn mutate_workload(admission: &Admission, request: &AdmissionRequest<'_>) -> Option<Mutation> {
     let result = match request.resource.resource.as_str() {
         "configmaps" => config_map::on_update(admission, request).await,
+        "confignamespaces" if matches!(request.operation, Operation::Delete) => deletion::on_delete(request),
         "pods" => pod::on_create(admission, request).await,
         _ => return None,
     };

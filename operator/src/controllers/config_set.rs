@@ -112,14 +112,22 @@ async fn reconcile_config_set(summary: &ConfigSetSummary, context: &Context) -> 
     let old = observed.set.status.as_ref();
     let mut new = status::compute_status(&observed, &plan, published_before_withdrawal, &conditions::now());
     let current = observed.current_request.as_ref();
-    delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
+    let is_unconfirmed = matches!(plan.edit_state, EditState::Wait(_) | EditState::Lost(_));
+    if is_unconfirmed && observed.earlier_cluster_id().is_some() {
+        // What an earlier cluster has delivered says nothing about this one.
+        new.delivery.clear();
+    } else {
+        delivery::add_to_set_status(&mut new, &observed.set, current, client.as_ref(), context).await?;
+    }
     let poll = delivery::add_succeeded(&mut new, old, reach.as_ref(), client.as_ref()).await;
     let api = context.namespaced_api::<ConfigSetSummary>(&summary.namespace().unwrap_or_default());
     patch::patch_status(&api, summary, old, &new).await?;
     if let Some(event) = status::status_event(old, &new) {
         context.publish_event(&observed.set, event).await;
     }
-    let is_waiting = matches!(plan.edit_state, EditState::Wait(..));
+    // The advice depends on the held `ConfigMap`s, and a set in backoff follows the changes of its `ConfigNamespace`.
+    let is_held = observed.recovery.command.is_some() && matches!(plan.edit_state, EditState::Drifted(_));
+    let is_waiting = is_unconfirmed || is_held;
     Ok((!is_waiting).then_some(poll.unwrap_or(RESYNC_INTERVAL)))
 }
 

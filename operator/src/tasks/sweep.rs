@@ -2,7 +2,8 @@
 //! objects, and withdraws or releases those whose object is gone. This needs no finalizers, and also catches deletions
 //! that the operator did not observe.
 //!
-//! The same loop updates the object metrics, grants port-forward access and removes expired requests.
+//! The same loop updates the object metrics, grants port-forward access, removes expired requests and ends the canaries
+//! of deleted objects.
 
 use std::time::Duration;
 
@@ -15,6 +16,7 @@ use kube::runtime::reflector::{ObjectRef, Store};
 use kube::{Resource, ResourceExt as _};
 use tokio_util::sync::CancellationToken;
 
+use super::abandoned_canaries::AbandonedCanaries;
 use super::{expiry, port_forward};
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, has_recorded_id};
@@ -24,7 +26,7 @@ use crate::runtime::caches::request_summary::RequestSummary;
 use crate::runtime::conditions;
 use crate::runtime::context::{Context, SharedContext};
 use crate::runtime::signal::sleep_unless_stopped;
-use crate::telemetry::metrics::{ControllerKind, ObjectHealth};
+use crate::telemetry::metrics::{ControllerKind, HeldLabels, ObjectHealth};
 
 const SWEEP_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -33,6 +35,7 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
     if stop.run_until_cancelled(context.stores().wait_until_ready()).await != Some(true) {
         return;
     }
+    let mut canaries = AbandonedCanaries::default();
     while sleep_unless_stopped(SWEEP_INTERVAL, &stop).await {
         context.evict_deleted_objects();
         update_metrics(&context);
@@ -44,8 +47,9 @@ pub async fn run(context: SharedContext, stop: CancellationToken) {
             if !has_recorded_id(&cluster) || cluster.meta().deletion_timestamp.is_some() {
                 continue;
             }
-            sweep_cluster(&context, &cluster).await;
+            sweep_cluster(&context, &cluster, &mut canaries).await;
         }
+        canaries.sweep(&context).await;
     }
 }
 
@@ -70,6 +74,18 @@ fn update_metrics(context: &Context) {
     let ledgers = statuses.clone().filter_map(ledger_progress);
     metrics.set_disconnected_workloads(ledgers.map(|ledger| ledger.disconnected.len()).sum());
     metrics.set_missing_workloads(statuses.flat_map(missing_workloads).count());
+    let held = all.iter().flat_map(|object| held_config_maps(object));
+    metrics.set_held_config_maps(held.collect());
+}
+
+fn held_config_maps(object: &ConfigNamespace) -> Vec<HeldLabels> {
+    let held = object.status.iter().flat_map(|status| &status.held_config_maps);
+    let labels = held.map(|map| HeldLabels {
+        cluster_namespace: ClusterNames::referred_to_by(object).namespace,
+        team_namespace: object.namespace().unwrap_or_default(),
+        config_map: map.name.clone(),
+    });
+    labels.collect()
 }
 
 fn count_expiring_stamp_keys(store: &Store<ConfmanCluster>) -> usize {
@@ -101,7 +117,7 @@ where
 }
 
 /// Runs each step of the sweep for one cluster. A failure in one step is logged and does not block the others.
-async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
+async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster, canaries: &mut AbandonedCanaries) {
     let log_failure = |action: &str, error: Error| {
         let (cluster, error) = (cluster.name_any(), with_causes(&error));
         tracing::warn!(cluster, error, "cannot {action}");
@@ -118,7 +134,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster) {
             if let Err(error) = port_forward::grant_access(context, cluster, &namespaces).await {
                 log_failure("grant port-forward access", error);
             }
-            if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces).await {
+            if let Err(error) = release_orphaned_namespaces(context, cluster, &client, namespaces, canaries).await {
                 log_failure("release the namespaces of deleted objects", error);
             }
         }
@@ -181,6 +197,7 @@ async fn release_orphaned_namespaces(
     cluster: &ConfmanCluster,
     client: &OperatorClient,
     namespaces: Vec<internal::ConfigNamespace>,
+    canaries: &mut AbandonedCanaries,
 ) -> Result<(), Error> {
     for namespace in namespaces {
         let Some(claim) = namespace.claim else {
@@ -189,29 +206,32 @@ async fn release_orphaned_namespaces(
         // A new object with the same name takes over or releases the path when it is reconciled.
         let path = namespace.path;
         let command = ReleaseNamespace { path, claim };
-        release_unless_found(context, client, &command, |object| refers_to(object, cluster)).await?;
+        if release_unless_found(context, client, &command, |object| refers_to(object, cluster)).await? {
+            canaries.note_deletion_in(command.claim.kubernetes_namespace);
+        }
     }
     Ok(())
 }
 
 /// Sends `command`, unless a `ConfigNamespace` object with the name in its claim exists and satisfies `is_owner`.
+/// Returns whether it was sent.
 async fn release_unless_found(
     context: &SharedContext,
     client: &OperatorClient,
     command: &ReleaseNamespace,
     is_owner: impl Fn(&ConfigNamespace) -> bool,
-) -> Result<(), Error> {
+) -> Result<bool, Error> {
     let ReleaseNamespace { path, claim } = command;
     let object = ObjectRef::new(&claim.name).within(&claim.kubernetes_namespace);
     let cached = context.stores().namespaces.get(&object);
     if cached.is_some_and(|object| is_owner(&object)) {
-        return Ok(());
+        return Ok(false);
     }
     let api = context.namespaced_api::<ConfigNamespace>(&claim.kubernetes_namespace);
     let found = api.get_opt(&claim.name).await;
     let found = found.map_err(Error::kubernetes("look for a ConfigNamespace"))?;
     if found.is_some_and(|object| is_owner(&object)) {
-        return Ok(());
+        return Ok(false);
     }
     match classify_response(client.release_namespace(command).await, "release a namespace")? {
         CommandResult::Accepted(_) => tracing::info!(%path, %claim, "released: its object is gone"),
@@ -219,7 +239,7 @@ async fn release_unless_found(
             tracing::warn!(%path, %claim, reason, message, "its object is gone, and it stays claimed");
         }
     }
-    Ok(())
+    Ok(true)
 }
 
 /// Returns whether `object` refers to `cluster`. A matching claim alone is not enough: a cluster restored under a new

@@ -1,9 +1,12 @@
-//! The operator's Prometheus metrics. All labels are bounded: none contains an object name, a user or an error message.
+//! The operator's Prometheus metrics. All labels are bounded: none contains a user or an error message, and only held
+//! `ConfigMap`s are named.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 pub use crate::compat::in_telemetry_metrics::*;
+use parking_lot::Mutex;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeLabelSet, EncodeLabelValue};
 use prometheus_client::metrics::counter::Counter;
@@ -15,6 +18,7 @@ use strum::VariantArray;
 
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
+const MAX_HELD_SERIES: usize = 1000;
 const DURATION_BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
 
 /// The `kind` label: which controller or resource a sample is about.
@@ -78,6 +82,14 @@ struct ReconcileLabels {
     result: ReconcileResult,
 }
 
+/// Names a held `ConfigMap`. Prometheus sets `namespace` itself, to that of the operator.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+pub(crate) struct HeldLabels {
+    pub cluster_namespace: String,
+    pub team_namespace: String,
+    pub config_map: String,
+}
+
 /// A shared registry that can be rendered for Prometheus. Cheap to clone.
 #[derive(Clone)]
 pub struct MetricsRegistry(Arc<Registry>);
@@ -107,6 +119,8 @@ pub struct Metrics {
     objects: Family<ObjectLabels, Gauge>,
     rollouts: Family<PhaseLabel, Gauge>,
     missing_workloads: Gauge,
+    held_config_maps: Family<HeldLabels, Gauge>,
+    held_series: Arc<Mutex<BTreeSet<HeldLabels>>>,
     disconnected_workloads: Gauge,
     expiring_stamp_keys: Gauge,
     admission_intact: Gauge,
@@ -165,7 +179,15 @@ impl Default for Metrics {
             "Clusters whose last stamp key has expired, or expires within 14 days",
             expiring_stamp_keys.clone(),
         );
+        let held_config_maps = Family::default();
+        registry.register(
+            "config_map_held",
+            "1 for each ConfigMap that is held, because the cluster lacks its content",
+            held_config_maps.clone(),
+        );
         Self {
+            held_config_maps,
+            held_series: Arc::default(),
             expiring_stamp_keys,
             rollouts,
             missing_workloads,
@@ -232,6 +254,19 @@ impl Metrics {
 
     pub(crate) fn set_expiring_stamp_keys(&self, count: usize) {
         self.expiring_stamp_keys.set(i64::try_from(count).unwrap_or(i64::MAX));
+    }
+
+    /// Removes only the series that have ended: a scrape that found none would reset their alerts.
+    pub(crate) fn set_held_config_maps(&self, held: BTreeSet<HeldLabels>) {
+        let held: BTreeSet<_> = held.into_iter().take(MAX_HELD_SERIES).collect();
+        let mut exported = self.held_series.lock();
+        for ended in exported.difference(&held) {
+            self.held_config_maps.remove(ended);
+        }
+        for labels in &held {
+            self.held_config_maps.get_or_create(labels).set(1);
+        }
+        *exported = held;
     }
 
     pub fn set_leader(&self, is_leader: bool) {

@@ -74,10 +74,10 @@ async fn create_tree(world: &World, proxy: &Proxy) {
     let ca_writes_before = ca_writes();
     drop(held);
     wait_children(world, "Projected").await;
-    // `other` and `payments` may also be new to the copy, if the cluster offered TLS only after their creation.
-    assert!(
-        ca_writes() - ca_writes_before <= CHILDREN + 2,
-        "updates of the CA's copy do not conflict"
+    assert_eq!(
+        ca_writes(),
+        ca_writes_before,
+        "new objects do not rewrite the CA's copy"
     );
     assert_eq!(lists(), lists_before);
 }

@@ -121,7 +121,7 @@ async fn default_cluster_offers_tls_and_its_ca_follows_rotation() {
     assert_eq!(object["status"]["connection"], expected);
     let maps = world.api::<ConfigMap>();
     let copy = json!(maps.must_get(CA_COPY).await);
-    assert_eq!(copy["metadata"]["ownerReferences"][0]["uid"], object["metadata"]["uid"]);
+    assert_eq!(copy["metadata"].get("ownerReferences"), None);
     let old = copy["data"]["ca.crt"].as_str().expect("a CA");
     let probed = probe_address(world.nodes.https_address(0), &host, old).await;
     probed.expect("the copy verifies the second port");

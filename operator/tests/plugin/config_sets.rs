@@ -101,6 +101,8 @@ async fn edits_drift_and_pruning_each_create_one_request() {
     assert_shows(&fixture.run("kubectl --context dan apply -f config/guess.yaml"), 0, &[]);
     let sets = fixture.cluster.world.api::<ConfigSet>("admin").await;
     sets.wait_condition("guess", "Stalled", "True").await;
+    let refused = fixture.run("kubectl --context dan get configset guess -o json");
+    assert_shows(&refused, 0, &["An editor can submit it instead", "resubmit guess"]);
     sets.must_delete("guess").await;
     let adopted = fixture.apply("ada", "values: {adopted: 1}", "Published").await;
     assert!(adopted.published_keys.is_empty());

@@ -1,5 +1,7 @@
 //! Finds and downloads a backup for a restore, verifying each file against the SHA-256 in the manifest.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use confman_core::ids::ClusterId;
@@ -41,10 +43,10 @@ pub enum FetchError {
     },
     /// The destination holds backups of several clusters, and none was selected.
     #[error(
-        "there are backups of several clusters, {clusters}: choose one with spec.restoreFrom.clusterId or --from-cluster-id"
+        "there are backups of several clusters; choose one with spec.restoreFrom.clusterId or --from-cluster-id: {clusters}"
     )]
     Several {
-        /// Comma-separated cluster IDs.
+        /// Comma-separated cluster IDs, each with the date and size of its newest backup.
         clusters: String,
     },
     /// The backup's format is newer than this binary supports.
@@ -94,9 +96,7 @@ impl FetchedBackup {
 /// Fails if no backup matches, the cluster is ambiguous or the backup's format is too new.
 pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<BackupManifest, FetchError> {
     let backups = manifest::list(source, selector.cluster_id.as_ref()).await?;
-    let mut clusters: Vec<_> = backups.iter().map(|backup| backup.cluster_id.as_str()).collect();
-    clusters.sort_unstable();
-    clusters.dedup();
+    let clusters = describe_clusters(&backups);
     if clusters.len() > 1 && selector.name.is_none() {
         return Err(FetchError::Several {
             clusters: clusters.join(", "),
@@ -123,6 +123,23 @@ pub async fn find(source: &Destination, selector: &BackupSelector) -> Result<Bac
         });
     }
     Ok(backup.clone())
+}
+
+/// Describes each cluster by the last of its `backups`, which a restore would choose. The most recent comes first.
+fn describe_clusters(backups: &[BackupManifest]) -> Vec<String> {
+    let by_cluster: BTreeMap<_, _> = backups
+        .iter()
+        .map(|backup| (backup.cluster_id.as_str(), backup))
+        .collect();
+    let mut newest: Vec<_> = by_cluster.into_values().map(BackupManifest::to_view).collect();
+    newest.sort_by_key(|backup| Reverse(backup.taken_at));
+    let described = newest.iter().map(|backup| {
+        format!(
+            "{} (newest backup {}, {} bytes)",
+            backup.cluster_id, backup.taken_at, backup.bytes
+        )
+    });
+    described.collect()
 }
 
 /// Downloads `backup` into the directory `to`, and verifies each file's SHA-256.
@@ -174,5 +191,24 @@ mod tests {
         let refused = refused.to_string();
         assert!(refused.contains("the backup newer has format 2"), "{refused}");
         assert!(refused.contains("use the version that made it, 9.8.7"), "{refused}");
+    }
+
+    #[test]
+    fn clusters_are_listed_with_their_newest_backups() {
+        let backups = [("full", 1, 800), ("empty", 3, 10), ("full", 2, 900)].map(|(cluster, day, bytes)| {
+            let backup = serde_json::json!({
+                "format": 1, "clusterId": cluster, "name": "a", "takenAt": format!("2026-01-0{day}T00:00:00Z"),
+                "nodeId": "1", "version": "1", "snapshotIndex": 1, "lastIndex": day,
+                "files": [{"name": "log", "bytes": bytes, "sha256": ""}]
+            });
+            serde_json::from_str::<BackupManifest>(&backup.to_string()).expect("a manifest")
+        });
+        assert_eq!(
+            describe_clusters(&backups),
+            [
+                "empty (newest backup 2026-01-03T00:00:00.000Z, 10 bytes)",
+                "full (newest backup 2026-01-02T00:00:00.000Z, 900 bytes)"
+            ]
+        );
     }
 }

@@ -290,8 +290,8 @@ impl GovernanceResult {
         }
         let fields = self.drifted_fields.as_deref().filter(|fields| !fields.is_empty())?;
         let message = format!(
-            "the cluster's governance differs from the spec: {fields}. It was changed elsewhere, or restored. Copy \
-             the live settings into the spec, or resubmit the spec. {}",
+            "the cluster's governance differs from the spec: {fields}. If someone has changed it on purpose, \
+             update the spec. Otherwise, as after a restore, leave the spec as it is and resubmit it. {}",
             restamp_hint(cluster)
         );
         let cause = Reason::ChangedElsewhere.with(message);

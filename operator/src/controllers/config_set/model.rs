@@ -6,7 +6,7 @@ use std::sync::Arc;
 use confman_api::ids::ConfigKey;
 use confman_api::internal::RequestState;
 use confman_api::projection::CompareResponse;
-use confman_crds::{ConfigSet, PublishRequest, Terms};
+use confman_crds::{ConfigSet, ConfigSetStatus, PublishRequest, Terms};
 use confman_translate::FieldError;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 
@@ -33,10 +33,39 @@ pub(super) struct Observed {
     pub(super) comparison: Result<CompareResponse, Cause>,
     /// Maps each key that another `ConfigSet` lists for the same namespace to the name of one such set.
     pub(super) keys_of_other_sets: BTreeMap<String, String>,
+    pub(super) recovery: Recovery,
     pub(super) now: jiff::Timestamp,
 }
 
+/// What tells values that a restored or recreated cluster has lost from a change that someone has made.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Recovery {
+    /// ID of the present cluster, if known.
+    pub(super) cluster_id: Option<String>,
+    /// Whether that cluster has the request of an earlier cluster's edit as published.
+    pub(super) has_published_request: bool,
+    /// The command to run, if the namespace has held `ConfigMap`s.
+    pub(super) command: Option<String>,
+}
+
 impl Observed {
+    /// Returns the set's status if that reports the last edit as published.
+    pub(super) fn published_status(&self) -> Option<&ConfigSetStatus> {
+        let nonce = &self.set.spec.edit.as_ref()?.requested_by.nonce;
+        let status = self.set.status.as_ref();
+        status.filter(|status| status.published_edit.as_ref() == Some(nonce))
+    }
+
+    /// Returns the ID of the cluster that last had the last edit, unless that is the present one.
+    pub(super) fn earlier_cluster_id(&self) -> Option<&String> {
+        let stamped = &self.set.spec.edit.as_ref()?.requested_by.cluster_id;
+        let recorded = self
+            .published_status()
+            .and_then(|status| status.published_cluster_id.as_ref());
+        let last = recorded.unwrap_or(stamped);
+        (last != self.recovery.cluster_id.as_ref()?).then_some(last)
+    }
+
     pub(super) fn has_key(&self, key: &str) -> bool {
         let (keys, key) = (self.keys.as_ref().ok(), ConfigKey::parse(key).ok());
         keys.zip(key).is_some_and(|(keys, key)| keys.contains(&key))
@@ -63,6 +92,8 @@ pub(super) enum EditState {
     Expired,
     /// The edit was published, and these keys have changed since.
     Drifted(Vec<String>),
+    /// The edit was published in an earlier cluster, and this one lacks it for these keys.
+    Lost(Vec<String>),
     /// The edit would prune these keys, which another `ConfigSet` lists.
     PruneConflict(Vec<String>),
     /// The edit's request must be created.

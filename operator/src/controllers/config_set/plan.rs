@@ -76,6 +76,8 @@ fn edit_state(observed: &Observed) -> EditState {
         EditState::Live
     } else if was_live && has_expired(observed) {
         EditState::Expired
+    } else if was_live && is_lost(observed, &differing) {
+        EditState::Lost(differing)
     } else if was_live {
         EditState::Drifted(differing)
     } else if !conflicting_prunes.is_empty() {
@@ -87,6 +89,13 @@ fn edit_state(observed: &Observed) -> EditState {
     } else {
         EditState::NeedsRequest
     }
+}
+
+/// Whether the keys differ because the cluster was restored or recreated. Drift that a backup has kept remains drift.
+fn is_lost(observed: &Observed, differing: &[String]) -> bool {
+    let published = observed.published_status();
+    let had_matched = published.is_some_and(|status| differing.iter().any(|key| !status.drifted_keys.contains(key)));
+    observed.earlier_cluster_id().is_some() && (had_matched || !observed.recovery.has_published_request)
 }
 
 /// Whether the published edit was temporary and its time is over. Its request is not cleaned up before then.
@@ -127,6 +136,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::controllers::config_set::model::Recovery;
     use crate::controllers::config_set::status::compute_status;
     use crate::runtime::conditions;
 
@@ -136,7 +146,7 @@ mod tests {
         let request = json!({"metadata": {"name": "edit-1"}, "spec": terms, "status": status});
         let request: PublishRequest = serde_json::from_value(request).expect("a request");
         let mut set = json!({"metadata": {"name": "shop"}, "spec": terms});
-        terms["requestedBy"] = json!({"username": "ada", "nonce": "n1"});
+        terms["requestedBy"] = json!({"username": "ada", "nonce": "n1", "clusterId": "old"});
         set["spec"]["edit"] = terms;
         Observed {
             set: serde_json::from_value(set).expect("a set"),
@@ -147,6 +157,7 @@ mod tests {
             earlier_requests: Vec::new(),
             comparison: Ok(serde_json::from_value(comparison).expect("a comparison")),
             keys_of_other_sets: BTreeMap::new(),
+            recovery: Recovery::default(),
             now: jiff::Timestamp::UNIX_EPOCH,
         }
     }
@@ -183,5 +194,50 @@ mod tests {
         assert_eq!(edit_state(&seen), EditState::Expired);
         seen.set.spec.expires_after = None;
         assert_eq!(edit_state(&seen), EditState::Drifted(vec!["a".to_owned()]));
+    }
+
+    /// Returns a set that had `status` before its cluster was restored, and whose request is cleaned up.
+    fn restored(status: Value) -> Observed {
+        let mut seen = observed(json!({}), &Value::Null, json!({"differing": []}));
+        seen.set.status = serde_json::from_value(status).expect("a status");
+        seen.current_request = None;
+        seen.recovery.cluster_id = Some("new".to_owned());
+        seen
+    }
+
+    /// Stores the next status, and returns the reason and message of `Ready`.
+    fn reconcile(seen: &mut Observed, differing: &[&str]) -> String {
+        seen.comparison = Ok(serde_json::from_value(json!({"differing": differing})).expect("a comparison"));
+        let status = compute_status(seen, &plan(seen), Vec::new(), &Time(seen.now));
+        let mut stored = seen.set.status.insert(status).conditions.iter();
+        let ready = stored.find(|found| found.type_ == "Ready").expect("a condition");
+        format!("{}: {}", ready.reason, ready.message)
+    }
+
+    #[test]
+    fn lost_edit_is_no_drift_until_it_was_live_again() {
+        let mut seen = restored(json!({"publishedEdit": "n1"}));
+        let lost = reconcile(&mut seen, &["a"]);
+        assert!(
+            lost.contains("Leave Git as it is") && lost.ends_with("resubmit shop"),
+            "{lost}"
+        );
+        seen.recovery.command = Some("kubectl confman recover".to_owned());
+        let held = reconcile(&mut seen, &["a"]);
+        assert!(
+            held.starts_with("OfAnotherCluster") && held.ends_with("recover"),
+            "{held}"
+        );
+        seen.recovery.command = None;
+        assert!(reconcile(&mut seen, &[]).starts_with("Published"));
+        assert!(reconcile(&mut seen, &["a"]).starts_with("Drifted: changed from elsewhere"));
+    }
+
+    #[test]
+    fn earlier_drift_remains_drift_only_if_the_backup_has_the_edit() {
+        let mut seen = restored(json!({"publishedEdit": "n1", "driftedKeys": ["a"]}));
+        assert!(reconcile(&mut seen, &["a"]).contains("already differed"));
+        seen.recovery.has_published_request = true;
+        assert!(reconcile(&mut seen, &["a"]).starts_with("Drifted"));
     }
 }

@@ -64,7 +64,10 @@ pub(super) fn compute_status(
             .collect();
         next.drifted_keys.retain(|key| differing.contains(key.as_str()));
     }
-    if matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
+    let is_lost = matches!(edit_state, EditState::Lost(_));
+    if is_lost || matches!(edit_state, EditState::Live | EditState::Expired | EditState::Drifted(_)) {
+        let earlier = observed.earlier_cluster_id().filter(|_| is_lost);
+        next.published_cluster_id = earlier.or(observed.recovery.cluster_id.as_ref()).cloned();
         next.published_edit = set.spec.edit.as_ref().map(|edit| edit.requested_by.nonce.clone());
     }
     if let EditState::Drifted(keys) = edit_state {
@@ -100,8 +103,7 @@ fn published_keys(observed: &Observed, old: &ConfigSetStatus, published_before_w
 }
 
 fn state_conditions(observed: &Observed, edit_state: &EditState, status: &ConfigSetStatus) -> Vec<ConditionSpec> {
-    let (namespace, name) = (observed.set.namespace().unwrap_or_default(), observed.set.name_any());
-    let resubmit_hint = format!("edit the values, or run: kubectl confman -n {namespace} resubmit {name}");
+    let resubmit_hint = format!("edit the values, or run: {}", resubmit_command(observed));
     let request = status.request.as_deref().unwrap_or_default();
     let submitting = || {
         Reason::Submitting
@@ -109,6 +111,9 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
             .reconciling()
     };
     match (edit_state, &observed.current_request) {
+        (EditState::Wait(cause), _) if let Some(advice) = recover_advice(observed) => {
+            cause.reason.with(format!("{}. {advice}", cause.message)).reconciling()
+        }
         (EditState::Wait(cause), _) => cause.reconciling(),
         (EditState::Stall(cause), _) => cause.stalled(),
         (EditState::Live | EditState::Expired, Some(current))
@@ -130,6 +135,14 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
                 "this edit would prune {keys}, which another ConfigSet lists. To continue without pruning, {resubmit_hint}"
             );
             Reason::PrunesClaimedKey.with(message).stalled()
+        }
+        (EditState::Lost(keys), _) => Reason::OfAnotherCluster
+            .with(lost_message(observed, keys, status))
+            .stalled(),
+        // The live values may be older than those of the applications, so they must not get into Git.
+        (EditState::Drifted(keys), _) if let Some(advice) = recover_advice(observed) => {
+            let keys = format_key_list(keys.iter().cloned());
+            drifted_conditions(&Reason::ChangedElsewhere.with(format!("not as in the spec: {keys}. {advice}")))
         }
         (EditState::Drifted(keys), Some(current))
             if let Some(undone) =
@@ -170,6 +183,39 @@ fn state_conditions(observed: &Observed, edit_state: &EditState, status: &Config
     }
 }
 
+fn resubmit_command(observed: &Observed) -> String {
+    let (namespace, name) = (observed.set.namespace().unwrap_or_default(), observed.set.name_any());
+    format!("kubectl confman -n {namespace} resubmit {name}")
+}
+
+fn recover_advice(observed: &Observed) -> Option<String> {
+    let command = observed.recovery.command.as_ref()?;
+    Some(format!(
+        "Leave Git as it is. Held ConfigMaps have what the cluster has lost; a root admin gets it back with: {command}"
+    ))
+}
+
+fn lost_message(observed: &Observed, keys: &[String], status: &ConfigSetStatus) -> String {
+    let keys = format_key_list(keys.iter().cloned());
+    let mut sentences = vec![format!(
+        "the cluster was restored or recreated, and has lost what was published for: {keys}"
+    )];
+    if !status.drifted_keys.is_empty() {
+        let drifted = format_key_list(status.drifted_keys.iter().cloned());
+        sentences.push(format!(
+            "Check these first, which already differed from the spec, as after an undo: {drifted}"
+        ));
+    }
+    if observed.is_temporary() {
+        sentences.push("The edit was temporary, and may no longer be needed".to_owned());
+    }
+    sentences.push(recover_advice(observed).unwrap_or_else(|| {
+        let command = resubmit_command(observed);
+        format!("Leave Git as it is. To publish the spec again, run: {command}")
+    }));
+    sentences.join(". ")
+}
+
 fn live_message(observed: &Observed) -> String {
     let temporary = observed.comparison.iter().flat_map(|it| it.temporary.keys());
     let keys = format_key_list(temporary.map(ToString::to_string));
@@ -194,8 +240,15 @@ fn request_conditions(request: &PublishRequest, resubmit_hint: &str) -> Option<V
     let approved = find_condition(request, "Approved");
     let outdated = approved.filter(|approved| approved.reason == Reason::Outdated);
     if let Some(stalled) = find_condition(request, "Stalled").or(outdated) {
-        if stalled.reason == Reason::RolloutRefused {
-            return Some(Reason::RolloutRefused.with(describe(stalled)).stalled());
+        // These messages have their own advice.
+        if stalled.reason == Reason::RolloutRefused || stalled.reason == Reason::Forbidden {
+            return Some(Cause::from_code(&stalled.reason, describe(stalled)).stalled());
+        }
+        if stalled.reason == Reason::OfAnotherCluster {
+            let name = request.name_any();
+            let message =
+                format!("the cluster was restored or recreated, and has lost request {name}; {resubmit_hint}");
+            return Some(Reason::OfAnotherCluster.with(message).stalled());
         }
         let violations = request.status.iter().flat_map(|status| &status.violations);
         let violations: Vec<_> = violations
@@ -279,6 +332,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::controllers::config_set::model::Recovery;
 
     /// Returns the status of a live set whose last edit has the request `name`, which exists if it has a `status`.
     fn status_after(old: &ConfigSetStatus, name: &str, status: Option<Value>) -> ConfigSetStatus {
@@ -293,6 +347,7 @@ mod tests {
             earlier_requests: Vec::new(),
             comparison: Err(Reason::ClusterUnavailable.with("")),
             keys_of_other_sets: BTreeMap::new(),
+            recovery: Recovery::default(),
             now: jiff::Timestamp::UNIX_EPOCH,
         };
         let plan = Plan {

@@ -1,7 +1,8 @@
 //! Tells applications how to reach the nodes: finds the URL for `status.connection`, and copies the cluster's CAs into
 //! the object's Kubernetes namespace.
 //!
-//! The `ConfigNamespace`s of one cluster share the copy and own it together, so Kubernetes deletes it with the last.
+//! The `ConfigNamespace`s of one cluster share the copy. It has no owner, because pods that mount it must still start
+//! after those objects or their CRD are deleted. Another cluster can then take it over.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -26,9 +27,7 @@ use crate::runtime::context::Context;
 pub(super) const CA_PUBLISHED: &str = "CaPublished";
 /// Annotation of a copy: the cluster whose CAs it holds, as `NAMESPACE/NAME`.
 const CLUSTER_ANNOTATION: &str = "confman.io/ca-of-cluster";
-/// Keeps the copy small where there are thousands of objects. The others take the places that deletions free.
-const MAX_OWNERS: usize = 100;
-/// Concurrent reconciles conflict when they add their owner references, but one of them wins each time.
+/// Concurrent reconciles conflict when they update the copy, but one of them wins each time.
 const MAX_ATTEMPTS: usize = 32;
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -123,9 +122,9 @@ pub(super) async fn sync(
         return Ok((connection(in_use.map(str::to_owned)), None));
     };
     let cause = match publish(object, in_use, &pem, context).await {
-        Ok(Ok((name, owner_count))) => {
+        Ok(Ok(name)) => {
             if let Some(full) = turn.as_deref_mut() {
-                *full = (owner_count >= MAX_OWNERS).then(|| FullCopy {
+                *full = Some(FullCopy {
                     name: name.clone(),
                     ca_digest: digest.clone(),
                     checked_at: Instant::now(),
@@ -148,28 +147,28 @@ async fn read_source(object: &ConfigNamespace, context: &Context) -> Result<Opti
     Ok(found.and_then(|map| map.data?.remove(CA_ENTRY)))
 }
 
-/// Writes the copy under the first name that is free or already the cluster's, and returns that name and the number
-/// of owners. Pods mount the name `in_use`, so it goes first.
+/// Writes the copy under the first name that is free or already the cluster's, and returns that name.
+/// Pods mount the name `in_use`, so it goes first.
 async fn publish(
     object: &ConfigNamespace,
     in_use: Option<&str>,
     pem: &str,
     context: &Context,
-) -> Result<Result<(String, usize), Cause>, Error> {
+) -> Result<Result<String, Cause>, Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let fallback = ClusterNames::referred_to_by(object).ca_copy_config_map();
     let mut names = [SHARED_CA_CONFIG_MAP, fallback.as_str()];
     names.sort_by_key(|name| Some(*name) != in_use);
     for name in names {
-        let mut written = write_copy(&api, object, name, pem).await;
+        let mut written = write_copy(&api, object, name, pem, context).await;
         for _ in 1..MAX_ATTEMPTS {
             if !matches!(&written, Err(kube::Error::Api(status)) if status.code == 409) {
                 break;
             }
-            written = write_copy(&api, object, name, pem).await;
+            written = write_copy(&api, object, name, pem, context).await;
         }
-        if let Some(owner_count) = written.map_err(Error::kubernetes("copy the CA for clients"))? {
-            return Ok(Ok((name.to_owned(), owner_count)));
+        if written.map_err(Error::kubernetes("copy the CA for clients"))? {
+            return Ok(Ok(name.to_owned()));
         }
     }
     Ok(Err(Reason::NameTaken.with(format!(
@@ -177,16 +176,23 @@ async fn publish(
     ))))
 }
 
-/// Returns the number of owners of the `ConfigMap` `name`, or `None` if it belongs to someone else.
+/// Returns false if the `ConfigMap` `name` belongs to someone else.
 async fn write_copy(
     api: &Api<ConfigMap>,
     object: &ConfigNamespace,
     name: &str,
     pem: &str,
-) -> kube::Result<Option<usize>> {
+    context: &Context,
+) -> kube::Result<bool> {
     let existing = api.get_opt(name).await?;
-    let Some(desired) = plan_copy(object, name, pem, existing.as_ref()) else {
-        return Ok(None);
+    let is_in_use = |cluster: &str| {
+        let is_user = |other: &ConfigNamespace| {
+            other.metadata.namespace == object.metadata.namespace && cluster_of(other) == cluster
+        };
+        context.stores().namespaces.find(is_user).is_some()
+    };
+    let Some(desired) = plan_copy(object, name, pem, existing.as_ref(), is_in_use) else {
+        return Ok(false);
     };
     if existing.is_none() {
         // RBAC can limit an apply to one name, but not a create. Without force, and with a manager of its own, the apply
@@ -201,23 +207,36 @@ async fn write_copy(
         };
         api.replace(name, &params, &desired).await?;
     }
-    Ok(Some(desired.owner_references().len()))
+    Ok(true)
 }
 
-/// Returns the copy as it should be; `None` if `existing` is not a copy for the cluster of `object`.
-fn plan_copy(object: &ConfigNamespace, name: &str, pem: &str, existing: Option<&ConfigMap>) -> Option<ConfigMap> {
+fn cluster_of(object: &ConfigNamespace) -> String {
     let ClusterNames { namespace, cluster } = ClusterNames::referred_to_by(object);
-    let cluster = format!("{namespace}/{cluster}");
-    if existing.is_some_and(|map| map.annotations().get(CLUSTER_ANNOTATION) != Some(&cluster)) {
-        return None;
+    format!("{namespace}/{cluster}")
+}
+
+/// Returns the copy as it should be; `None` if `existing` is no copy, or that of another cluster which `is_in_use`.
+fn plan_copy(
+    object: &ConfigNamespace,
+    name: &str,
+    pem: &str,
+    existing: Option<&ConfigMap>,
+    is_in_use: impl Fn(&str) -> bool,
+) -> Option<ConfigMap> {
+    let cluster = cluster_of(object);
+    if let Some(existing) = existing {
+        let holder = existing.annotations().get(CLUSTER_ANNOTATION)?;
+        if *holder != cluster && is_in_use(holder) {
+            return None;
+        }
     }
     let mut copy = existing.cloned().unwrap_or_default();
     copy.metadata.name = Some(name.to_owned());
     copy.annotations_mut().insert(CLUSTER_ANNOTATION.to_owned(), cluster);
     copy.data = Some([(CA_ENTRY.to_owned(), pem.to_owned())].into());
-    let (owners, uid) = (copy.owner_references_mut(), object.uid().unwrap_or_default());
-    if owners.len() < MAX_OWNERS && owners.iter().all(|owner| owner.uid != uid) {
-        owners.extend(object.owner_ref(&()));
+    // Earlier releases made the objects its owners.
+    if let Some(owners) = &mut copy.metadata.owner_references {
+        owners.retain(|owner| owner.kind != ConfigNamespace::kind(&()));
     }
     Some(copy)
 }
@@ -233,16 +252,25 @@ mod tests {
     }
 
     #[test]
-    fn copy_is_shared_within_a_cluster_and_never_taken_over() {
-        let plan =
-            |uid, cluster, pem, existing: Option<&ConfigMap>| plan_copy(&object(uid, cluster), "ca", pem, existing);
+    fn copy_is_shared_within_a_cluster_and_not_taken_over_while_in_use() {
+        let plan = |uid, cluster, pem, existing: Option<&ConfigMap>| {
+            plan_copy(&object(uid, cluster), "ca", pem, existing, |_| true)
+        };
         let first = plan("a", "demo", "old", None).expect("the name is free");
         assert_eq!(plan("a", "demo", "old", Some(&first)).as_ref(), Some(&first));
         let second = plan("b", "demo", "new", Some(&first)).expect("it is shared");
         assert_eq!(json!(second.data), json!({"ca.crt": "new"}));
-        let owners: Vec<_> = second.owner_references().iter().map(|it| it.uid.as_str()).collect();
-        assert_eq!(owners, ["a", "b"]);
+        assert!(plan_copy(&object("c", "other"), "ca", "new", Some(&second), |_| false).is_some());
         assert_eq!(plan("c", "other", "new", Some(&second)), None);
         assert_eq!(plan("a", "demo", "new", Some(&ConfigMap::default())), None);
+    }
+
+    #[test]
+    fn copy_of_an_earlier_release_loses_its_owners() {
+        let owner = object("a", "demo");
+        let mut old = plan_copy(&owner, "ca", "pem", None, |_| true).expect("the name is free");
+        old.owner_references_mut().extend(owner.owner_ref(&()));
+        let new = plan_copy(&owner, "ca", "pem", Some(&old), |_| true).expect("it is the cluster's");
+        assert_eq!(json!(new.owner_references()), json!([]));
     }
 }

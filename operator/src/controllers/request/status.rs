@@ -53,14 +53,9 @@ pub(super) fn compute_status(
         // A temporary outage does not change the request, so keep the last known state.
         (Plan::Wait(..), _, _) if old.state.is_some() => return None,
         (Plan::Wait(cause), _, _) => cause.reconciling(),
-        (Plan::Submit(_), None, Some(cause)) if cause.reason == Reason::Forbidden => {
-            let (message, name) = (&cause.message, &observed.object.spec.namespace_ref.name);
-            let message = format!(
-                "{message}. An admin must add that subject to spec.roles.editor of ConfigNamespace {name}; the request is \
-                 then retried within five minutes"
-            );
-            Reason::Forbidden.with(message).stalled()
-        }
+        (Plan::Submit(_), None, Some(cause)) if cause.reason == Reason::Forbidden => Reason::Forbidden
+            .with(forbidden_message(observed, &cause.message))
+            .stalled(),
         (Plan::Submit(_), None, Some(_)) if let Some(obstacle) = result.obstacle() => obstacle.stalled(),
         (Plan::Stall(cause), _, _) | (Plan::Submit(_) | Plan::Relay(_), None, Some(cause)) => cause.stalled(),
         (Plan::Submit(_) | Plan::Relay(_), Some(request), _) => {
@@ -81,6 +76,24 @@ pub(super) fn compute_status(
     next.observed_generation = generation;
     next.conditions = conditions::merge(&old.conditions, &desired, generation, now);
     Some(next)
+}
+
+/// Whoever recreates a `ConfigSet` becomes its author, and a backup tool should not get a role for that.
+fn forbidden_message(observed: &Observed, refusal: &str) -> String {
+    let spec = &observed.object.spec;
+    let name = &spec.namespace_ref.name;
+    let grant = format!(
+        "add that subject to spec.roles.editor of ConfigNamespace {name}; the request is then retried within five minutes"
+    );
+    let Some(set) = &spec.config_set_ref else {
+        return format!("{refusal}. An admin must {grant}");
+    };
+    let namespace = observed.object.metadata.namespace.as_deref().unwrap_or_default();
+    format!(
+        "{refusal}. An editor can submit it instead, as after a restore by a backup tool: kubectl confman -n {namespace} resubmit {}. \
+         Only if that subject is meant to edit values, as a GitOps account is, should an admin {grant}",
+        set.name
+    )
 }
 
 /// Returns the status to write while admission cannot sign one of the request's stamps.
