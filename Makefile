@@ -206,6 +206,13 @@ canaries: prepare build ## Test canaries for mounted files with nginx, Traefik, 
 	@$(STEP) "canaries on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- canaries:: --ignored --nocapture
 
+.PHONY: disasters
+disasters: prepare build ## Run the recovery runbooks on real pods (CASES=NoBackup selects; KEEP=1 reuses a cluster; CONFMAN_BINARIES=DIR tests a release; as root)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "disasters on real pods" env CONFMAN_GITOPS_CASES="$(CASES)" CONFMAN_GITOPS_KEEP="$(KEEP)" \
+	$(if $(CONFMAN_BINARIES),CONFMAN_RELEASED="$(abspath $(CONFMAN_BINARIES))") \
+	cargo test --workspace --locked --test e2e -- disasters:: --ignored --nocapture
+
 .PHONY: newest-kube
 newest-kube: prepare build ## Run the API server tests on the newest Kubernetes that k8s-openapi supports (builds it: minutes)
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build newest

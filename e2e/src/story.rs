@@ -307,6 +307,16 @@ pub fn run_setup<'a>(console: &'a Console, kubernetes: &'a Kubernetes) -> anyhow
     run_in_new_context(console, kubernetes, &DEMO_STEPS[..SETUP_STEPS])
 }
 
+/// As [`run_setup`], with a release's charts, and its node and operator from `binaries`.
+///
+/// # Errors
+/// As [`run_demo`].
+pub fn run_setup_on_release(console: &Console, kubernetes: &Kubernetes, binaries: PathBuf) -> anyhow::Result<()> {
+    let mut demo = DemoContext::new(console, kubernetes)?;
+    demo.use_release(binaries)?;
+    demo.run_steps(&DEMO_STEPS[..SETUP_STEPS])
+}
+
 /// Runs the whole demo on a release: its charts, and its node and operator from `binaries`. [`LIFECYCLE_STEPS`]
 /// continues from there.
 ///

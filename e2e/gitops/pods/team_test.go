@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,8 +76,12 @@ func (t *team) command(program string, arguments ...string) *exec.Cmd {
 	return command
 }
 
-// kubectlCommand puts the namespace second, because kubectl finds a plugin only by its first argument.
+// kubectlCommand puts the namespace second, because kubectl finds a plugin only by its first argument. A command that
+// has -n already stays as it is.
 func (t *team) kubectlCommand(arguments ...string) *exec.Cmd {
+	if slices.Contains(arguments, "-n") {
+		return t.command("kubectl", arguments...)
+	}
 	return t.command("kubectl", append([]string{arguments[0], "-n", t.name}, arguments[1:]...)...)
 }
 
@@ -179,9 +184,11 @@ func (t *team) hasLeft(pod live.Object) bool {
 }
 
 // restartCounts has the container restarts of each pod, by its name and UID.
-func (t *team) restartCounts() map[string]int {
+func (t *team) restartCounts() map[string]int { return restartCountsOf(t.pods()) }
+
+func restartCountsOf(pods []live.Object) map[string]int {
 	counts := map[string]int{}
-	for _, pod := range t.pods() {
+	for _, pod := range pods {
 		if !isTerminating(pod) {
 			counts[nameOf(pod)+"/"+uidOf(pod)] = restartsOf(pod)
 		}

@@ -6,6 +6,7 @@ use anyhow::Context as _;
 use confman_e2e::harness::console::Console;
 use confman_e2e::harness::kubernetes::{Kubernetes, Origin};
 use confman_e2e::harness::processes::workspace_binary;
+use confman_e2e::harness::release::released_binaries;
 use confman_e2e::harness::repository_root;
 use confman_e2e::story;
 
@@ -19,6 +20,8 @@ pub(crate) struct Suite<'a> {
 }
 
 /// Runs the tests that `CONFMAN_GITOPS_CASES` selects, or else all. Each suite that has one gets a temporary cluster.
+///
+/// With `CONFMAN_GITOPS_KEEP=1`, that cluster stays for the next run. `CONFMAN_RELEASED` tests a release.
 pub(crate) fn run_on_new_clusters(suites: &[Suite<'_>]) -> anyhow::Result<()> {
     let selection = std::env::var("CONFMAN_GITOPS_CASES").unwrap_or_default();
     let (selected_tests, subtests) = selection.split_once('/').unwrap_or((&selection, ""));
@@ -41,11 +44,20 @@ pub(crate) fn run_on_new_clusters(suites: &[Suite<'_>]) -> anyhow::Result<()> {
 }
 
 fn run_on_new_cluster(suite: &Suite<'_>, cases: &str) -> anyhow::Result<()> {
-    let name = format!("confman-{}-{}", suite.name, std::process::id());
-    Kubernetes::with_temporary_cluster(&Console::default(), &name, Origin::Local, |console, kubernetes| {
-        story::run_setup(console, kubernetes)?;
+    let install_and_run = |console: &Console, kubernetes: &Kubernetes| -> anyhow::Result<()> {
+        if let Ok(binaries) = released_binaries() {
+            story::run_setup_on_release(console, kubernetes, binaries)?;
+        } else {
+            story::run_setup(console, kubernetes)?;
+        }
         run(kubernetes, suite.arguments, cases)
-    })
+    };
+    let (console, name) = (Console::default(), format!("confman-{}", suite.name));
+    if std::env::var("CONFMAN_GITOPS_KEEP").is_ok_and(|keep| keep == "1") {
+        return install_and_run(&console, &Kubernetes::up(&console, Origin::Local, &name)?);
+    }
+    let name = format!("{name}-{}", std::process::id());
+    Kubernetes::with_temporary_cluster(&console, &name, Origin::Local, install_and_run)
 }
 
 fn go() -> Command {
@@ -76,6 +88,7 @@ pub(crate) fn run(kubernetes: &Kubernetes, arguments: &[&str], cases: &str) -> a
     let dir = kubectl.program.parent().context("kubectl is in a folder")?;
     let plugin = workspace_binary("kubectl-confman")?;
     let binaries = plugin.parent().context("the plugin is in a folder")?;
+    let binaries = released_binaries().unwrap_or_else(|_| binaries.to_owned());
     let path = std::env::var("PATH").context("read PATH")?;
     let status = go()
         .args("test -count=1 -p=1 -parallel=3 -v -timeout=90m -run".split(' '))

@@ -2,6 +2,7 @@
 
 mod canaries;
 mod charts;
+mod disasters;
 mod documents;
 mod examples;
 mod first_steps;

@@ -1,0 +1,13 @@
+//! Runs the recovery runbooks while nginx serves. The cases are in `e2e/gitops/pods`.
+
+use crate::go_tests::{Suite, run_on_new_clusters};
+
+#[test]
+#[ignore = "starts a Kubernetes with real pods: `make disasters`"]
+fn recovery_harms_no_application() -> anyhow::Result<()> {
+    run_on_new_clusters(&[Suite {
+        name: "disasters",
+        arguments: &["./pods"],
+        tests: "Disaster|RebuildFromGit",
+    }])
+}
