@@ -45,6 +45,22 @@ fn run_suggestion_as_bob(terminal: &Terminal, screen: &str) -> (String, Option<i
     tokio::task::block_in_place(|| screen_and_code(&terminal.run_with_input(&line, "y\ny\ny")))
 }
 
+/// Builds what `onboard` prints together with `web.yaml`, the Deployment from before the onboarding.
+fn assert_printout_switches_the_manifest(terminal: &Terminal, onboard: &str) {
+    let built = terminal.capture(&format!(
+        "{onboard} > shop.yaml && sed -n 's/^#namespace| //p' shop.yaml > namespace.yaml && \
+         echo 'resources: [namespace.yaml, shop.yaml, web.yaml]' > kustomization.yaml && \
+         sed -n 's/^#kustomization| //p' shop.yaml >> kustomization.yaml && kubectl kustomize ."
+    ));
+    let expected = [
+        "confman.io/canary: \"true\"",
+        "confman.io/rollout: shop",
+        " name: shop-live",
+        "image: web",
+    ];
+    assert_shows(&built, 0, &expected);
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let cluster = Cluster::serving().await;
@@ -70,6 +86,11 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let refused = run(&format!("{onboard} /teams/shop --editors devs --deployment db"));
     assert!(refused.0.contains("db is a StatefulSet"), "{refused:?}");
 
+    assert_shows(
+        &run("kubectl --context admin get deployment web -o yaml > web.yaml"),
+        0,
+        &[],
+    );
     let applied = run(&format!("{onboard} {SHOP} --apply"));
     assert_shows(&applied, 0, &["cluster/demo, by another root admin (user:bob)"]);
     assert_eq!(run(uses).0, "env files");
@@ -89,6 +110,7 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
         (&data, &json!({"logo": "AP8="}))
     );
 
+    assert_printout_switches_the_manifest(&terminal, &format!("{onboard} {SHOP}"));
     let again = run(&format!("{onboard} {SHOP} --apply"));
     assert_shows(&again, 0, &["nothing was changed"]);
     let doctor = "kubectl confman --context platform doctor";

@@ -38,6 +38,7 @@ mod print;
 mod progress;
 mod reader;
 mod reader_template;
+mod rebuild;
 mod restarts;
 mod sources;
 mod switch;
@@ -45,6 +46,7 @@ mod switch;
 mod tests;
 mod undo;
 mod workload;
+mod workload_patch;
 mod write;
 
 pub(super) use self::apply::{approve, write_all};
@@ -69,7 +71,11 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
         .await
         .map_err(|failure| name_required_user(args, failure))?;
     let mut notes = checks::check_input(&input, &state)?;
-    let plan = planner::plan(&input, &state)?;
+    let mut plan = planner::plan(&input, &state)?;
+    if !writes {
+        let sets = Box::pin(observe::visible_config_sets(connection)).await?;
+        rebuild::add_config_sets(&input, &sets, &mut plan)?;
+    }
     notes.extend(plan.notes.iter().cloned());
     for note in notes {
         print_notice(&sanitize(&format!("note: {note}")));

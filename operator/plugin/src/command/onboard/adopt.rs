@@ -24,7 +24,7 @@ use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::workload::Workload;
-use super::write::{HELM_RELEASE_ANNOTATION, Write, manifest};
+use super::write::{HELM_RELEASE_ANNOTATION, Write};
 use super::{config_namespace, config_set, restarts};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::json_patch::{JsonPatch, set_annotation};
@@ -85,8 +85,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
 
     let mut with_rollout = declared.clone();
     let undo = rollout::join(input, state, workload, &mut with_rollout, plan)?;
-    plan.manifests
-        .push(manifest(if plan.awaits_values() { &declared } else { &with_rollout }));
+    plan.add_manifest(&declared, &with_rollout);
     for set in sets {
         let mut stored = state.config_sets().map(|(stored, _)| stored);
         let existing = stored.find(|it| it.metadata.name == set.metadata.name);
@@ -96,8 +95,7 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         if let Some(patch) = config_set::finish(workload, &mut finished, undo, &mut plan.notes) {
             plan.switch.insert(0, patch);
         }
-        plan.manifests
-            .push(manifest(if plan.awaits_values() { &set } else { &finished }));
+        plan.add_manifest(&set, &finished);
     }
     let mut seen = BTreeSet::new();
     plan.notes.retain(|note| seen.insert(note.clone()));

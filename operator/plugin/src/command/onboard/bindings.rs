@@ -1,4 +1,4 @@
-//! Plans the `RoleBinding`s of the team and the operator. Each is named after its `ClusterRole`.
+//! Plans the `RoleBinding`s of the team, its deployer and the operator. Each is named after its `ClusterRole`.
 
 use confman_api::access::Role;
 use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
@@ -35,19 +35,27 @@ pub(super) fn subjects_by_role(input: &Input, for_canary: &[&str]) -> Vec<(&'sta
             namespace: None,
         })
     };
-    let operator = Subject {
-        api_group: None,
-        kind: "ServiceAccount".to_owned(),
-        name: OPERATOR.to_owned(),
-        namespace: Some(input.operator_namespace.clone()),
-    };
-    let team = TEAM_ROLES.map(|(minimum, role)| (role, groups(minimum).collect::<Vec<_>>()));
+    let operator = service_account(&input.operator_namespace, OPERATOR);
+    let team = TEAM_ROLES.map(|(minimum, role)| {
+        let deployer = input.args.gitops.as_ref().filter(|_| minimum != Role::Publisher);
+        let deployer = deployer.map(|it| service_account(&it.namespace, &it.name));
+        (role, groups(minimum).chain(deployer).collect::<Vec<_>>())
+    });
     let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE].map(|role| {
         let is_needed = for_canary.contains(&role) || (role != EVICT_ROLE && input.args.binds_roles());
         let is_bound = is_needed && input.args.binds_operator(&input.admin_paths);
         (role, Vec::from_iter(is_bound.then(|| operator.clone())))
     });
     team.into_iter().chain(operator).collect()
+}
+
+fn service_account(namespace: &str, name: &str) -> Subject {
+    Subject {
+        api_group: None,
+        kind: "ServiceAccount".to_owned(),
+        name: name.to_owned(),
+        namespace: Some(namespace.to_owned()),
+    }
 }
 
 /// Returns the binding of `role` with `subjects` added to those that it has.

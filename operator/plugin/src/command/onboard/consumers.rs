@@ -108,8 +108,12 @@ impl Consumers {
         Ok(consumers)
     }
 
+    pub(super) fn workloads(&self) -> impl Iterator<Item = Workload> {
+        self.found.iter().filter_map(Consumer::to_workload)
+    }
+
     pub(super) fn resolve_rollouts(&mut self) {
-        let workloads: Vec<_> = self.found.iter().filter_map(Consumer::to_workload).collect();
+        let workloads: Vec<_> = self.workloads().collect();
         for workload in &workloads {
             if let Some(owner) = workload.template_owner()
                 && let Some(deployment) = workloads.iter().find(|it| it.reference() == owner)
@@ -131,8 +135,7 @@ impl Consumers {
 
     /// Returns the workloads other than `workload` that use one of `config_maps`. A `Rollout` stands for its Deployment.
     pub(super) fn sharers(&self, workload: &Workload, config_maps: &[String]) -> Vec<Workload> {
-        let workloads = self.found.iter().filter_map(Consumer::to_workload);
-        let mut sharers: Vec<_> = workloads.filter(|it| self.rollout_for(it).is_none()).collect();
+        let mut sharers: Vec<_> = self.workloads().filter(|it| self.rollout_for(it).is_none()).collect();
         sharers.extend_from_slice(&self.rollouts);
         sharers.retain(|other| {
             let used = pod_template::config_maps(&other.object.data);

@@ -73,6 +73,9 @@ pub(crate) struct Onboard {
     /// Kubernetes namespace of the operator. Default: that of its Deployment.
     #[arg(long, value_name = "NAMESPACE", value_parser = parse_name)]
     pub(super) operator_namespace: Option<String>,
+    /// Also print the roles that this ServiceAccount of Argo CD or Flux needs to apply the manifests to a new cluster.
+    #[arg(long, value_name = "NAMESPACE/NAME", value_parser = parse_account, conflicts_with_all = ["apply", "approve"])]
+    pub(super) gitops: Option<ServiceAccountName>,
     /// Make the changes instead of printing them.
     #[arg(long)]
     pub(super) apply: bool,
@@ -81,6 +84,18 @@ pub(crate) struct Onboard {
     pub(super) approve: bool,
     #[command(flatten)]
     pub(super) wait: TimeoutArgs,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct ServiceAccountName {
+    pub(super) namespace: String,
+    pub(super) name: String,
+}
+
+impl ServiceAccountName {
+    pub(super) fn principal(&self) -> Principal {
+        Principal::from_kubernetes_username(&format!("system:serviceaccount:{}:{}", self.namespace, self.name))
+    }
 }
 
 /// A workload as the command line names it.
@@ -290,6 +305,16 @@ fn parse_workload(text: &str) -> Result<WorkloadName, String> {
         }
     };
     parse_name(name).map(|name| WorkloadName { kind, name })
+}
+
+fn parse_account(text: &str) -> Result<ServiceAccountName, String> {
+    let (namespace, name) = text
+        .split_once('/')
+        .ok_or("a ServiceAccount is NAMESPACE/NAME, such as flux-system/kustomize-controller")?;
+    Ok(ServiceAccountName {
+        namespace: parse_name(namespace)?,
+        name: parse_name(name)?,
+    })
 }
 
 fn parse_group(text: &str) -> Result<String, String> {

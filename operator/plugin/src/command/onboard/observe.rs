@@ -270,6 +270,17 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     Ok(state)
 }
 
+/// Adding a reader needs no access to `ConfigSet`s, so a refusal is only noted.
+pub(super) async fn visible_config_sets(connection: &Connection) -> Result<Vec<ConfigSet>, Failure> {
+    match connection.list::<ConfigSet>().await {
+        Err(failure) if failure.is_forbidden() => {
+            print_notice("note: you cannot list ConfigSets, so the manifests may lack some of the team's values");
+            Ok(Vec::new())
+        }
+        listed => listed,
+    }
+}
+
 async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option<PublishRequest>, Failure> {
     match set.status.as_ref().and_then(|status| status.request.as_ref()) {
         Some(name) => connection.find(name).await,

@@ -1,16 +1,20 @@
 //! What an onboarding still lacks: `planner` computes it, and `print` and `apply` carry it out.
 
 use confman_crds::Projection;
-use serde_json::Value;
+use kube::Resource;
+use serde::Serialize;
+use serde_json::{Map, Value, json};
 
 use super::workload::Workload;
-use super::write::Write;
+use super::write::{Write, manifest};
 use crate::objects::json_patch::JsonPatch;
 
 #[derive(Debug, Default)]
 pub(super) struct Plan {
     /// The objects of the onboarding, as they are safe to apply now.
     pub(super) manifests: Vec<Value>,
+    /// What the manifests lack until the switch is due, as merge patches.
+    pub(super) deferred: Vec<Value>,
     /// The writes that are safe now, in order.
     pub(super) setup: Vec<Write>,
     /// The patches that reconnect workloads of the rollout. They need no approval, only that the projections are in effect.
@@ -52,4 +56,27 @@ impl Plan {
     pub(super) fn is_switch_due(&self) -> bool {
         !self.awaits_values() && self.reader_obstacle.is_none()
     }
+
+    /// Adds the manifest of an object that the switch turns from `before` into `after`.
+    pub(super) fn add_manifest<K: Resource + Serialize>(&mut self, before: &K, after: &K) {
+        let (before, after) = (manifest(before), manifest(after));
+        if self.is_switch_due() {
+            self.manifests.push(after);
+        } else {
+            self.deferred.extend(spec_patch(&before, &after));
+            self.manifests.push(before);
+        }
+    }
+}
+
+/// Returns a merge patch with the fields of the spec that differ; `None` if none does.
+fn spec_patch(before: &Value, after: &Value) -> Option<Value> {
+    let (old, new) = (&before["spec"], &after["spec"]);
+    let fields = old.as_object()?.keys().chain(new.as_object()?.keys());
+    let changed = fields.filter(|field| old[*field] != new[*field]);
+    let spec: Map<_, _> = changed.map(|field| (field.clone(), new[field].clone())).collect();
+    (!spec.is_empty()).then(|| {
+        json!({"apiVersion": after["apiVersion"], "kind": after["kind"],
+            "metadata": {"name": after["metadata"]["name"]}, "spec": spec})
+    })
 }

@@ -90,12 +90,10 @@ pub(super) fn plan(input: &Input, state: &State) -> Result<Plan, Failure> {
             .extend(state.consumers.notes_for_move(workload, &plan.sources));
     }
     let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, &desired, &mut plan)?;
-    plan.manifests
-        .push(manifest(if plan.awaits_values() { &desired } else { &with_rollout }));
+    plan.add_manifest(&desired, &with_rollout);
     if has_set {
         plan.setup.extend(Write::between(state.config_set.as_ref(), &set));
-        plan.manifests
-            .push(manifest(if plan.awaits_values() { &set } else { &finished_set }));
+        plan.add_manifest(&set, &finished_set);
     }
     Ok(plan)
 }
@@ -147,17 +145,15 @@ fn plan_reader(
     plan: &mut Plan,
 ) -> Result<(), Failure> {
     plan.reader_obstacle = reader::obstacle(input, state, workload, desired);
-    let mut printed = manifest(desired);
     // Patch the rollout before the workload. If this run stopped between the two in the other order, the next run would
     // see a workload that already reads from the nodes, and would not add the rollout.
     if canary == Canary::Planned {
         let auto_undo = undo::choose(input, state, desired, workload, canary, &mut plan.notes);
         let with_rollout = plan_rollout(input, state, workload, canary, auto_undo, desired, plan)?;
-        if plan.is_switch_due() {
-            printed = manifest(&with_rollout);
-        }
+        plan.add_manifest(desired, &with_rollout);
+    } else {
+        plan.manifests.push(manifest(desired));
     }
-    plan.manifests.push(printed);
     plan.switch
         .extend(reader::patch(input, state, workload, canary, &mut plan.notes)?);
     Ok(())

@@ -1,5 +1,6 @@
 //! Prints an onboarding for Git. The YAML documents are safe to apply at once. Changes to objects that are defined
-//! elsewhere are comments, because applying a partial manifest would remove their other fields.
+//! elsewhere are comments, because applying a partial manifest would remove their other fields: first the commands for
+//! what the live cluster lacks, and then the YAML for a rebuild.
 
 use confman_crds::{CANARY_LABEL, ROLLOUT_OPT_IN_ANNOTATION};
 use confman_translate::text::escape_unprintable;
@@ -10,6 +11,7 @@ use super::observe::State;
 use super::plan::Plan;
 use super::pod_admission::label_command;
 use super::reader;
+use super::rebuild::Rebuild;
 use super::workload::Workload;
 use super::write::Write;
 use crate::client::connection::Connection;
@@ -32,13 +34,56 @@ pub(super) fn to_yaml(input: &Input, state: &State, plan: &Plan) -> Result<Strin
         std::iter::once(format!("{number}. {text}")).chain(commands)
     });
     let mut parts: Vec<_> = lines.map(|line| format!("# {}\n", escape_unprintable(&line))).collect();
+    parts.push(rebuild_comments(input, &Rebuild::new(input, state, plan))?);
     for manifest in &plan.manifests {
         parts.push(format!("---\n{}", to_yaml_file(manifest)?));
     }
     Ok(parts.concat())
 }
 
-fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
+fn rebuild_comments(input: &Input, rebuild: &Rebuild) -> Result<String, Failure> {
+    let introduction = "#\n# To rebuild a cluster, Git also needs these parts. Commit them only after the steps above.\n\
+                        # This extracts one: sed -n 's/^#namespace| //p'\n";
+    let purpose = "The Namespace. If you have a manifest for it, add any label there instead:";
+    let mut parts = vec![
+        introduction.to_owned(),
+        comment("namespace", purpose, &rebuild.namespace)?,
+    ];
+    if !rebuild.patches.is_empty() {
+        let mut patches = Vec::new();
+        for patch in &rebuild.patches {
+            // With a target, a patch matches in any Kubernetes namespace, and its object may be absent.
+            let target = json!({"kind": patch["kind"], "name": patch["metadata"]["name"]});
+            patches.push(json!({"target": target, "patch": to_yaml_file(patch)?}));
+        }
+        let purpose = "For kustomization.yaml. Without Kustomize, merge each patch into its manifest:";
+        parts.push(comment("kustomization", purpose, &json!({"patches": patches}))?);
+    }
+    if let Some(entries) = &rebuild.cluster {
+        let purpose = format!("Entries to add to the lists of ConfmanCluster {}:", input.cluster_name);
+        parts.push(comment("cluster", &purpose, entries)?);
+    }
+    let advice = if input.args.gitops.is_some() {
+        "A root admin has every role in every path. Leave rootAdmins out if a person will make the account an admin above"
+    } else {
+        "With --gitops, this also prints the roles that Argo CD or Flux needs to declare"
+    };
+    parts.push(format!("# {advice} {}.\n", input.args.path));
+    Ok(parts.concat())
+}
+
+/// Returns `content` as YAML, with `#NAME| ` before each line.
+fn comment(name: &str, purpose: &str, content: &Value) -> Result<String, Failure> {
+    let yaml = to_yaml_file(content)?;
+    let mut lines = vec![format!("#\n# {}\n", escape_unprintable(purpose))];
+    lines.extend(
+        yaml.lines()
+            .map(|line| format!("#{name}| {}\n", escape_unprintable(line))),
+    );
+    Ok(lines.concat())
+}
+
+pub(super) fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
     let describe = |patch: &JsonPatch, is_due: bool| {
         json!({"kind": patch.resource.kind, "namespace": patch.namespace, "name": patch.name,
             "operations": patch.operations, "due": is_due})
@@ -52,6 +97,7 @@ fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
     let switch = remaining_switch(plan).map(|patch| describe(patch, plan.is_switch_due()));
     let mut printed =
         json!({"manifests": plan.manifests, "patches": setup.chain(repairs).chain(switch).collect::<Vec<_>>()});
+    printed["rebuild"] = json!(Rebuild::new(input, state, plan));
     if plan.labels_namespace {
         printed["namespaceLabels"] = json!({CANARY_LABEL: "true"});
     }

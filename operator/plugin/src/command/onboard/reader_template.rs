@@ -13,11 +13,14 @@ use crate::objects::json_patch::{add, test};
 pub(super) const AUDIENCE: &str = "confman";
 /// The kubelet renews a token daily, so reads outlast an outage of the Kubernetes API of at least a day.
 const TOKEN_SECONDS: u32 = 172_800;
-const VOLUME: &str = "confman";
+pub(super) const VOLUME: &str = "confman";
 const DIRECTORY: &str = "/var/run/confman";
 const TOKEN_FILE: &str = "token";
 const CA_FILE: &str = "ca.crt";
 const URL_VARIABLE: &str = "CONFMAN_URL";
+const TOKEN_VARIABLE: &str = "CONFMAN_TOKEN_FILE";
+const CA_VARIABLE: &str = "CONFMAN_CA_FILE";
+pub(super) const VARIABLES: [&str; 3] = [URL_VARIABLE, TOKEN_VARIABLE, CA_VARIABLE];
 const POD: &str = "/spec/template/spec";
 
 /// Returns the operations that the template lacks, for the containers in `chosen`, or all if it is empty. Without
@@ -36,8 +39,8 @@ pub(super) fn operations(
         )));
     }
     let ca = connection.and_then(|it| it.ca_config_map.as_deref());
-    let mut variables = vec![("CONFMAN_TOKEN_FILE", format!("{DIRECTORY}/{TOKEN_FILE}"))];
-    variables.extend(ca.map(|_| ("CONFMAN_CA_FILE", format!("{DIRECTORY}/{CA_FILE}"))));
+    let mut variables = vec![(TOKEN_VARIABLE, format!("{DIRECTORY}/{TOKEN_FILE}"))];
+    variables.extend(ca.map(|_| (CA_VARIABLE, format!("{DIRECTORY}/{CA_FILE}"))));
     variables.extend(connection.map(|it| (URL_VARIABLE, it.url.clone())));
     let mut operations = volume(pod, ca).map_err(|why| conflict(workload, &why))?;
     for (index, container) in containers.iter().enumerate() {
@@ -148,7 +151,7 @@ fn find<'v>(list: &'v [Value], name: &str) -> Option<(usize, &'v Value)> {
     list.iter().enumerate().rfind(|(_, item)| item["name"] == name)
 }
 
-fn items(list: &Value) -> &[Value] {
+pub(super) fn items(list: &Value) -> &[Value] {
     list.as_array().map(Vec::as_slice).unwrap_or_default()
 }
 

@@ -3,6 +3,7 @@
 mod adoptions;
 mod canaries;
 mod readers;
+mod rebuilds;
 
 use std::collections::BTreeMap;
 
@@ -455,6 +456,8 @@ fn contradictory_arguments_are_refused() {
         "--restart",
         "--adopt",
         "web --adopt --reader",
+        "--gitops flux",
+        "--gitops flux/config --apply",
         "web --soak soon",
         "web --container app",
         "web --reader --configmap env",

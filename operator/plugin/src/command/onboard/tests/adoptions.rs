@@ -11,12 +11,12 @@ use super::{ARGS, ExistingPath, Input, Objects, Step, Write, input, next_step, p
 const ADOPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt";
 
 impl Objects {
-    fn at_version_6(mut self) -> Self {
+    pub(super) fn at_version_6(mut self) -> Self {
         self.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 6});
         self
     }
 
-    fn add_sharer(&mut self, kind: &str, metadata: &Value) {
+    pub(super) fn add_sharer(&mut self, kind: &str, metadata: &Value) {
         let mut spec = json!({"template": {"spec": {"volumes": [{"name": "v", "configMap": {"name": "env"}}]}}});
         if kind == "CronJob" {
             spec = json!({"jobTemplate": {"spec": spec}});
@@ -27,7 +27,7 @@ impl Objects {
         );
     }
 
-    fn adopt_as_operator(&mut self) {
+    pub(super) fn adopt_as_operator(&mut self) {
         for name in ["env", "files"] {
             let stored = self.get("ConfigMap", name);
             let mut map: ConfigMap = serde_json::from_value(stored.clone()).expect("a ConfigMap");

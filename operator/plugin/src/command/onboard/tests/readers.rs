@@ -20,7 +20,7 @@ impl Objects {
         object["status"]["connection"] = connection;
     }
 
-    fn offer_tls(&mut self) {
+    pub(super) fn offer_tls(&mut self) {
         self.accept(json!({"url": URL, "caConfigMap": "demo-ca"}));
         self.add_config_map("demo-ca", json!({"data": {"ca.crt": "pem"}}));
     }
