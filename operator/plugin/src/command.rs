@@ -26,6 +26,7 @@ mod offboard;
 mod onboard;
 mod promote;
 mod readers;
+mod recover;
 mod render;
 mod reset_time;
 mod restore;
@@ -144,6 +145,8 @@ pub(crate) enum Command {
     Onboard(onboard::Onboard),
     /// Hand a team's `ConfigMap`s back with the last good values, and remove what onboard added.
     Offboard(offboard::Offboard),
+    /// After a restore or a lost cluster, submit what the held `ConfigMap`s of all teams have.
+    Recover(recover::Recover),
     /// Check the installation, your access and the objects in the Kubernetes namespace, and suggest fixes.
     Doctor(doctor::Doctor),
     /// Set the log's time back after a wrong clock, once a second admin of / runs this too.
@@ -172,6 +175,7 @@ pub(crate) async fn run(options: Options, command: Command) -> Result<(), Failur
         Command::Ui(args) => Box::pin(ui::run(connection("the nodes' own console at /ui/")?, &args)).await,
         Command::Onboard(args) => Box::pin(onboard::run(&connection("`import`")?, &args)).await,
         Command::Offboard(args) => Box::pin(offboard::run(&connection("`export`")?, &args)).await,
+        Command::Recover(args) => Box::pin(recover::run(&connection("`import`")?, &args)).await,
         Command::Doctor(args) => Box::pin(doctor::run(&connection("`status` and `whoami`")?, &args)).await,
         // These commands can use several contexts.
         Command::Compare(args) => Box::pin(compare::run(&options, &args)).await,

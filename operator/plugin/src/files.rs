@@ -143,13 +143,13 @@ impl Files {
         self.from_configmap.as_deref()
     }
 
-    /// Imports each entry of `content` as one key, in place of the adopted `ConfigMap` `name`.
+    /// Imports each entry of `content` as one key, in place of the projected `ConfigMap` `name`.
     pub(crate) fn import_whole_entries(&self, name: &str, content: &ConfigMap) -> Result<ImportResult, Failure> {
         let changes_entries =
             self.format.is_some() || self.as_key.is_some() || self.flatten.is_some() || self.charset.is_some();
         if changes_entries || !self.from_file.is_empty() {
             return Err(FailureKind::Usage.with_message(format!(
-                "ConfigMap {name} is adopted, so its entries are submitted as they are.\nLeave out --from-file, --format, \
+                "ConfigMap {name} is a projection, so its entries are submitted as they are.\nLeave out --from-file, --format, \
                  --key, --flatten and --charset"
             )));
         }

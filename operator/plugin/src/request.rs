@@ -61,6 +61,13 @@ pub(crate) fn is_duplicate(object: &PublishRequest) -> bool {
     state(object) == Some(RequestState::Superseded) && status.is_some_and(|status| stalled_message(status).is_none())
 }
 
+/// Returns whether the request was made for an earlier cluster and this one does not have it, as after a restore.
+pub(crate) fn is_lost(object: &PublishRequest) -> bool {
+    let status = object.status.as_ref();
+    let stalled = status.and_then(|status| conditions::find_true(&status.conditions, "Stalled"));
+    stalled.is_some_and(|stalled| stalled.reason == "OfAnotherCluster")
+}
+
 /// Parses `status.state`. `None` until the nodes accept the request.
 pub(crate) fn state(object: &PublishRequest) -> Option<RequestState> {
     let name = object.status.as_ref()?.state.as_deref()?;
@@ -73,8 +80,12 @@ pub(crate) fn state_name(object: &PublishRequest) -> &str {
     state.unwrap_or("Submitted")
 }
 
-/// Returns the state as a coloured cell; `Outdated` for an open request that can no longer be published.
+/// Returns the state as a coloured cell; `Outdated` for an open request that can no longer be published, and
+/// `Lost` for one that only an earlier cluster had.
 pub(crate) fn state_cell(object: &PublishRequest) -> Cell {
+    if is_lost(object) {
+        return Cell::styled("Lost", ERROR);
+    }
     if !is_final(object) && object.status.as_ref().and_then(outdated_message).is_some() {
         return Cell::styled("Outdated", ERROR);
     }

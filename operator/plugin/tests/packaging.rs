@@ -56,6 +56,7 @@ fn kubectl_completes_commands_and_options() {
             "reject",
             "revert",
             "restore",
+            "recover",
             "reset-time",
             ":4"
         ],

@@ -24,6 +24,7 @@ mod permanent_values;
 mod port_forward;
 mod promotion;
 mod proxies;
+mod recover;
 mod released;
 mod review_rules;
 mod reviews;

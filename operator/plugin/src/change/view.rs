@@ -195,7 +195,10 @@ impl EffectiveView {
         let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
         for set in sets.iter().filter(|set| set.spec.namespace_ref.name == object) {
             let listed = config_set::desired_values(&set.spec).unwrap_or_default();
-            if let Some(key) = changes.keys().find(|key| listed.contains_key(*key)) {
+            if let Some((key, _)) = changes
+                .iter()
+                .find(|(key, new)| listed.get(*key).is_some_and(|value| Some(value) != new.as_ref()))
+            {
                 let name = set.name_any();
                 print_notice(&format!(
                     "warning: ConfigSet {name} lists {}, and will show Drifted until it has the new value",

@@ -37,6 +37,8 @@ const JOBS: [(&str, &[&str]); 7] = [
             "restore payments --to 1h",
             "freeze payments --until 2h -m sale",
             "unfreeze payments",
+            "recover",
+            "recover /teams/shop --go-back --apply",
         ],
     ),
     (

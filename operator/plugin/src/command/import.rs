@@ -27,6 +27,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::files::{Files, print_messages};
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments, shell_quote};
 use crate::output::{print_notice, warnings, write};
+use crate::projection::plan::Changes;
 use crate::request::{colorize_diff, format_effective_changes};
 
 /// A rollout lists at most this many keys of a change. If the list is full, the change may include any other key too.
@@ -41,7 +42,7 @@ pub(crate) struct Import {
     name: String,
     #[command(flatten)]
     files: Files,
-    /// Also delete the namespace's own keys that are not imported; for an adopted `ConfigMap`, only in its folder.
+    /// Also delete the namespace's own keys that are not imported; for a projected `ConfigMap`, only in its folder.
     #[arg(long)]
     prune: bool,
     /// Show the diff, and submit nothing. Exits as the import would.
@@ -50,9 +51,6 @@ pub(crate) struct Import {
     #[command(flatten)]
     change_set: ChangeSetArgs,
 }
-
-/// The new value of each changed key; `None` deletes the key.
-type Changes = BTreeMap<ConfigKey, Option<ConfigValue>>;
 
 pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure> {
     if !args.files.has_source() {

@@ -25,12 +25,13 @@ use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions;
+use crate::objects::held::{self, Hold};
 use crate::output::log_time;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
 use crate::request::standby::approved_name;
 use crate::request::view::{format_object_table, format_response_table};
-use crate::request::{erasure, format_target, is_final, waiting};
+use crate::request::{erasure, format_target, is_final, is_lost, waiting};
 use crate::standby::{self, Standby};
 use crate::text::{format_bytes, sanitize};
 
@@ -42,6 +43,8 @@ struct StatusReport {
     clusters: Vec<ClusterReport>,
     namespaces: Vec<ConfigNamespace>,
     open_requests: Vec<PublishRequest>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    held: Vec<Hold>,
     #[serde(flatten)]
     changes: ChangeReport,
 }
@@ -104,10 +107,13 @@ async fn run_in_kubernetes(connection: &Connection) -> Result<(), Failure> {
             connection.other_namespaces_hint().await
         )));
     }
+    let known: Vec<_> = clusters.iter().map(|cluster| &cluster.object).collect();
+    let held = Box::pin(held::list(connection, &known)).await;
     let status = StatusReport {
         clusters,
         namespaces,
         open_requests,
+        held,
         changes,
     };
     connection.print(&status, || render_report(&status, Timestamp::now()))
@@ -185,6 +191,7 @@ async fn query_node_status(nodes: &NodeConnection) -> Result<ClusterStatusView, 
 
 fn render_report(status: &StatusReport, now: Timestamp) -> String {
     let mut parts = Vec::new();
+    parts.extend(render_holds(&status.held));
     parts.extend(now::render(&status.changes.now, true));
     for cluster in &status.clusters {
         parts.push(cluster_table(&cluster.object));
@@ -199,6 +206,9 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
         parts.push(format_object_table(&status.open_requests, now));
     } else if changes.erasures.is_empty() {
         parts.push("No request is open.\n".to_owned());
+    }
+    if status.open_requests.iter().any(is_lost) {
+        parts.push("Lost requests belong to an earlier cluster. Delete them once no ConfigMap is held.\n".to_owned());
     }
     if !changes.erasures.is_empty() {
         parts.push(format_response_table(&changes.erasures));
@@ -222,6 +232,14 @@ fn render_report(status: &StatusReport, now: Timestamp) -> String {
         ));
     }
     parts.join("\n")
+}
+
+fn render_holds(holds: &[Hold]) -> Option<String> {
+    let mut lines: Vec<_> = holds.iter().map(Hold::describe).collect();
+    let commands: BTreeSet<_> = holds.iter().map(|hold| &hold.command).collect();
+    lines.extend(commands.iter().map(|command| format!("A root admin runs: {command}")));
+    let text = sanitize(&lines.join("\n  "));
+    (!holds.is_empty()).then(|| format!("{ERROR}Held, because this cluster lacks their values:{ERROR:#}\n  {text}\n"))
 }
 
 fn cluster_table(cluster: &ConfmanCluster) -> String {
@@ -323,6 +341,16 @@ mod tests {
     use crate::request::example;
 
     #[test]
+    fn lost_request_is_not_listed_as_submitted() {
+        let (mut request, _) = example(&json!({}));
+        let status = json!({"conditions": [{"type": "Stalled", "status": "True", "reason": "OfAnotherCluster",
+            "message": "", "lastTransitionTime": "2026-01-02T03:04:05Z"}]});
+        request.status = serde_json::from_value(status).expect("a status");
+        let text = format_object_table(&[request], "2026-01-02T05:04:05Z".parse().expect("a time"));
+        assert!(text.contains("Lost") && !text.contains("0 of 0"), "{text}");
+    }
+
+    #[test]
     fn degraded_cluster_shows_lagging_and_unreachable_nodes() {
         let condition = |status: &str, reason: &str, message: &str| {
             json!([{"type": "Ready", "status": status, "reason": reason, "message": message,
@@ -360,6 +388,7 @@ mod tests {
             }],
             namespaces: vec![namespace, loosened],
             open_requests: vec![request],
+            held: Vec::new(),
             changes: ChangeReport::default(),
         };
         let text = render_report(&status, "2026-01-02T05:04:05Z".parse().expect("a time"));

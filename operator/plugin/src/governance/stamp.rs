@@ -1,4 +1,4 @@
-//! Finds a `ConfigNamespace` whose governance stamp keeps its spec from taking effect, for `onboard` and `doctor`.
+//! Finds a `ConfigNamespace` whose governance stamp keeps its spec from taking effect, for `onboard`, `recover` and `doctor`.
 
 use confman_crds::ConfigNamespace;
 use confman_translate::kubectl::restamp_command;
@@ -6,7 +6,7 @@ use confman_translate::mac::parse_governance_stamp;
 use kube::ResourceExt as _;
 
 use crate::client::user::KubernetesUser;
-use crate::governance::Governed as _;
+use crate::governance::Governed;
 use crate::objects::conditions;
 
 /// The reasons of `Stalled` that a new stamp by an admin resolves.
@@ -31,7 +31,7 @@ pub(crate) fn unaccepted_author(object: &ConfigNamespace) -> Option<KubernetesUs
     })
 }
 
-pub(crate) fn is_refused(object: &ConfigNamespace) -> bool {
+pub(crate) fn is_refused(object: &impl Governed) -> bool {
     let stalled = conditions::find_true(object.governance_state().conditions, "Stalled");
     // An applied spec stalls with `Forbidden` when it is the operator that lacks a role.
     !object.is_applied() && stalled.is_some_and(|stalled| STAMP_REASONS.contains(&stalled.reason.as_str()))

@@ -245,16 +245,23 @@ pub(crate) fn format_object_table(objects: &[PublishRequest], now: Timestamp) ->
             None => comma_separated(status.pull_requests.iter().map(|pull| &pull.url)),
         }
     };
-    format_table(objects.iter().map(|object| Row {
-        name: object.name_any(),
-        target: format_target(&object.spec.namespace_ref.name, object),
-        operations: request::format_operations(&object.spec),
-        state: request::state_cell(object),
-        approvals: object.status.as_ref().map(approvals).unwrap_or_default(),
-        requester: requester(object).to_owned(),
-        age: Some(request_age(object, now)),
-        reason: object.spec.reason.as_deref(),
-        pull_requests: object.status.as_ref().map(pull_requests).unwrap_or_default(),
+    format_table(objects.iter().map(|object| {
+        Row {
+            name: object.name_any(),
+            target: format_target(&object.spec.namespace_ref.name, object),
+            operations: request::format_operations(&object.spec),
+            state: request::state_cell(object),
+            approvals: object
+                .status
+                .as_ref()
+                .filter(|_| !request::is_lost(object))
+                .map(approvals)
+                .unwrap_or_default(),
+            requester: requester(object).to_owned(),
+            age: Some(request_age(object, now)),
+            reason: object.spec.reason.as_deref(),
+            pull_requests: object.status.as_ref().map(pull_requests).unwrap_or_default(),
+        }
     }))
 }
 

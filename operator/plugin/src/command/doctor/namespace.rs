@@ -18,9 +18,20 @@ use crate::governance::Governed as _;
 use crate::governance::stamp;
 use crate::objects::conditions::find_true;
 use crate::objects::delegation;
+use crate::objects::held::{self, Hold};
 use crate::output::suggestion::shell_quote;
 
 pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanCluster>, is_strict: bool) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for hold in Box::pin(held::list(connection, cluster.as_slice())).await {
+        findings
+            .push(Finding::warning("held", hold.describe()).with_fix(format!("a root admin runs: {}", hold.command)));
+    }
+    findings.extend(Box::pin(check_objects(connection, cluster, is_strict)).await);
+    findings
+}
+
+async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>, is_strict: bool) -> Vec<Finding> {
     let namespace = &connection.namespace;
     let Ok(objects) = connection.list::<ConfigNamespace>().await else {
         return vec![Finding::skipped(
@@ -57,13 +68,26 @@ pub(super) async fn check(connection: &Connection, cluster: Option<&ConfmanClust
         findings.extend(check_switch(object));
         findings.extend(check_drift(object));
     }
-    if findings.is_empty() {
+    let recovering: Vec<_> = objects
+        .iter()
+        .filter(|it| Hold::of(it).is_some())
+        .map(kube::ResourceExt::name_any)
+        .collect();
+    if findings.is_empty() && recovering.is_empty() {
         let message = format!("no ConfigNamespace in {namespace} is stalled or awaits approval");
         findings.push(Finding::ok("config-namespaces", message));
     }
     findings.extend(bindings::check(connection, &objects).await);
     findings.extend(workloads::check(connection, &objects).await);
-    let sets = connection.list::<ConfigSet>().await.unwrap_or_default();
+    let mut sets = connection.list::<ConfigSet>().await.unwrap_or_default();
+    // During a hold it is the cluster that is behind, so the advice on drift would be wrong.
+    sets.retain(|set| {
+        let drifted = set
+            .status
+            .as_ref()
+            .and_then(|status| find_true(&status.conditions, "Drifted"));
+        drifted.is_none() || !recovering.contains(&set.spec.namespace_ref.name)
+    });
     findings.extend(sets.iter().filter_map(check_config_set));
     findings
 }
@@ -131,7 +155,7 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
         return Some(Finding::warning("governance", message).with_fix(fix));
     }
     let stalled = find_true(state.conditions, "Stalled")?;
-    let is_reported = stalled.reason == "NotDelegated" || stamp::is_refused(object);
+    let is_reported = matches!(stalled.reason.as_str(), "NotDelegated" | "Held") || stamp::is_refused(object);
     let message = format!(
         "ConfigNamespace {name} is stalled ({}): {}",
         stalled.reason, stalled.message

@@ -1,21 +1,26 @@
 //! Imports an adopted `ConfigMap` into the namespace that projects it. Its content is already published, so the source is
-//! the edit that admission ignored or, while it is paused, what was written by hand.
+//! the edit that admission ignored or, while it is paused, what was written by hand. A paused projection that is not
+//! adopted is imported likewise, in any format.
 
 use std::collections::BTreeSet;
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigNamespace, Projection, ProjectionFormat};
-use confman_formats::ImportResult;
+use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION, Projection, ProjectionFormat};
+use confman_formats::write::to_flat_text;
+use confman_formats::{Entry, Format, ImportResult};
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
 
+use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
 use crate::files::Files;
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::projection;
+use crate::projection::plan::{Changes, Store, plan};
 use crate::text::sanitize;
 
 pub(super) struct AdoptedEdit {
@@ -26,17 +31,22 @@ pub(super) struct AdoptedEdit {
     removed: BTreeSet<ConfigKey>,
     /// The changed keys whose new value was not kept.
     unrecorded: Vec<ConfigKey>,
+    /// The edit of a projection that is not adopted, whose entries need not be named or typed like its keys.
+    changes: Option<Changes>,
 }
 
 impl AdoptedEdit {
-    /// Returns `None` unless `files` names a `ConfigMap` that `namespace`, a name or a path, has adopted.
+    /// Returns `None` unless `files` names a `ConfigMap` that `namespace`, a name or a path, has adopted, or projects
+    /// and is paused.
     pub(super) async fn find(options: &Options, files: &Files, namespace: &str) -> Result<Option<Self>, Failure> {
         let Some(name) = files.config_map() else {
             return Ok(None);
         };
         let connection = Connection::open(options)?;
-        if let Some(map) = connection.find::<ConfigMap>(name).await?
-            && adoption::is_adopted(&map.metadata)
+        let Some(map) = connection.find::<ConfigMap>(name).await? else {
+            return Ok(None);
+        };
+        if adoption::is_adopted(&map.metadata)
             && let Some(owner) = adoption::consents_to(&map.metadata)
             && let Some(object) = connection.find::<ConfigNamespace>(owner).await?
             && (owner == namespace || object.spec.path == namespace)
@@ -44,6 +54,30 @@ impl AdoptedEdit {
             && projection.format == ProjectionFormat::Keys
         {
             return Self::new(&map, projection).map(Some);
+        }
+        Box::pin(Self::find_paused(&connection, map, namespace)).await
+    }
+
+    async fn find_paused(connection: &Connection, map: ConfigMap, namespace: &str) -> Result<Option<Self>, Failure> {
+        let name = map.name_any();
+        if adoption::is_paused(&map.metadata)
+            && let Some(owner) = map.annotations().get(PROJECTION_OWNER_ANNOTATION)
+            && let Some(object) = connection.find::<ConfigNamespace>(owner).await?
+            && (owner == namespace || object.spec.path == namespace)
+            && let Some(found) = object
+                .spec
+                .projections
+                .iter()
+                .find(|it| projection::config_map_names(it).contains(&name))
+        {
+            let store = Store::from_view(&Box::pin(EffectiveView::read(connection, owner)).await?)?;
+            let mut edit = Self::new(&map, found)?;
+            let planned = plan(&store, &object.spec.projections, &[], vec![(found, map)])?;
+            for warning in planned.warnings {
+                print_notice(&sanitize(&format!("warning: {warning}")));
+            }
+            edit.changes = Some(planned.changes);
+            return Ok(Some(edit));
         }
         Ok(None)
     }
@@ -55,6 +89,7 @@ impl AdoptedEdit {
             is_paused: adoption::is_paused(&map.metadata),
             removed: BTreeSet::new(),
             unrecorded: Vec::new(),
+            changes: None,
         };
         if edit.is_paused {
             edit.content.clone_from(map);
@@ -75,6 +110,9 @@ impl AdoptedEdit {
 
     /// Returns the new values under their keys, after the importer has checked them for credentials.
     pub(super) fn import(&self, files: &Files, namespace: &str) -> Result<ImportResult, Failure> {
+        if let Some(changes) = &self.changes {
+            return self.import_changes(files, changes);
+        }
         let checked = files.import_whole_entries(&self.projection.config_map_name, &self.content)?;
         let mut imported = ImportResult::default();
         for (file, mut entry) in checked.entries {
@@ -103,6 +141,29 @@ impl AdoptedEdit {
         Ok(imported)
     }
 
+    /// The importer sees each value as text, and only checks it for credentials.
+    fn import_changes(&self, files: &Files, changes: &Changes) -> Result<ImportResult, Failure> {
+        let written = changes.iter().filter_map(|(key, value)| Some((key, value.as_ref()?)));
+        let texts = written
+            .clone()
+            .map(|(key, value)| (key.as_str().to_owned(), to_flat_text(value)));
+        let content = ConfigMap {
+            data: Some(texts.collect()),
+            ..ConfigMap::default()
+        };
+        let checked = files.import_whole_entries(&self.projection.config_map_name, &content)?;
+        let mut imported = ImportResult::default();
+        for (key, value) in written.filter(|(key, _)| !checked.skipped.contains(*key)) {
+            let entry = Entry {
+                value: value.clone(),
+                format: Format::Json,
+                is_credential: checked.entries.get(key).is_some_and(|entry| entry.is_credential),
+            };
+            imported.entries.insert(key.clone(), entry);
+        }
+        Ok(imported)
+    }
+
     fn advice_on_unrecorded(&self, namespace: &str) -> Option<String> {
         let mut lines =
             vec!["the edit had values that are binary or too large to keep. Submit them from your files:".to_owned()];
@@ -117,11 +178,14 @@ impl AdoptedEdit {
 
     /// Whether the entries are the whole content, so that `--prune` can tell what is gone.
     pub(super) fn is_complete(&self) -> bool {
-        self.is_paused
+        self.is_paused && self.changes.is_none()
     }
 
     /// Whether to delete `key`, which is not among the imported ones.
     pub(super) fn deletes(&self, key: &ConfigKey, prune: bool) -> bool {
+        if let Some(changes) = &self.changes {
+            return prune && changes.get(key).is_some_and(Option::is_none);
+        }
         self.removed.contains(key) || (prune && self.is_complete() && projection::covers(&self.projection, key))
     }
 }

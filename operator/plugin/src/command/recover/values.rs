@@ -1,0 +1,201 @@
+//! Submits the content of a namespace's held `ConfigMap`s as one request.
+
+use confman_api::value::ConfigValue;
+use confman_crds::{ConfigNamespace, ConfigSet, Projection, PublishRequest};
+use confman_formats::find_credential;
+use confman_formats::write::to_flat_text;
+use confman_translate::changes::render_between;
+use confman_translate::{config_set, request_spec};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+
+use super::recovery::{Recovery, Step};
+use super::requests::{self, KEEP};
+use crate::change::proposal::Proposal;
+use crate::change::sensitive;
+use crate::change::value::RequestArgs;
+use crate::change::view::EffectiveView;
+use crate::client::connection::Connection;
+use crate::failure::Failure;
+use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::projection::config_map_names;
+use crate::projection::plan::{Changes, KeyValue, Plan, Store, plan};
+use crate::request::{colorize_diff, is_lost};
+
+const REASON: &str = "recover the values that the applications have";
+const TEMPORARY_NOTE: &str =
+    "note: a value that was temporary becomes permanent, since a ConfigMap does not record its end";
+const CREDENTIAL_NOTE: &str = " looks like a credential and is not shown here. It is submitted, so reviewers see it\n";
+
+pub(super) async fn step(
+    recovery: &mut Recovery,
+    team: &Connection,
+    object: &ConfigNamespace,
+    held: &[String],
+    awaits_ancestor: bool,
+) -> Result<Step, Failure> {
+    let maps = Box::pin(read_maps(recovery, team, object, held)).await?;
+    if awaits_ancestor && object.spec.inherit && maps.iter().any(|(projection, _)| projection.effective == Some(true)) {
+        recovery.say(
+            object,
+            "it projects inherited values, so its ancestors go first. To skip them, give its path",
+        )?;
+        return Ok(Step::Postponed);
+    }
+    // The requests are read first, so that the values include any that is no longer open.
+    let all = requests::list(team, object).await?;
+    let view = Box::pin(EffectiveView::read(team, &object.name_any())).await?;
+    let store = Store::from_view(&view)?;
+    let hints = read_hints(team, object, &all).await?;
+    let Plan { changes, warnings } = plan(&store, &object.spec.projections, &hints, maps)?;
+    for warning in warnings {
+        recovery.say(object, &format!("warning: {warning}"))?;
+    }
+    if changes.is_empty() {
+        return Ok(Step::Wait(still_held_message(team, object, held)));
+    }
+    recovery.print_once(TEMPORARY_NOTE.to_owned())?;
+    if !recovery.args.approve {
+        let diff = colorize_diff(&render_diff(&store, &changes));
+        recovery.print_once(format!(
+            "{}: from the cluster's values to the applications':\n{diff}",
+            view.path
+        ))?;
+    }
+    let is_planned = |it: &&PublishRequest| {
+        requests::is_for(recovery, it, KEEP) && requests::is_open(it) && changes_of(it) == changes
+    };
+    let open = all.iter().find(is_planned);
+    if let Some(request) = open {
+        return Box::pin(requests::follow(recovery, team, object, request)).await;
+    }
+    if !recovery.args.apply {
+        return Ok(Step::NeedsApply);
+    }
+    let submitted = Box::pin(submit(recovery, team, object, &view, &changes)).await;
+    submitted.map_err(|Failure { kind, message }| {
+        kind.with_message(format!(
+            "{message}\nIf a value's type or size is at fault, publish that key with `{KUBECTL_CONFMAN} submit` first"
+        ))
+    })
+}
+
+async fn submit(
+    recovery: &mut Recovery,
+    team: &Connection,
+    object: &ConfigNamespace,
+    view: &EffectiveView,
+    changes: &Changes,
+) -> Result<Step, Failure> {
+    let args = RequestArgs {
+        reason: Some(REASON.to_owned()),
+        ..RequestArgs::default()
+    };
+    Box::pin(sensitive::check_object(&Proposal::Values(view, changes), &args)).await?;
+    let request = Box::pin(view.build_request(team, changes, &args)).await?;
+    Box::pin(requests::submit(recovery, team, object, request, KEEP)).await
+}
+
+/// Reads the `held` `ConfigMap`s. Of a projection with stages only the last counts, since the others may have a change
+/// that has not passed them.
+async fn read_maps<'o>(
+    recovery: &mut Recovery,
+    team: &Connection,
+    object: &'o ConfigNamespace,
+    held: &[String],
+) -> Result<Vec<(&'o Projection, ConfigMap)>, Failure> {
+    let mut maps = Vec::new();
+    for projection in &object.spec.projections {
+        let names = config_map_names(projection);
+        let Some((last, earlier)) = names
+            .split_last()
+            .filter(|_| names.iter().any(|name| held.contains(name)))
+        else {
+            continue;
+        };
+        let map = team.get::<ConfigMap>(last).await?;
+        for name in earlier.iter().filter(|name| held.contains(name)) {
+            let stage = team.get::<ConfigMap>(name).await?;
+            if stage.data != map.data || stage.binary_data != map.binary_data {
+                let warning = format!(
+                    "warning: ConfigMap {name} differs from {last} of the last stage, which is used. Once {last} is not held, \
+                     give its values to that stage: kubectl -n {} delete configmap {name}",
+                    team.namespace
+                );
+                recovery.say(object, &warning)?;
+            }
+        }
+        if held.contains(last) {
+            maps.push((projection, map));
+        }
+    }
+    Ok(maps)
+}
+
+/// Returns the values of the `ConfigSet`s, then those of the lost requests. They still have the keys' names and types.
+async fn read_hints(
+    team: &Connection,
+    object: &ConfigNamespace,
+    all: &[PublishRequest],
+) -> Result<Vec<KeyValue>, Failure> {
+    let mut hints = Vec::new();
+    for set in team.list::<ConfigSet>().await? {
+        if set.spec.namespace_ref.name == object.name_any() {
+            hints.extend(config_set::desired_values(&set.spec).unwrap_or_default());
+        }
+    }
+    let lost = all.iter().filter(|request| is_lost(request)).flat_map(changes_of);
+    hints.extend(lost.filter_map(|(key, value)| Some((key, value?))));
+    Ok(hints)
+}
+
+fn changes_of(request: &PublishRequest) -> Changes {
+    let Ok(spec) = request_spec(&request.spec) else {
+        return Changes::new();
+    };
+    spec.changes().map(|change| (change.key, change.value)).collect()
+}
+
+fn render_diff(store: &Store, changes: &Changes) -> String {
+    let mut diff = String::new();
+    for (key, after) in changes {
+        let (shown, before) = (key.shown(), store.get(key));
+        let name = shown.rsplit('/').next().unwrap_or_default();
+        let is_credential = |value: &ConfigValue| find_credential(name, &to_flat_text(value)).is_some();
+        let lines = if before.into_iter().chain(after).any(is_credential) {
+            CREDENTIAL_NOTE.to_owned()
+        } else {
+            render_between(before, after.as_ref())
+        };
+        diff.extend(["@ ", &*shown, "\n", &lines]);
+    }
+    diff
+}
+
+fn still_held_message(team: &Connection, object: &ConfigNamespace, held: &[String]) -> String {
+    format!(
+        "nothing more can be submitted, but the hold has not ended. Check any warnings above, and \
+         `{KUBECTL_CONFMAN} rollout status {}`.\nAs a last resort, this delivers the cluster's values without a canary:\n  \
+         kubectl -n {} delete configmap {}",
+        object.name_any(),
+        team.namespace,
+        held.join(" ")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use confman_api::ids::ConfigKey;
+
+    use super::*;
+
+    #[test]
+    fn diff_names_a_credential_without_its_value() {
+        let key = ConfigKey::parse_typed("env/DB_PASSWORD").expect("a key");
+        let changes = Changes::from([(key, ConfigValue::from_text("x7Kq92mVzp41Lw").ok())]);
+        assert_eq!(
+            render_diff(&Store::default(), &changes),
+            format!("@ env/DB_PASSWORD\n{CREDENTIAL_NOTE}")
+        );
+    }
+}
