@@ -2,6 +2,7 @@
 //!
 //! Each copy gets the content of its shared `ConfigMap`, and its pods are evicted, since they may read it only at their
 //! start. The ledger is left alone, so a recreated `ConfigNamespace` continues with a new canary.
+//! A workload's only serving pod keeps its values until another serves, since the shared ones may be why none does.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -75,12 +76,19 @@ async fn end_canaries(namespace: &str, untested: &mut BTreeSet<String>, context:
         return Ok(true);
     }
     let copies = found?;
+    if copies.is_empty() {
+        return Ok(true);
+    }
     untested.retain(|name| copies.contains_key(name));
+    let pod_api = context.namespaced_api::<Pod>(namespace);
     let maps = context.namespaced_api::<ConfigMap>(namespace);
     for (name, shared) in copies {
         let (copy, shared) = (maps.get_opt(&name).await?, maps.get_opt(&shared).await?);
         if let Some(reset) = copy.zip(shared).and_then(|(copy, shared)| reset_copy(copy, shared)) {
             untested.insert(name.clone());
+            if is_indispensable(&name, &list_unfinished(&pod_api).await?) {
+                continue;
+            }
             let params = PostParams {
                 field_manager: Some(FIELD_MANAGER.to_owned()),
                 ..PostParams::default()
@@ -91,7 +99,7 @@ async fn end_canaries(namespace: &str, untested: &mut BTreeSet<String>, context:
     if untested.is_empty() {
         return Ok(true);
     }
-    Box::pin(evict_canaries(&context.namespaced_api(namespace), untested)).await
+    Box::pin(evict_canaries(&pod_api, untested)).await
 }
 
 /// Maps the name of each copy whose `ConfigNamespace` is gone to that of its shared `ConfigMap`.
@@ -130,10 +138,28 @@ fn reset_copy(mut copy: ConfigMap, shared: ConfigMap) -> Option<ConfigMap> {
     Some(copy)
 }
 
+async fn list_unfinished(api: &Api<Pod>) -> kube::Result<Vec<Pod>> {
+    let unfinished = ListParams::default().fields("status.phase!=Succeeded,status.phase!=Failed");
+    Ok(api.list(&unfinished).await?.items)
+}
+
+/// Whether the only serving pod of a workload refers to `copy`.
+fn is_indispensable(copy: &str, pods: &[Pod]) -> bool {
+    let copies = BTreeSet::from([copy.to_owned()]);
+    pods.iter()
+        .any(|pod| is_canary(pod, &copies) && serves_alone(pod, pods))
+}
+
+fn serves_alone(pod: &Pod, pods: &[Pod]) -> bool {
+    let serving = pods
+        .iter()
+        .filter(|other| owner_uid(other) == owner_uid(pod) && is_serving(other));
+    is_serving(pod) && serving.count() == 1
+}
+
 /// Evicts the next pods that refer to one of `copies`, and returns whether there were none left.
 async fn evict_canaries(api: &Api<Pod>, copies: &BTreeSet<String>) -> kube::Result<bool> {
-    let unfinished = ListParams::default().fields("status.phase!=Succeeded,status.phase!=Failed");
-    let pods = api.list(&unfinished).await?.items;
+    let pods = list_unfinished(api).await?;
     let canaries: Vec<_> = pods.iter().filter(|pod| is_canary(pod, copies)).collect();
     let mut result = Ok(canaries.is_empty());
     for pod in next_to_evict(&canaries, &pods) {
@@ -168,7 +194,7 @@ fn next_to_evict<'a>(canaries: &[&'a Pod], pods: &'a [Pod]) -> Vec<&'a Pod> {
     let mut disrupted: BTreeSet<_> = pods.iter().filter(|pod| !is_serving(pod)).map(owner_uid).collect();
     let mut next = Vec::new();
     for &pod in canaries {
-        if !is_serving(pod) || disrupted.insert(owner_uid(pod)) {
+        if !is_serving(pod) || (!serves_alone(pod, pods) && disrupted.insert(owner_uid(pod))) {
             next.push(pod);
         }
     }
@@ -219,6 +245,17 @@ mod tests {
             ]),
             ["c"]
         );
+    }
+
+    #[test]
+    fn only_serving_pod_stays_and_keeps_its_copy() {
+        let canary = || pod("a", COPY, "True");
+        for pods in [vec![canary()], vec![canary(), pod("b", "web", "False")]] {
+            assert!(evicted(&pods).is_empty());
+            assert!(is_indispensable(COPY, &pods));
+        }
+        assert!(!is_indispensable(COPY, &[canary(), pod("b", "web", "True")]));
+        assert!(!is_indispensable(COPY, &[pod("a", COPY, "False")]));
     }
 
     #[test]
