@@ -171,3 +171,31 @@ async fn paused_projection_is_imported_in_every_format() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn missing_config_map_is_skipped_and_an_edited_one_is_named() {
+    let cluster = Box::pin(start_with_projections()).await;
+    let (terminal, maps) = (cluster.terminal(), cluster.world.api::<ConfigMap>("admin").await);
+    Box::pin(hold_all(&cluster, &maps)).await;
+    // Without keys in the store, the operator does not create the ConfigMap again.
+    let prune =
+        "echo '{\"other\": 1}' > values.json && kubectl confman import payments --from-file values.json --prune";
+    assert_shows(&terminal.capture(prune), 0, &["10 deleted"]);
+    assert_shows(
+        &terminal.capture_confirmed("kubectl confman --context bob approve"),
+        0,
+        &[],
+    );
+    assert_shows(
+        &terminal.capture("kubectl --context admin delete configmap yaml"),
+        0,
+        &[],
+    );
+    let edit = json!({"data": {"limit": "3"}});
+    maps.merge("keys", &edit).await.expect("it can be edited");
+
+    let (missing, edited) = ("yaml no longer exists", "edited by hand, without review: keys");
+    assert_shows(&terminal.capture(&format!("{RECOVER} --apply")), 0, &[missing, edited]);
+    assert_shows(&terminal.capture("kubectl get publishrequests -o json"), 0, &[edited]);
+    assert_shows(&terminal.capture_confirmed(APPROVE), 0, &[missing]);
+}

@@ -4,6 +4,7 @@
 //! (`values`). With `--go-back`, that request is then reverted (`go_back`). No progress is stored, so any run continues
 //! the last.
 
+mod cautions;
 mod declare;
 mod go_back;
 mod recovery;

@@ -8,7 +8,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::ids::ConfigKey;
+use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_api::value::{ConfigValue, ValueType};
 use confman_crds::{Projection, ProjectionFormat};
 use confman_formats::write::{Layout, dotenv, to_flat_text};
@@ -31,6 +31,8 @@ pub(crate) struct Store {
     inherited: BTreeMap<ConfigKey, ConfigValue>,
     /// The sensitive keys, which are never projected.
     secrets: BTreeSet<ConfigKey>,
+    /// The inherited keys that are known to be `final`, each with its ancestor.
+    final_in: BTreeMap<ConfigKey, NamespacePath>,
 }
 
 impl Store {
@@ -49,6 +51,22 @@ impl Store {
             layer.insert(key.clone(), parse_value(live.value.get(), live.value_type)?);
         }
         Ok(store)
+    }
+
+    /// Finds out which inherited keys among `changes` are `final`, which a listing of values does not say.
+    pub(crate) async fn read_final_flags(&mut self, view: &EffectiveView, changes: &Changes) -> Result<(), Failure> {
+        for (key, live) in &view.values {
+            if live.origin == view.path || !changes.contains_key(key) {
+                continue;
+            }
+            let action = format!("read the metadata of {} in {}", key.shown(), live.origin);
+            let metadata = view.nodes.client.get_metadata(&live.origin, key).await;
+            let metadata = metadata.map_err(|error| view.nodes.to_failure(&action, &error))?;
+            if metadata.is_some_and(|it| it.is_final) {
+                self.final_in.insert(key.clone(), live.origin.clone());
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn get(&self, key: &ConfigKey) -> Option<&ConfigValue> {
@@ -194,6 +212,11 @@ impl Planner<'_> {
         if self.store.secrets.contains(key) {
             return Some(format!(
                 "ConfigMap {source} has {shown}, which is sensitive and is not submitted. Move it to a Secret"
+            ));
+        }
+        if let Some(ancestor) = self.store.final_in.get(key) {
+            return Some(format!(
+                "ConfigMap {source} differs in {shown}, which is final in {ancestor}. Submit its value there"
             ));
         }
         if value.is_none() && !self.store.own.contains_key(key) {

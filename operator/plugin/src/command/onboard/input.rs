@@ -171,6 +171,8 @@ pub(super) struct Input {
     pub(super) existing_paths: Vec<ExistingPath>,
     /// The digests of the path's own values, by key.
     pub(super) live_digests: BTreeMap<String, Digest>,
+    /// The path's own keys, without its temporary changes.
+    pub(super) permanent_keys: Vec<String>,
     /// The undo window for the team's edits; `None` if the workflow may not allow it.
     pub(super) undo_window: Option<Period>,
     pub(super) token_issuer: TokenIssuer,

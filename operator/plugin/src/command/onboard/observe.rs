@@ -141,6 +141,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
     let is_root_admin = cluster.as_ref().is_ok_and(|it| user.is_among(&it.spec.root_admins));
     let mut admin_paths = Vec::from_iter(is_root_admin.then(NamespacePath::root));
     let (mut live_digests, mut undo_window) = (BTreeMap::new(), Some(MIN_UNDO_WINDOW));
+    let mut permanent_keys = Vec::new();
     let stored = match cluster {
         Ok(cluster) => Box::pin(read_from_nodes(connection, &cluster, args)).await,
         Err(failure) => Err(failure),
@@ -149,6 +150,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         Ok(stored) => {
             existing_paths.extend(stored.paths);
             admin_paths.extend(stored.admin_paths);
+            permanent_keys = stored.permanent_keys;
             (live_digests, undo_window) = (stored.live_digests, stored.undo_window);
         }
         // Whether the user is an admin is then left to the nodes, and the object's status gives their answer.
@@ -174,6 +176,7 @@ pub(super) async fn input(connection: &Connection, args: &Onboard) -> Result<Inp
         admin_paths,
         existing_paths,
         live_digests,
+        permanent_keys,
         undo_window,
         token_issuer: if args.reader {
             token_issuer(connection).await
@@ -362,6 +365,7 @@ struct Stored {
     paths: Vec<ExistingPath>,
     admin_paths: Vec<NamespacePath>,
     live_digests: BTreeMap<String, Digest>,
+    permanent_keys: Vec<String>,
     undo_window: Option<Period>,
 }
 
@@ -370,10 +374,12 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
     let caller = nodes.whoami().await?;
     let listed = collect_pages(async |paging| nodes.client.list_namespaces(&paging).await).await;
     let listed = listed.map_err(|error| nodes.to_failure("list the config namespaces", &error))?;
-    let mut live_digests = BTreeMap::new();
+    let (mut live_digests, mut permanent_keys) = (BTreeMap::new(), Vec::new());
     if args.workload().is_some() && !args.reader && listed.iter().any(|view| view.path == args.path) {
         let view = EffectiveView::from_nodes(&nodes, args.path.clone()).await?;
         live_digests.extend(view.own_values().map(|live| (live.key.to_string(), live.digest)));
+        let permanent = Box::pin(view.into_permanent()).await?;
+        permanent_keys.extend(permanent.own_values().map(|live| live.key.to_string()));
     }
     let lineage = listed.iter().filter(|view| is_within(&args.path, &view.path));
     let workflows: Vec<_> = lineage.filter_map(|view| view.settings.governance.workflow).collect();
@@ -396,6 +402,7 @@ async fn read_from_nodes(connection: &Connection, cluster: &ConfmanCluster, args
         paths: existing.collect(),
         admin_paths: grants.map(|it| it.namespace).collect(),
         live_digests,
+        permanent_keys,
         undo_window,
     })
 }

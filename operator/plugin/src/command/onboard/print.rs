@@ -63,12 +63,15 @@ fn rebuild_comments(input: &Input, rebuild: &Rebuild) -> Result<String, Failure>
         let purpose = format!("Entries to add to the lists of ConfmanCluster {}:", input.cluster_name);
         parts.push(comment("cluster", &purpose, entries)?);
     }
-    let advice = if input.args.gitops.is_some() {
-        "A root admin has every role in every path. Leave rootAdmins out if a person will make the account an admin above"
-    } else {
-        "With --gitops, this also prints the roles that Argo CD or Flux needs to declare"
-    };
-    parts.push(format!("# {advice} {}.\n", input.args.path));
+    let path = &input.args.path;
+    parts.push(if input.args.gitops.is_some() {
+        format!(
+            "#cluster| # Warning: rootAdmins gives the GitOps account every role in every path. To avoid that, leave it\n\
+             #cluster| # out, and have a person declare an ancestor of {path} with the account as its admin.\n"
+        )
+} else {
+format!("# With --gitops, this also prints the roles that Argo CD or Flux needs to declare {path}.\n")
+});
     Ok(parts.concat())
 }
 

@@ -83,15 +83,23 @@ fn consents(input: &Input, state: &State, plan: &Plan) -> Vec<Value> {
     names.into_iter().map(consent).collect()
 }
 
-/// Adds the team's other `ConfigSet`s among `stored` to the manifests, and notes the live values that all of them lack.
+/// Adds the team's other `ConfigSet`s among `stored` to the manifests, and notes the permanent values that all of them
+/// lack. A rebuild would publish a temporary set again, so those are left out.
 pub(super) fn add_config_sets(input: &Input, stored: &[ConfigSet], plan: &mut Plan) -> Result<(), Failure> {
-    let mut missing: BTreeSet<_> = input.live_digests.keys().collect();
+    let mut missing: BTreeSet<_> = input.permanent_keys.iter().collect();
     let mut drifted = Vec::new();
     for set in stored.iter().filter(|set| set.spec.namespace_ref.name == input.name) {
+        let is_standby = set.spec.standby.is_some();
+        if set.spec.expires_after.is_some() && !is_standby {
+            continue;
+        }
         let name = set.name_any();
         let is_same = |it: &Value| it["kind"] == "ConfigSet" && it["metadata"]["name"] == name;
         if !plan.manifests.iter().any(is_same) {
             plan.manifests.push(manifest(set));
+        }
+        if is_standby {
+            continue;
         }
         let listed = config_set::listed_values(&set.spec)?;
         missing.retain(|key| !listed.contains_key(*key));

@@ -52,6 +52,7 @@ fn input(line: &str) -> Input {
         admin_paths: vec![NamespacePath::root()],
         existing_paths: Vec::new(),
         live_digests: BTreeMap::new(),
+        permanent_keys: Vec::new(),
         undo_window: Some(Period::from_secs(3600)),
         token_issuer: TokenIssuer::Url("https://kubernetes.default.svc".to_owned()),
     }

@@ -76,16 +76,10 @@ fn origin_of(recovery: &Recovery, object: &ConfigNamespace) -> Origin {
     }
 }
 
-/// Whether the object was declared once, with all the settings that its status records. Roles and the workflow are not
-/// among those, which is why the spec is shown.
+/// Whether a cluster has accepted the whole of the present spec. Operators before 0.7.0 did not record that.
 fn was_accepted(object: &ConfigNamespace) -> bool {
-    let spec = &object.spec;
-    object.status.as_ref().is_some_and(|status| {
-        status.revision.is_some()
-            && status.projections == spec.projections
-            && status.watch == spec.watch
-            && status.rollout == spec.rollout
-    })
+    let accepted = object.status.as_ref().and_then(|status| status.accepted_generation);
+    accepted.is_some() && accepted == object.metadata.generation
 }
 
 async fn delegate(recovery: &mut Recovery, object: &ConfigNamespace) -> Result<Step, Failure> {
@@ -109,6 +103,9 @@ async fn delegate(recovery: &mut Recovery, object: &ConfigNamespace) -> Result<S
     let Some(obstacle) = refusal.or_else(|| find_true(state.conditions, "GovernanceDiffers")) else {
         return Ok(Step::Wait("the delegation is not in effect yet".to_owned()));
     };
+    recovery.print_once(
+        "note: added root admins and delegations need a second root admin, but removals can apply at once".to_owned(),
+    )?;
     let spec = &cluster.spec;
     let settings = json!({"rootAdmins": spec.root_admins, "identity": spec.identity, "delegations": spec.delegations});
     Box::pin(restamp(recovery, &cluster, &settings, &obstacle.message)).await
@@ -179,15 +176,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spec_was_accepted_only_if_it_was_declared_with_its_projections() {
-        let projections = json!([{"configMapName": "app", "format": "keys"}]);
+    fn spec_was_accepted_only_at_the_recorded_generation() {
         for (status, expected) in [
-            (json!({"revision": 3, "projections": projections}), true),
-            (json!({"revision": 3}), false),
-            (json!({"projections": projections}), false),
+            (json!({"acceptedGeneration": 2}), true),
+            (json!({"acceptedGeneration": 1, "observedGeneration": 2}), false),
+            (json!({"revision": 3, "observedGeneration": 2}), false),
         ] {
-            let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {}, "status": status,
-                "spec": {"clusterRef": {"name": "demo"}, "path": "/a", "projections": projections}});
+            let object = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"generation": 2},
+                "spec": {"clusterRef": {"name": "demo"}, "path": "/a"}, "status": status});
             assert_eq!(
                 was_accepted(&serde_json::from_value(object).expect("a namespace")),
                 expected

@@ -9,6 +9,7 @@ use confman_translate::{config_set, request_spec};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
+use super::cautions;
 use super::recovery::{Recovery, Step};
 use super::requests::{self, KEEP};
 use crate::change::proposal::Proposal;
@@ -21,8 +22,10 @@ use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::projection::config_map_names;
 use crate::projection::plan::{Changes, KeyValue, Plan, Store, plan};
 use crate::request::{colorize_diff, is_lost};
+use crate::text::excerpt;
 
 const REASON: &str = "recover the values that the applications have";
+const MAX_REASON_CHARS: usize = 1000;
 const TEMPORARY_NOTE: &str =
     "note: a value that was temporary becomes permanent, since a ConfigMap does not record its end";
 const CREDENTIAL_NOTE: &str = " looks like a credential and is not shown here. It is submitted, so reviewers see it\n";
@@ -34,7 +37,11 @@ pub(super) async fn step(
     held: &[String],
     awaits_ancestor: bool,
 ) -> Result<Step, Failure> {
-    let maps = Box::pin(read_maps(recovery, team, object, held)).await?;
+    let mut held = held.to_vec();
+    let maps = Box::pin(read_maps(recovery, team, object, &mut held)).await?;
+    if held.is_empty() {
+        return Ok(Step::Postponed);
+    }
     if awaits_ancestor && object.spec.inherit && maps.iter().any(|(projection, _)| projection.effective == Some(true)) {
         recovery.say(
             object,
@@ -45,14 +52,18 @@ pub(super) async fn step(
     // The requests are read first, so that the values include any that is no longer open.
     let all = requests::list(team, object).await?;
     let view = Box::pin(EffectiveView::read(team, &object.name_any())).await?;
-    let store = Store::from_view(&view)?;
+    let mut store = Store::from_view(&view)?;
     let hints = read_hints(team, object, &all).await?;
+    let hand_edits = cautions::hand_edits(&maps);
+    let draft = plan(&store, &object.spec.projections, &hints, maps.clone())?;
+    Box::pin(store.read_final_flags(&view, &draft.changes)).await?;
     let Plan { changes, warnings } = plan(&store, &object.spec.projections, &hints, maps)?;
-    for warning in warnings {
+    let reverted = cautions::reverted_keys(&view.values, &changes, cautions::held_since(object));
+    for warning in warnings.iter().chain(&hand_edits).chain(&reverted) {
         recovery.say(object, &format!("warning: {warning}"))?;
     }
     if changes.is_empty() {
-        return Ok(Step::Wait(still_held_message(team, object, held)));
+        return Ok(Step::Wait(still_held_message(team, object, &held)));
     }
     recovery.print_once(TEMPORARY_NOTE.to_owned())?;
     if !recovery.args.approve {
@@ -72,7 +83,8 @@ pub(super) async fn step(
     if !recovery.args.apply {
         return Ok(Step::NeedsApply);
     }
-    let submitted = Box::pin(submit(recovery, team, object, &view, &changes)).await;
+    let reason = hand_edits.map_or_else(|| REASON.to_owned(), |edits| format!("{REASON}; {edits}"));
+    let submitted = Box::pin(submit(recovery, team, object, &view, &changes, &reason)).await;
     submitted.map_err(|Failure { kind, message }| {
         kind.with_message(format!(
             "{message}\nIf a value's type or size is at fault, publish that key with `{KUBECTL_CONFMAN} submit` first"
@@ -86,9 +98,10 @@ async fn submit(
     object: &ConfigNamespace,
     view: &EffectiveView,
     changes: &Changes,
+    reason: &str,
 ) -> Result<Step, Failure> {
     let args = RequestArgs {
-        reason: Some(REASON.to_owned()),
+        reason: Some(excerpt(reason, MAX_REASON_CHARS)),
         ..RequestArgs::default()
     };
     Box::pin(sensitive::check_object(&Proposal::Values(view, changes), &args)).await?;
@@ -97,12 +110,12 @@ async fn submit(
 }
 
 /// Reads the `held` `ConfigMap`s. Of a projection with stages only the last counts, since the others may have a change
-/// that has not passed them.
+/// that has not passed them. Removes the names from `held` for which there is nothing to read.
 async fn read_maps<'o>(
     recovery: &mut Recovery,
     team: &Connection,
     object: &'o ConfigNamespace,
-    held: &[String],
+    held: &mut Vec<String>,
 ) -> Result<Vec<(&'o Projection, ConfigMap)>, Failure> {
     let mut maps = Vec::new();
     for projection in &object.spec.projections {
@@ -113,9 +126,20 @@ async fn read_maps<'o>(
         else {
             continue;
         };
-        let map = team.get::<ConfigMap>(last).await?;
-        for name in earlier.iter().filter(|name| held.contains(name)) {
-            let stage = team.get::<ConfigMap>(name).await?;
+        let Some(map) = team.find::<ConfigMap>(last).await? else {
+            recovery.say(object, &missing_warning(last))?;
+            held.retain(|name| !names.contains(name));
+            continue;
+        };
+        for name in earlier {
+            if !held.contains(name) {
+                continue;
+            }
+            let Some(stage) = team.find::<ConfigMap>(name).await? else {
+                recovery.say(object, &missing_warning(name))?;
+                held.retain(|other| other != name);
+                continue;
+            };
             if stage.data != map.data || stage.binary_data != map.binary_data {
                 let warning = format!(
                     "warning: ConfigMap {name} differs from {last} of the last stage, which is used. Once {last} is not held, \
@@ -130,6 +154,13 @@ async fn read_maps<'o>(
         }
     }
     Ok(maps)
+}
+
+fn missing_warning(name: &str) -> String {
+    format!(
+        "warning: ConfigMap {name} no longer exists, and is skipped. To get it back, publish its values with \
+         `{KUBECTL_CONFMAN} submit`, or `{KUBECTL_CONFMAN} resubmit` if a lost request has them"
+    )
 }
 
 /// Returns the values of the `ConfigSet`s, then those of the lost requests. They still have the keys' names and types.

@@ -158,3 +158,20 @@ fn last_keys_are_those_of_a_projection_that_would_be_empty() {
     let deleted = BTreeSet::from([key("old/b"), key("new/a")]);
     assert_eq!(live.last_keys(&projections, &deleted), BTreeSet::from([key("new/a")]));
 }
+
+#[test]
+fn final_key_is_not_overridden() {
+    let live = Store {
+        inherited: values(&json!({"region": "eu"})),
+        final_in: BTreeMap::from([(key("region"), NamespacePath::parse("/teams").expect("a path"))]),
+        ..Store::default()
+    };
+    let planned = plan_one(
+        &live,
+        json!({"format": "keys", "effective": true}),
+        &json!({"region": "us"}),
+    );
+    assert!(planned.changes.is_empty());
+    assert_eq!(planned.warnings.len(), 1);
+    assert!(planned.warnings.iter().all(|it| it.contains("final in /teams")));
+}

@@ -138,12 +138,26 @@ fn gitops_account_may_declare_and_edit_but_not_review() {
 fn config_sets_are_printed_once_and_values_outside_them_are_noted() {
     let mut objects = Objects::after_switch();
     objects.get("ConfigSet", "shop")["status"] = json!({"driftedKeys": ["ZIP"]});
+    let mut temporary = objects.get("ConfigSet", "shop").clone();
+    temporary["metadata"]["name"] = json!("incident");
+    temporary["spec"]["expiresAfter"] = json!("1h");
+    temporary["spec"]["values"] = json!({"HOTFIX": "on"});
+    objects.0.push(temporary);
     let value = ConfigValue::from_text("info").expect("a value");
     for line in [ARGS, "/teams/shop web --reader", "/teams/shop"] {
-        let (mut input, mut plan) = (input(line), objects.plan(line));
-        input.live_digests = ["HOTFIX", "LEVEL"].map(|key| (key.to_owned(), value.digest())).into();
+        let (mut input, mut plan) = (input(line), Objects::after_switch().plan(line));
+        input.live_digests = [("BRIEF".to_owned(), value.digest())].into();
+        input.permanent_keys = ["HOTFIX", "LEVEL"].map(str::to_owned).into();
         add_config_sets(&input, &objects.all("ConfigSet"), &mut plan).expect("valid sets");
         assert_eq!(plan.manifests.iter().filter(|it| it["kind"] == "ConfigSet").count(), 1);
         assert!(plan.notes.last().expect("a note").ends_with(": HOTFIX, ZIP"), "{line}");
     }
+}
+
+#[test]
+fn root_admin_warning_is_extracted_with_the_entries() {
+    let (objects, line) = (Objects::after_switch(), "/teams/shop web --gitops flux-system/config");
+    let printed = print::to_yaml(&input(line), &objects.state(), &objects.plan(line)).expect("YAML");
+    let part: String = printed.lines().filter_map(|it| it.strip_prefix("#cluster| ")).collect();
+    assert!(part.contains("# Warning: rootAdmins") && part.contains("an ancestor of /teams/shop"));
 }
