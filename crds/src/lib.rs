@@ -68,7 +68,7 @@ pub use delegation::Delegation;
 pub use identity::{ConsoleClient, Forge, ForgeKind, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
 pub use login::{ConfmanLogin, ConfmanLoginSpec, ConfmanLoginStatus, LoginUser};
 pub use namespace::{
-    ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, Connection, DeletionPolicy,
+    ClusterRef, ConfigNamespace, ConfigNamespaceSpec, ConfigNamespaceStatus, Connection, DeletionPolicy, HeldConfigMap,
     PendingGovernance, Roles,
 };
 pub use network::{EgressProxy, NetworkSettings};
@@ -119,6 +119,12 @@ pub const PROJECTION_DIGEST_ANNOTATION: &str = "confman.io/digest";
 
 /// Annotation of a projected `ConfigMap`: the log index that its files reflect.
 pub const PROJECTION_REVISION_ANNOTATION: &str = "confman.io/revision";
+
+/// Annotation of a projected `ConfigMap`: the ID of the cluster that its files are from.
+pub const PROJECTION_CLUSTER_ANNOTATION: &str = "confman.io/cluster-id";
+
+/// Annotation of a projected `ConfigMap`: the path of the config namespace that its files are from.
+pub const PROJECTION_PATH_ANNOTATION: &str = "confman.io/path";
 
 /// Annotation by which an existing `ConfigMap` consents to being adopted: name of the `ConfigNamespace` that may do so.
 pub const ADOPT_ANNOTATION: &str = "confman.io/adopt";

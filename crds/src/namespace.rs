@@ -217,6 +217,15 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub adopted_config_maps: Vec<String>,
+    /// The `ConfigMap`s that the projections have written. Any other may still await its first values.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub written_config_maps: Vec<String>,
+    /// The last generation that a cluster has accepted whole. `kubectl confman recover` declares only that one again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_generation: Option<i64>,
+    /// The `ConfigMap`s that stay as they are, because their content is not from this cluster's history, as after a restore.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub held_config_maps: Vec<HeldConfigMap>,
     /// The progress of each projection that has a `rollout`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -254,6 +263,17 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 71))]
     pub signed_governance_stamp: Option<String>,
+}
+
+/// A `ConfigMap` whose content the cluster cannot account for. `kubectl confman recover` submits that content for review.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct HeldConfigMap {
+    /// Name of the `ConfigMap`.
+    pub name: String,
+    /// Its annotation `confman.io/revision`, which is a log index of the lost history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub revision: Option<i64>,
 }
 
 /// The address of a cluster's HTTP API, and the CA to verify it with.

@@ -201,6 +201,9 @@ pub struct StageStatus {
     /// Whether the `ConfigMap` keeps its files until the earlier stages are healthy with a new setting, such as a format.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub deferred: bool,
+    /// Whether the `ConfigMap` keeps content that the cluster cannot account for.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub held: bool,
     /// Results of the stage's checks, while a change is being monitored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub checks: Vec<CheckStatus>,

@@ -21,7 +21,7 @@ pub(crate) enum Reason {
     AncestorNotDeclared, ContentLost, Declared, DelegationRemoved, DeliveryFails, FreezeScheduled, GovernancePending,
     NodeRefused, NotRenderable, Projected, Projecting, RestartDenied, SchemaChanged, SchemaMissing, SecretInvalid,
     SecretMissing, SecretNotLabelled, SecretNotReadable, SecretOfAnother, SecretsReady, TooLarge, ValuesBreakSchema,
-    ValuesHold, ValuesTooOld, WriteDenied, AdoptionPending, EditIgnored,
+    ValuesHold, ValuesTooOld, WriteDenied, AdoptionPending, EditIgnored, AwaitingValues, Held,
     // Reasons of a `PublishRequest`.
     AlreadyApplied, ExpiryFailed, OfAnotherCluster, Standby, StandbyInvalid, Submitted, Unreadable, ValueChangedSince,
     UnknownState, WaitingForPublisher,

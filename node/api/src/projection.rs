@@ -112,6 +112,23 @@ pub struct Projection {
     /// For the format `keys`: by full key, each file name that differs from its key without the projected folder.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub renamed: BTreeMap<ConfigKey, String>,
+    /// The store that has answered. Nodes before 0.7.0 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<StoreHistory>,
+}
+
+/// The part of a store's history under its present cluster ID. A restore or a quorum recovery begins a new one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct StoreHistory {
+    /// The cluster ID.
+    pub cluster_id: String,
+    /// When the cluster got that ID.
+    pub since: Timestamp,
+    /// The first log index under that ID.
+    pub first_index: u64,
+    /// The log index at the time of the response.
+    pub last_index: u64,
 }
 
 /// A key that a format cannot render.
@@ -230,6 +247,9 @@ pub struct NamespaceStatus {
     /// With `deletionPolicy: Delete`, the content that would keep the namespace from being deleted with its object.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletion_obstacles: Vec<String>,
+    /// The store that has answered. Nodes before 0.7.0 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub store: Option<StoreHistory>,
 }
 
 /// A webhook whose deliveries are failing.

@@ -2,6 +2,8 @@
 
 pub(super) mod adopted;
 mod content;
+pub(super) mod first_values;
+pub(super) mod hold;
 pub(super) mod plan;
 pub(super) mod source;
 pub(super) mod sync;

@@ -10,6 +10,7 @@ mod adoption;
 mod connection;
 mod execute;
 mod freeze;
+mod inventory;
 mod model;
 mod observe;
 mod plan;
@@ -182,10 +183,15 @@ async fn reconcile_namespace(
     };
     // Defer a sync error, so that the result of the declaration still reaches the status.
     let sync_result = sync::sync_namespace(&observed, &result, client.as_ref(), context).await;
-    let (synced, deferred_error) = match sync_result {
+    let (mut synced, mut deferred_error) = match sync_result {
         Ok(synced) => (synced, signing_error),
         Err(error) => (SyncResult::default(), Some(error)),
     };
+    let store = synced.live.as_ref().and_then(|live| live.store.as_ref());
+    match Box::pin(inventory::observe(&observed, store, client.as_ref(), context)).await {
+        Ok(inventory) => synced.inventory = inventory,
+        Err(error) => deferred_error = deferred_error.or(Some(error)),
+    }
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
     let mut resync_delay = RESYNC_INTERVAL;
@@ -215,7 +221,7 @@ async fn reconcile_namespace(
     );
     let requeue = if is_waiting {
         Requeue::Backoff
-    } else if synced.has_failed_condition() {
+    } else if synced.needs_polling() {
         Requeue::ShortBackoff
     } else {
         Requeue::After((plan != Plan::Deleting).then_some(resync_delay))

@@ -24,7 +24,7 @@ use std::time::{Duration, Instant};
 use confman_api::cluster_version::Feature;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::rollout::RolloutState;
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, ROLLOUT_RETRY_ANNOTATION, ReaderProgress};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
 use confman_translate as translate;
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
@@ -104,7 +104,13 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     let mut progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
     (object.spec.rollout, object.spec.deletion_policy) = (status.rollout, status.deletion_policy);
-    object.status.get_or_insert_default().adopted_config_maps = status.adopted_config_maps;
+    object.status = Some(ConfigNamespaceStatus {
+        cluster_id: status.cluster_id,
+        adopted_config_maps: status.adopted_config_maps,
+        written_config_maps: status.written_config_maps,
+        held_config_maps: status.held_config_maps,
+        ..ConfigNamespaceStatus::default()
+    });
 
     let names = ClusterNames::referred_to_by(&object);
     let Ok(connected) = connect::to_cluster(context, &names).await? else {
@@ -114,6 +120,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         path: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
         object: &object,
         cluster: &connected.cluster,
+        cluster_id: &connected.cluster_id,
         node_client: &connected.client,
         context,
     };
@@ -131,12 +138,10 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     let scope = state.as_ref().map(|state| state.scope);
     let mut results = Vec::new();
     if let Some(state) = state {
-        results.push(
-            match Box::pin(advance(&owner, &declared, state, cluster_id, &mut progress)).await {
-                Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
-                result => result,
-            },
-        );
+        results.push(match Box::pin(advance(&owner, &declared, state, &mut progress)).await {
+            Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
+            result => result,
+        });
     }
     // The oldest nodes do not even store the settings.
     if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
@@ -167,7 +172,6 @@ async fn advance(
     owner: &RolloutOwner<'_>,
     declared: &Declared,
     state: RolloutState,
-    cluster_id: &str,
     progress: &mut RolloutProgress,
 ) -> Result<Option<Duration>, Error> {
     let safeguards = declared.settings.safeguards();
@@ -176,16 +180,12 @@ async fn advance(
     if !state.view.stages.iter().eq(plan.stages.iter().map(|stage| &stage.name)) {
         return Err(Error::RolloutMoved);
     }
-    let stored = progress
-        .watch_progress
-        .clone()
-        .filter(|stored| stored.cluster_id == cluster_id);
-    let mut stored = stored.unwrap_or_default();
-    cluster_id.clone_into(&mut stored.cluster_id);
-    let own = stored.rollout.get_or_insert_with(|| ReaderProgress {
-        retry_annotation: owner.object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned(),
-        ..ReaderProgress::default()
-    });
+    let mut stored = status::in_cluster(
+        progress.watch_progress.clone().unwrap_or_default(),
+        owner.object,
+        owner.cluster_id,
+    );
+    let own = stored.rollout.get_or_insert_default();
     own.covers_all = covers_all;
     let Some(observed) = owner.observe_ledger(plan, state, stored, &progress.rollouts).await? else {
         return Ok(Some(RETRY_DELAY));

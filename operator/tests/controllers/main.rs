@@ -19,6 +19,7 @@ mod projections;
 mod proxy;
 mod rbac;
 mod reader;
+mod recovery;
 mod relay;
 mod renewal;
 mod requests;

@@ -12,7 +12,7 @@ use confman_api::limits;
 use confman_api::namespaces::FreezeView;
 use confman_api::problem::{Problem, ProblemType};
 use confman_api::projection::{
-    FailingWebhook, NamespaceStatus, OmittedKey, PendingGovernance, Projection, ProjectionFormat,
+    FailingWebhook, NamespaceStatus, OmittedKey, PendingGovernance, Projection, ProjectionFormat, StoreHistory,
 };
 use confman_api::target;
 use confman_core::access::Role;
@@ -113,7 +113,19 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
         crate::http::run_blocking(move || render_projection(versions, &schemas, format, &folder)).await??;
     reply::json(&Projection {
         index: read_point.index,
+        store: store_history(app.reader.state(), read_point.index),
         ..projection
+    })
+}
+
+fn store_history(state: &StateReader, last_index: u64) -> Option<StoreHistory> {
+    let cluster = state.cluster()?;
+    let recovery = cluster.recoveries.last();
+    Some(StoreHistory {
+        cluster_id: cluster.cluster_id.to_string(),
+        since: recovery.map_or(cluster.initialised_at, |recovery| recovery.at),
+        first_index: recovery.map_or(0, |recovery| recovery.at_index),
+        last_index,
     })
 }
 
@@ -126,7 +138,7 @@ fn indexes_parameter(ctx: &RequestContext, name: &str) -> Result<BTreeSet<u64>, 
 /// Returns the data for a namespace's status: counts, pending governance, webhooks, freezes and schema violations.
 pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
     let path = namespace_parameter(ctx)?;
-    app.read_barrier().await?;
+    let read_point = app.read_barrier().await?;
     let (validator, rotation, namespace_path) = (app.validator().clone(), app.rotation.clone(), path.clone());
     let max_count = NamespaceStatus::MAX_COUNT;
     let (keys, pending_requests, rotation_due) = app
@@ -167,6 +179,7 @@ pub async fn namespace_status(app: &App, ctx: &RequestContext) -> Result<Respons
         next_freeze,
         schema_warnings,
         deletion_obstacles,
+        store: store_history(state, read_point.index),
         violations: match violations {
             Ok(violations) => violations,
             // Validating all values is too expensive, so the violations are unknown.
@@ -313,6 +326,7 @@ fn render_projection(
             .chain(nameless)
             .collect(),
         renamed,
+        store: None,
     })
 }
 

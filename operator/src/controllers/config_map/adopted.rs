@@ -1,6 +1,6 @@
 //! Decides whether a projection may take an existing `ConfigMap` over, and plans what an adopted one needs beyond its files.
 
-use confman_crds::{ConfigNamespace, PAUSED_ANNOTATION, PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION};
+use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION};
 use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
@@ -32,14 +32,6 @@ pub(in crate::controllers) fn awaits_adoption(owner: &ConfigNamespace, map: &Con
 /// Fails while `existing` must keep its content rather than get that of `desired`.
 pub(super) fn check_writable(owner: &ConfigNamespace, existing: &ConfigMap, desired: &ConfigMap) -> Result<(), Cause> {
     let name = existing.name_any();
-    let namespace = owner.namespace().unwrap_or_default();
-    if adoption::is_paused(&existing.metadata) {
-        return Err(Reason::Paused.with(format!(
-            "ConfigMap {name} is paused, and gets no published values. Submit its edits with `{}`. Once they are \
-             delivered, or to discard them: kubectl -n {namespace} annotate configmap {name} {PAUSED_ANNOTATION}-",
-            adoption::import_command(&namespace, &owner.name_any(), &name)
-        )));
-    }
     if !awaits_adoption(owner, existing) {
         return Ok(());
     }

@@ -6,8 +6,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use confman_api::projection::Projection;
 use confman_crds::{
-    ADOPT_ANNOTATION, ConfigNamespace, DeletionPolicy, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL,
-    PROJECTION_OWNER_ANNOTATION, PROJECTION_REVISION_ANNOTATION,
+    ADOPT_ANNOTATION, ConfigNamespace, DeletionPolicy, PAUSED_ANNOTATION, PROJECTION_DIGEST_ANNOTATION,
+    PROJECTION_LABEL, PROJECTION_OWNER_ANNOTATION, PROJECTION_REVISION_ANNOTATION,
 };
 use confman_translate::adoption;
 use k8s_openapi::ByteString;
@@ -15,8 +15,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
-use super::adopted;
 pub(in crate::controllers) use super::content::{content_digest, to_projection};
+use super::{adopted, hold};
+use crate::canary::copied_values;
 use crate::names::{FIELD_MANAGER, is_reserved_config_map_name};
 use crate::reason::{Cause, Reason};
 
@@ -33,7 +34,7 @@ pub(crate) enum ConfigMapWrite {
 /// Plans the write for the `ConfigMap` `name` of `owner`.
 ///
 /// # Errors
-/// If the name is reserved, the `ConfigMap` belongs to someone else, or a binary file cannot be decoded.
+/// If the name is reserved, the `ConfigMap` belongs to someone else, is held or paused, or a binary file cannot be decoded.
 pub(in crate::controllers) fn plan_write(
     owner: &ConfigNamespace,
     name: &str,
@@ -53,6 +54,16 @@ pub(in crate::controllers) fn plan_write(
         return Ok(ConfigMapWrite::Create(Box::new(desired)));
     };
     check_ownership(owner, existing)?;
+    match check_not_held_or_paused(owner, existing, files) {
+        // The hold ends, and the paused content stays.
+        Err(cause) if cause.reason == Reason::Paused && hold::is_foreign_to(owner, &existing.metadata, files) => {
+            let mut resumed = existing.clone();
+            hold::record_origin(&mut resumed, owner, files);
+            resumed.annotations_mut().extend([revision]);
+            return Ok(ConfigMapWrite::Replace(Box::new(resumed), false));
+        }
+        result => result?,
+    }
     if adoption::is_adopted(&desired.metadata) {
         adopted::check_writable(owner, existing, &desired)?;
         adopted::complete(&mut desired, existing);
@@ -65,6 +76,7 @@ pub(in crate::controllers) fn plan_write(
         && desired.metadata.owner_references == existing.metadata.owner_references
         && desired.metadata.managed_fields.is_none()
         && has_same_files
+        && !hold::is_foreign_to(owner, &existing.metadata, files)
         && existing.immutable != Some(true);
     if is_same {
         return Ok(ConfigMapWrite::UpToDate);
@@ -84,6 +96,27 @@ pub(in crate::controllers) fn plan_write(
         return Ok(ConfigMapWrite::Recreate(Box::new(desired)));
     }
     Ok(ConfigMapWrite::Replace(Box::new(desired), was_edited))
+}
+
+fn check_not_held_or_paused(owner: &ConfigNamespace, existing: &ConfigMap, files: &Projection) -> Result<(), Cause> {
+    let name = existing.name_any();
+    // A canary's copy follows its shared `ConfigMap`, which is what gets held.
+    let mut projections = owner.spec.projections.iter();
+    if projections.any(|projection| copied_values(&projection.config_map_name, &name).is_some()) {
+        return Ok(());
+    }
+    if hold::is_held(owner, existing, files) {
+        return Err(hold::describe(owner, &name));
+    }
+    let namespace = owner.namespace().unwrap_or_default();
+    if adoption::is_paused(&existing.metadata) {
+        return Err(Reason::Paused.with(format!(
+            "ConfigMap {name} is paused, and gets no published values. Submit its edits with `{}`. Once they are \
+             delivered, or to discard them: kubectl -n {namespace} annotate configmap {name} {PAUSED_ANNOTATION}-",
+            adoption::import_command(&namespace, &owner.name_any(), &name)
+        )));
+    }
+    Ok(())
 }
 
 /// Builds a `ConfigMap` with exactly the published files. Labels and annotations that other tools put on `existing` are
@@ -113,6 +146,7 @@ fn desired_config_map(
         (PROJECTION_OWNER_ANNOTATION.to_owned(), owner.name_any()),
         (PROJECTION_DIGEST_ANNOTATION.to_owned(), content_digest(files)),
     ]);
+    hold::record_origin(&mut map, owner, files);
     let is_owned = owner.spec.deletion_policy == Some(DeletionPolicy::Delete) && !is_adopted;
     map.metadata.owner_references = owner.owner_ref(&()).filter(|_| is_owned).map(|owner| vec![owner]);
     map.data = Some(files.data.clone()).filter(|data| !data.is_empty());
@@ -324,6 +358,60 @@ mod tests {
         assert!(adoption::is_adopted(&map.metadata) && adopted::last_repair(&map).is_some());
         assert!(map.owner_references().is_empty(), "it outlives its ConfigNamespace");
         assert_eq!(map.data.expect("text")["colour"], "red");
+    }
+
+    fn files_of(cluster_id: &str, index: u64, value: &str) -> Projection {
+        let store = json!({"clusterId": cluster_id, "since": confman_api::ids::Timestamp::from_millis(0), "firstIndex": 0, "lastIndex": index});
+        Projection {
+            store: serde_json::from_value(store).expect("a history"),
+            ..files(index, value)
+        }
+    }
+
+    fn rewritten(owner: &ConfigNamespace, files: &Projection, map: &ConfigMap) -> Result<ConfigMap, Reason> {
+        match plan_write(owner, "shop", files, Some(map)).map_err(|cause| cause.reason)? {
+            ConfigMapWrite::Replace(map, _) => Ok(*map),
+            other => unreachable!("it needs an update: {other:?}"),
+        }
+    }
+
+    fn written_by_old_cluster() -> ConfigMap {
+        rewritten(&owner("payments"), &files_of("old", 7, "blue"), &projected(7, "blue")).expect("its own")
+    }
+
+    #[test]
+    fn content_of_another_path_is_held() {
+        let mut moved = owner("payments");
+        moved.spec.path = "/teams/typo".to_owned();
+        assert_eq!(
+            rewritten(&moved, &files_of("old", 9, "red"), &written_by_old_cluster()),
+            Err(Reason::Held)
+        );
+    }
+
+    #[test]
+    fn store_from_older_volumes_holds_content_even_after_passing_its_revision() {
+        let (mut owner, map) = (owner("payments"), written_by_old_cluster());
+        assert_eq!(rewritten(&owner, &files_of("old", 5, "red"), &map), Err(Reason::Held));
+        owner.status.get_or_insert_default().held_config_maps = vec![hold::to_status(&map.metadata)];
+        assert_eq!(rewritten(&owner, &files_of("old", 9, "red"), &map), Err(Reason::Held));
+        let resumed = rewritten(&owner, &files_of("old", 10, "blue"), &map).expect("it is equal");
+        assert!(rewritten(&owner, &files_of("old", 11, "red"), &resumed).is_ok());
+    }
+
+    #[test]
+    fn hold_of_paused_config_map_ends_and_its_edit_stays() {
+        let (owner, mut map) = (owner("payments"), written_by_old_cluster());
+        map.annotations_mut()
+            .insert(PAUSED_ANNOTATION.to_owned(), "true".to_owned());
+        map.data = Some(files(0, "by hand").data);
+        assert_eq!(rewritten(&owner, &files_of("new", 9, "red"), &map), Err(Reason::Held));
+        let resumed = rewritten(&owner, &files_of("new", 9, "blue"), &map).expect("it had this content");
+        assert_eq!(resumed.data, map.data);
+        assert_eq!(
+            rewritten(&owner, &files_of("new", 10, "red"), &resumed),
+            Err(Reason::Paused)
+        );
     }
 
     /// Sets `managedFields` as the API server does after a write by the operator.

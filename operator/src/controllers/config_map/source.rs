@@ -3,16 +3,18 @@
 use std::collections::BTreeSet;
 
 use confman_api::client::{ClientError, OperatorClient};
-use confman_api::ids::{ConfigKey, NamespacePath};
+use confman_api::ids::{ConfigKey, NamespacePath, Timestamp};
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::problem::ProblemType;
-use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery};
+use confman_api::projection::{Projection, ProjectionFormat, ProjectionQuery, StoreHistory};
 use confman_crds::{ConfigNamespace, Projection as Spec};
 use confman_translate as translate;
 use kube::ResourceExt as _;
 
 use crate::error::Error;
+use crate::names::ClusterNames;
 use crate::reason::{Cause, Reason};
+use crate::runtime::context::Context;
 
 /// Fetches the config namespace at `path`, the path of `object`. Another object may have claimed it.
 pub(in crate::controllers) async fn fetch_namespace(
@@ -32,8 +34,9 @@ pub(in crate::controllers) async fn fetch_files(
     object: &ConfigNamespace,
     projection: &Spec,
     client: &OperatorClient,
+    context: &Context,
 ) -> Result<Result<Projection, Cause>, Error> {
-    fetch_files_without(object, projection, &[], client).await
+    fetch_files_without(object, projection, &[], client, context).await
 }
 
 /// Like `fetch_files`, leaving out the changes at the log `indexes`.
@@ -42,9 +45,15 @@ pub(in crate::controllers) async fn fetch_files_without(
     projection: &Spec,
     indexes: &[u64],
     client: &OperatorClient,
+    context: &Context,
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
-    to_files(object, projection, client.get_projection_without(&query, indexes).await)
+    to_files(
+        object,
+        projection,
+        context,
+        client.get_projection_without(&query, indexes).await,
+    )
 }
 
 /// Like `fetch_files`, for a stage that gets the last good values and the `changes` at these log indexes. Fails with
@@ -55,10 +64,37 @@ pub(in crate::controllers) async fn fetch_stage_files(
     rollout_revision: u64,
     changes: &BTreeSet<u64>,
     client: &OperatorClient,
+    context: &Context,
 ) -> Result<Result<Projection, Cause>, Error> {
     let query = build_query(object, projection)?;
     let response = client.get_stage_projection(&query, rollout_revision, changes).await;
-    to_files(object, projection, response.transpose().ok_or(Error::RolloutMoved)?)
+    to_files(
+        object,
+        projection,
+        context,
+        response.transpose().ok_or(Error::RolloutMoved)?,
+    )
+}
+
+/// Derives the store's history from its `ConfmanCluster`, because nodes before 0.7.0 do not report it.
+pub(in crate::controllers) fn assume_history(
+    object: &ConfigNamespace,
+    context: &Context,
+) -> Result<StoreHistory, Error> {
+    let names = ClusterNames::referred_to_by(object);
+    let cluster = context
+        .stores()
+        .clusters
+        .find(|cluster| ClusterNames::for_cluster(cluster) == names);
+    let history = cluster.and_then(|cluster| {
+        Some(StoreHistory {
+            cluster_id: cluster.status.as_ref()?.cluster_id.clone()?,
+            since: Timestamp::from_millis(cluster.creation_timestamp()?.0.as_millisecond()),
+            first_index: 0,
+            last_index: u64::MAX,
+        })
+    });
+    history.ok_or(Error::Incomplete("cluster ID"))
 }
 
 fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<ProjectionQuery, Error> {
@@ -70,9 +106,17 @@ fn build_query(object: &ConfigNamespace, projection: &Spec) -> Result<Projection
     })
 }
 
+/// Returns the name of `key` within the folder of `projection`, or `None` if it belongs elsewhere.
+pub(in crate::controllers) fn name_in(object: &ConfigNamespace, projection: &Spec, key: &ConfigKey) -> Option<String> {
+    let prefix = projection.folder.as_ref().map(|folder| format!("{folder}/"));
+    let shown = key.shown();
+    let name = shown.strip_prefix(&prefix.unwrap_or_default())?;
+    (!is_left_to_sibling(object, projection, key)).then(|| name.to_owned())
+}
+
 /// Whether `projection` has a file for each key, but leaves `key` to the projection of its folder. Otherwise adopting a
 /// `ConfigMap` would give its files to other workloads.
-pub(in crate::controllers) fn is_left_to_sibling(object: &ConfigNamespace, projection: &Spec, key: &ConfigKey) -> bool {
+fn is_left_to_sibling(object: &ConfigNamespace, projection: &Spec, key: &ConfigKey) -> bool {
     let shown = key.shown();
     let Some((folder, _)) = shown.split_once('/') else {
         return false;
@@ -87,10 +131,14 @@ pub(in crate::controllers) fn is_left_to_sibling(object: &ConfigNamespace, proje
 fn to_files(
     object: &ConfigNamespace,
     projection: &Spec,
+    context: &Context,
     response: Result<Projection, ClientError>,
 ) -> Result<Result<Projection, Cause>, Error> {
     match response {
         Ok(mut files) => {
+            if files.store.is_none() {
+                files.store = Some(assume_history(object, context)?);
+            }
             if let Some(name) = &projection.file_name
                 && translate::projection::projection_format(projection) != ProjectionFormat::Keys
             {

@@ -3,14 +3,17 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use confman_api::client::OperatorClient;
 use confman_api::projection::Projection;
-use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION};
+use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, Projection as Spec};
+use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
+use super::first_values::{FirstValues, was_written};
 use super::plan::{ConfigMapWrite, content_digest, plan_write};
-use super::source;
+use super::{hold, source};
 use crate::error::Error;
 use crate::names::ClusterNames;
 use crate::reason::Cause;
@@ -38,15 +41,22 @@ pub(crate) async fn refresh_projections(object: &ConfigNamespace, context: &Cont
         Arc::make_mut(&mut owner).spec.deletion_policy = active.deletion_policy;
     }
     for projection in &active.projections {
-        let fetched = source::fetch_files(&owner, projection, &connected.client).await?;
+        let fetched = source::fetch_files(&owner, projection, &connected.client, context).await?;
         // The files may hold a value that was published after a rollout was added. The object is cached before its
         // rollout is declared, so checking after the fetch leaves no gap.
         if !active_projections(object, context).is_some_and(|(latest, _)| Arc::ptr_eq(&latest, &active)) {
             break;
         }
         if let Ok(files) = fetched {
-            let name = &projection.config_map_name;
-            Box::pin(sync_config_map(&owner, name, &files, &mut synced, context)).await?;
+            Box::pin(sync_config_map(
+                &owner,
+                projection,
+                &files,
+                &mut synced,
+                &connected.client,
+                context,
+            ))
+            .await?;
         }
     }
     Ok(())
@@ -68,16 +78,20 @@ fn active_projections(
     is_unchanged.then_some((active, current))
 }
 
-/// Makes the `ConfigMap` `name` hold `files`. Returns the cause if `owner` may not write it.
+/// Makes the `ConfigMap` of `projection` have `files`. Returns the cause if `owner` may not write it.
 pub(in crate::controllers) async fn sync_config_map(
     owner: &ConfigNamespace,
-    name: &str,
+    projection: &Spec,
     files: &Projection,
     synced: &mut SyncedConfigMaps,
+    client: &OperatorClient,
     context: &Context,
 ) -> Result<Option<Cause>, Error> {
+    let name = &projection.config_map_name;
     // Take the entry out, because the state of the `ConfigMap` is unknown after a failure.
-    if let Some(cached) = synced.remove(name) {
+    if let Some(cached) = synced.remove(name)
+        && !hold::is_foreign_to(owner, &cached.metadata, files)
+    {
         let annotations = cached.metadata.annotations.as_ref();
         if annotations.and_then(|all| all.get(PROJECTION_DIGEST_ANNOTATION)) != Some(&content_digest(files)) {
             let existing = ConfigMap {
@@ -94,6 +108,17 @@ pub(in crate::controllers) async fn sync_config_map(
         }
     }
     let existing = super::read(owner, name, context).await?;
+    let first_values = FirstValues {
+        owner,
+        projection,
+        files,
+        is_new: !was_written(owner, name),
+    };
+    if existing.is_none()
+        && let Some(cause) = first_values.find_awaited(client, context).await?
+    {
+        return Ok(Some(cause));
+    }
     write_and_cache(owner, name, files, existing, synced, context).await
 }
 
@@ -110,8 +135,8 @@ async fn write_and_cache(
         Ok(write) => Box::pin(super::write(owner, write, context)).await?,
         Err(cause) => return Ok(Some(cause)),
     };
-    // The plan for an adopted `ConfigMap` depends on its content, which is never cached.
-    let cacheable = stored.filter(|map| !confman_translate::adoption::is_adopted(&map.metadata));
+    // The plan for an adopted or paused `ConfigMap` depends on its content, which is never cached.
+    let cacheable = stored.filter(|map| !adoption::is_adopted(&map.metadata) && !adoption::is_paused(&map.metadata));
     if let Some(ConfigMap { mut metadata, .. }) = cacheable {
         metadata.managed_fields = None;
         let entry = SyncedConfigMap {

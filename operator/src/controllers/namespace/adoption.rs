@@ -2,12 +2,12 @@
 
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption::{IGNORED_ANNOTATION, ignored_changes, import_command};
-use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
+use super::inventory::read_metadata;
 use crate::controllers::config_map::adopted::is_adopted_by;
-use crate::error::{Error, is_forbidden};
+use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
@@ -32,19 +32,10 @@ pub(super) async fn observe(
         Some(status) if !is_spec_in_effect => &status.projections,
         Some(_) | None => &object.spec.projections,
     };
-    let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let mut config_maps = Vec::new();
     let mut edits = Vec::new();
     for name in projections.iter().map(|projection| &projection.config_map_name) {
-        // An adopted `ConfigMap` is never cached.
-        if context.projections.lock(object).await.contains_key(name) {
-            continue;
-        }
-        let found = match api.get_metadata_opt(name).await {
-            Err(error) if is_forbidden(&error) => None,
-            found => found.map_err(Error::kubernetes("read a ConfigMap"))?,
-        };
-        let mut metadata = found.map(|found| found.metadata).unwrap_or_default();
+        let mut metadata = read_metadata(object, name, context).await?.unwrap_or_default();
         metadata.name = Some(name.clone());
         if is_adopted_by(object, &metadata) {
             config_maps.push(name.clone());

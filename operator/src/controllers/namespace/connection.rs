@@ -18,7 +18,7 @@ use crate::error::Error;
 use crate::names::{ClusterNames, FIELD_MANAGER, SHARED_CA_CONFIG_MAP};
 use crate::node_client::clients::CA_ENTRY;
 use crate::reason::{Cause, Reason};
-use crate::runtime::caches::ca_copies::FullCopy;
+use crate::runtime::caches::ca_copies::CheckedCopy;
 use crate::runtime::conditions::ConditionSpec;
 use crate::runtime::context::Context;
 
@@ -124,7 +124,7 @@ pub(super) async fn sync(
     let cause = match publish(object, in_use, &pem, context).await {
         Ok(Ok(name)) => {
             if let Some(full) = turn.as_deref_mut() {
-                *full = Some(FullCopy {
+                *full = Some(CheckedCopy {
                     name: name.clone(),
                     ca_digest: digest.clone(),
                     checked_at: Instant::now(),

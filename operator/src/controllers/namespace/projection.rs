@@ -14,6 +14,7 @@ use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
 use crate::canary::copied_values;
+use crate::controllers::config_map::first_values::is_pending;
 use crate::controllers::config_map::{self, is_snapshot_name, source, sync};
 use crate::error::Error;
 use crate::reason::{Cause, Reason};
@@ -107,7 +108,7 @@ async fn write_projections(
         let stages = resolve_stages(index, projection).map_err(|_| Error::Incomplete("valid rollout"))?;
         desired_names.extend(stages.iter().map(|stage| stage.config_map.clone()));
         desired_names.extend(stages.is_empty().then(|| name.clone()));
-        let files = match source::fetch_files(object, projection, client).await? {
+        let files = match source::fetch_files(object, projection, client, context).await? {
             Ok(files) => files,
             Err(cause) => {
                 problems.push(cause);
@@ -125,7 +126,10 @@ async fn write_projections(
             starting_rollout = starting_rollout.or(Some(name));
             continue;
         } else {
-            sync::sync_config_map(object, name, &files, synced, context).await?
+            Box::pin(sync::sync_config_map(
+                object, projection, &files, synced, client, context,
+            ))
+            .await?
         };
         problems.extend(problem.or_else(|| omitted_keys_problem(name, &files.omitted)));
     }
@@ -243,8 +247,7 @@ fn omitted_keys_problem(name: &str, omitted: &[OmittedKey]) -> Option<Cause> {
 }
 
 fn projected_condition(count: usize, secret_key_count: usize, problems: &[Cause]) -> ConditionSpec {
-    // An adoption waits for the approval of its values, which is no failure.
-    if let Some(cause) = Cause::combine(problems.iter().filter(|cause| cause.reason != Reason::AdoptionPending)) {
+    if let Some(cause) = Cause::combine(problems.iter().filter(|cause| !is_pending(&cause.reason))) {
         return cause.condition(PROJECTED, "False");
     }
     if let Some(cause) = Cause::combine(problems) {

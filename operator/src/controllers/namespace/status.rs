@@ -9,6 +9,7 @@ use confman_translate::pending::to_status;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::{Resource as _, ResourceExt as _};
 
+use super::inventory;
 use super::model::{ClusterView, DeclareResult, Observed, Plan, is_ready_and_current};
 use super::sync::{CONDITIONS_KEPT_ON_REJECTION, SYNC_CONDITIONS, SyncResult, is_stalling_condition};
 use crate::controllers::governance::{approve_command, with_restamp_hint};
@@ -52,6 +53,10 @@ pub(super) fn compute_status(
         set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
     apply_sync_result(synced, result, &observed.object, &mut next);
+    if let Some(inventory) = &synced.inventory {
+        next.held_config_maps.clone_from(&inventory.held);
+        next.written_config_maps.clone_from(&inventory.written);
+    }
     let is_outage = |reason: &Reason| matches!(reason, Reason::ClusterUnavailable | Reason::AdmissionNotEnforced);
     let desired = match (plan, result) {
         (Plan::Deleting, _) | (Plan::Declare(..), DeclareResult::NotSent) => return None,
@@ -60,10 +65,12 @@ pub(super) fn compute_status(
         (Plan::Wait(cause), _) => cause.reconciling(),
         (Plan::Stall(cause), _) => cause.stalled(),
         (Plan::UpToDate(current), _) => {
+            next.accepted_generation = next.observed_generation;
             next.revision = i64::try_from(current.revision).ok();
             ready_conditions(current.revision)
         }
         (Plan::Declare(_, command), DeclareResult::Declared(revision)) => {
+            next.accepted_generation = next.observed_generation;
             next.revision = i64::try_from(*revision).ok();
             set_stamp_digests(Some(signed_digest(&command.governance)), &observed.object, &mut next);
             ready_conditions(*revision)
@@ -81,6 +88,9 @@ pub(super) fn compute_status(
     let mut sync_conditions = merge(&synced.conditions());
     let is_unevaluated = |old: &&Condition| unevaluated_conditions(synced, result).contains(&old.type_.as_str());
     sync_conditions.extend(old.conditions.iter().filter(is_unevaluated).cloned());
+    sync_conditions.extend(merge(
+        inventory::held_condition(&observed.object, &next.held_config_maps).as_slice(),
+    ));
     let mut own_conditions = merge(&desired);
     if let Some(stalling) = sync_conditions
         .iter()
@@ -89,7 +99,9 @@ pub(super) fn compute_status(
     {
         own_conditions = merge(&Cause::from_code(&stalling.reason, &stalling.message).stalled());
     }
+    // The first values may be in a later sync wave, which waits for this object.
     if let Some(projecting) = synced.projected.as_ref().filter(|it| it.status == "Unknown")
+        && projecting.reason != Reason::AwaitingValues
         && conditions::is_true(&own_conditions, "Ready")
     {
         own_conditions = merge(&Cause::from_code(&projecting.reason, &projecting.message).reconciling());

@@ -14,6 +14,7 @@ use kube::ResourceExt as _;
 use super::adoption::{self, Adoptions, DRIFTED};
 use super::connection::{self, CA_PUBLISHED};
 use super::freeze;
+use super::inventory::Inventory;
 use super::model::{ClusterView, DeclareResult, Observed};
 use super::projection::{self, PROJECTED};
 use super::webhook::{self, WEBHOOKS_READY};
@@ -57,6 +58,8 @@ pub(super) struct SyncResult {
     /// The `Projected` condition; `None` if there are no projections.
     pub projected: Option<ConditionSpec>,
     pub adoptions: Adoptions,
+    /// `None` if the `ConfigMap`s were not read.
+    pub inventory: Option<Inventory>,
     /// The `Delivered` condition; `None` if there are no rollouts and no watch.
     pub delivered: Option<ConditionSpec>,
     /// The `WebhooksReady` condition; `None` without webhooks.
@@ -158,6 +161,7 @@ pub(super) async fn sync_namespace(
         ca_failure,
         live: Some(live),
         is_adopting: false,
+        inventory: None,
         request,
         has_unsigned_reviews,
         refused_reviews,
@@ -207,13 +211,13 @@ impl SyncResult {
         }
     }
 
-    /// Whether the `Projected`, `WebhooksReady` or `CaPublished` condition is false. The caller then polls, because the
+    /// Whether the `Projected`, `WebhooksReady` or `CaPublished` condition is not true. The caller then polls, because the
     /// fix is usually made in a `ConfigMap` or Secret that is not watched.
-    pub(super) fn has_failed_condition(&self) -> bool {
+    pub(super) fn needs_polling(&self) -> bool {
         let mut conditions = [&self.projected, &self.webhooks, &self.ca_failure]
             .into_iter()
             .flatten();
-        conditions.any(|condition| condition.status == "False")
+        conditions.any(|condition| condition.status != "True")
     }
 
     pub(super) fn conditions(&self) -> Vec<ConditionSpec> {

@@ -97,7 +97,7 @@ async fn read_log_index(owner: &RolloutOwner<'_>) -> Result<Option<u64>, Error> 
         // A watch withholds nothing, so a publish at the very moment of the handover only goes unmonitored.
         return Ok(Some(u64::MAX));
     };
-    let files = source::fetch_files(owner.object, projection, owner.node_client).await?;
+    let files = source::fetch_files(owner.object, projection, owner.node_client, owner.context).await?;
     Ok(files.ok().map(|files| files.index))
 }
 

@@ -4,6 +4,7 @@ mod diagnostics;
 mod pod;
 mod workload;
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::client::OperatorClient;
@@ -23,7 +24,8 @@ use kube::{Api, ResourceExt as _};
 
 use super::model::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::model::groups;
-use super::model::observed::{Canary, Content, Observed, StagedProjection, is_running};
+use super::model::observed::{Canary, Content, Observed, StagedProjection, is_running, unfailed_changes};
+use crate::controllers::config_map::first_values::{FirstValues, awaiting};
 use crate::controllers::config_map::{self, source};
 use crate::controllers::delivery;
 use crate::error::{Error, is_forbidden};
@@ -40,6 +42,7 @@ pub(super) struct RolloutOwner<'a> {
     pub(super) object: &'a ConfigNamespace,
     pub(super) path: NamespacePath,
     pub(super) cluster: &'a ConfmanCluster,
+    pub(super) cluster_id: &'a str,
     pub(super) node_client: &'a OperatorClient,
     pub(super) context: &'a Context,
 }
@@ -93,13 +96,8 @@ impl<'a> RolloutOwner<'a> {
             let mut config_maps: Vec<_> = stages.map(|stage| stage.config_map.clone()).collect();
             config_maps.extend((projection.rollout.is_none() && has_restart_stage).then(|| name.clone()));
             if !config_maps.is_empty() {
-                let mut found = self
-                    .observe_projection(projection, config_maps, &observed.state)
-                    .await?;
-                found.stored = stored_rollouts
-                    .iter()
-                    .find(|stored| stored.config_map_name == *name)
-                    .cloned();
+                let stored = stored_rollouts.iter().find(|stored| stored.config_map_name == *name);
+                let found = Box::pin(self.observe_projection(projection, config_maps, stored, &observed.state)).await?;
                 observed.projections.push(found);
             }
         }
@@ -155,10 +153,12 @@ impl<'a> RolloutOwner<'a> {
         &self,
         projection: &Projection,
         names: Vec<String>,
+        stored: Option<&RolloutStatus>,
         state: &RolloutState,
     ) -> Result<StagedProjection, Error> {
         let mut found = StagedProjection {
             name: projection.config_map_name.clone(),
+            stored: stored.cloned(),
             ..StagedProjection::default()
         };
         for name in names {
@@ -168,14 +168,58 @@ impl<'a> RolloutOwner<'a> {
             };
             found.config_maps.push((name, existing));
         }
-        let views: BTreeSet<_> = state.stage_views.iter().map(|view| &view.changes).collect();
-        for changes in views {
-            let files =
-                source::fetch_stage_files(self.object, projection, state.view.revision, changes, self.node_client)
-                    .await?;
-            found.contents.insert(changes.clone(), files.map(Content::from));
+        for view in &state.stage_views {
+            self.render(projection, state, view.changes.clone(), &mut found).await?;
+        }
+        let is_new = found.is_new(self.object);
+        if is_new || found.has_foreign_config_map(self.object, state) {
+            self.render(projection, state, unfailed_changes(state), &mut found)
+                .await?;
+        }
+        if let Some(last_good) = found.last_good(state)
+            && found.is_missing()
+        {
+            let first_values = FirstValues {
+                owner: self.object,
+                projection,
+                files: &last_good.files,
+                is_new,
+            };
+            let is_rolling_out = is_new
+                && found
+                    .upcoming(state)
+                    .is_some_and(|upcoming| upcoming.digest != last_good.digest);
+            found.awaited = if is_rolling_out {
+                Some(awaiting(&found.name, "they are published, and are passing the rollout"))
+            } else {
+                first_values.find_awaited(self.node_client, self.context).await?
+            };
         }
         Ok(found)
+    }
+
+    /// Adds the files with the last good values and `changes` to `found`, unless it has them.
+    async fn render(
+        &self,
+        projection: &Projection,
+        state: &RolloutState,
+        changes: BTreeSet<u64>,
+        found: &mut StagedProjection,
+    ) -> Result<(), Error> {
+        if let Entry::Vacant(entry) = found.contents.entry(changes) {
+            let revision = state.view.revision;
+            let files = source::fetch_stage_files(
+                self.object,
+                projection,
+                revision,
+                entry.key(),
+                self.node_client,
+                self.context,
+            )
+            .await?;
+            entry.insert(files.map(Content::from));
+        }
+        Ok(())
     }
 
     /// Reads how far the descendants that the running stages select have got with the running changes.

@@ -13,6 +13,7 @@ mod copies;
 mod evidence;
 mod failure;
 pub(super) mod health;
+mod holds;
 mod members;
 mod mirror;
 mod monitor;
@@ -86,10 +87,14 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
         .or(copy_blocker);
     let mut values = pass.members.iter().flat_map(|member| &member.values);
     let has_copies = values.all(|values| values.copied.is_empty() || values.available_since.is_some());
-    let is_written = has_copies && maps.iter().all(|map| map.is_written || map.is_deferred);
+    let holds = maps.iter().filter_map(|map| map.hold);
+    let is_held = holds::blocks_queue(holds.clone());
+    let is_change_hidden = is_held && holds.clone().any(|hold| hold.hides_change);
+    let is_written = has_copies && !is_change_hidden && maps.iter().all(|map| map.is_written || map.is_deferred);
     let soak = pass.deliver(is_written, write_blocker.is_some());
     // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
-    pass.plan_moves(is_written || write_blocker.is_some(), write_blocker.is_some());
+    let may_start = (is_written || write_blocker.is_some()) && !is_held;
+    pass.plan_moves(may_start, write_blocker.is_some());
     pass.plan_undos();
     pass.report(&soak, write_blocker);
     for (status, projection) in mirrors.iter_mut().zip(&observed.projections) {

@@ -2,7 +2,9 @@
 
 pub(super) mod events;
 
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, RolloutStatus, WatchProgress};
+use confman_crds::{
+    ConfigNamespace, ConfigNamespaceStatus, ROLLOUT_RETRY_ANNOTATION, ReaderProgress, RolloutStatus, WatchProgress,
+};
 use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;
 use serde::Serialize;
@@ -20,6 +22,28 @@ pub(super) struct RolloutProgress {
     pub(super) rollouts: Vec<RolloutStatus>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) watch_progress: Option<WatchProgress>,
+}
+
+/// Returns the progress from which the ledger of the cluster `cluster_id` goes on. Log indexes mean nothing in another
+/// cluster, but the record of which files the pods have stays true, and spares them a restart.
+pub(super) fn in_cluster(mut stored: WatchProgress, object: &ConfigNamespace, cluster_id: &str) -> WatchProgress {
+    let mut copies = Vec::new();
+    if stored.cluster_id != cluster_id {
+        copies = stored.rollout.map(|own| own.copies).unwrap_or_default();
+        let mut workloads = stored.workloads;
+        workloads.retain(|workload| workload.restart.iter().any(|restart| !restart.config_maps.is_empty()));
+        stored = WatchProgress {
+            cluster_id: cluster_id.to_owned(),
+            workloads,
+            ..WatchProgress::default()
+        };
+    }
+    stored.rollout.get_or_insert_with(|| ReaderProgress {
+        retry_annotation: object.annotations().get(ROLLOUT_RETRY_ANNOTATION).cloned(),
+        copies,
+        ..ReaderProgress::default()
+    });
+    stored
 }
 
 impl RolloutProgress {

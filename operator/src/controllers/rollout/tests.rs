@@ -10,6 +10,7 @@ mod incidents;
 mod nodes;
 mod ordering;
 mod properties;
+mod recovery;
 mod simulation;
 mod watch;
 mod workloads;

@@ -1,5 +1,5 @@
-//! Coordinates the new `ConfigNamespace`s that share one copy of a cluster's CAs. They take turns at adding their owner
-//! references, because concurrent updates conflict. Once the copy has no room for more owners, they share one check of it.
+//! Coordinates the new `ConfigNamespace`s that share one copy of a cluster's CAs. They take turns at writing it,
+//! because concurrent updates conflict, and then share one check of it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,12 +12,12 @@ use tokio::sync::OwnedMutexGuard;
 
 use crate::names::ClusterNames;
 
-/// A check is shared only briefly, because the copy may be edited or lose its owners.
+/// A check is shared only briefly, because the copy may be edited.
 const MAX_AGE: Duration = Duration::from_secs(2);
 
 /// The Kubernetes namespace of a copy, and the cluster whose CAs it holds.
 type Key = (String, ClusterNames);
-type Entry = Arc<tokio::sync::Mutex<Option<FullCopy>>>;
+type Entry = Arc<tokio::sync::Mutex<Option<CheckedCopy>>>;
 
 /// Clones share state.
 #[derive(Clone, Default)]
@@ -25,14 +25,14 @@ pub(crate) struct CaCopies {
     entries: Arc<Mutex<BTreeMap<Key, Entry>>>,
 }
 
-/// A copy that was up to date, and had no room for another owner.
-pub(crate) struct FullCopy {
+/// A copy that was up to date.
+pub(crate) struct CheckedCopy {
     pub name: String,
     pub ca_digest: String,
     pub checked_at: Instant,
 }
 
-impl FullCopy {
+impl CheckedCopy {
     /// Whether the copy had the CAs with this digest a moment ago.
     pub(crate) fn is_current(&self, ca_digest: &str) -> bool {
         self.ca_digest == ca_digest && self.is_recent()
@@ -45,7 +45,7 @@ impl FullCopy {
 
 impl CaCopies {
     /// Waits for the turn of `object` at its copy.
-    pub(crate) async fn lock(&self, object: &ConfigNamespace) -> OwnedMutexGuard<Option<FullCopy>> {
+    pub(crate) async fn lock(&self, object: &ConfigNamespace) -> OwnedMutexGuard<Option<CheckedCopy>> {
         self.entry(object).lock_owned().await
     }
 
@@ -63,7 +63,7 @@ impl CaCopies {
 fn has_recent_check(entry: &Entry) -> bool {
     entry
         .try_lock()
-        .is_ok_and(|copy| copy.as_ref().is_some_and(FullCopy::is_recent))
+        .is_ok_and(|copy| copy.as_ref().is_some_and(CheckedCopy::is_recent))
 }
 
 #[cfg(test)]
@@ -96,7 +96,7 @@ mod tests {
     async fn check_is_shared_until_it_is_old_or_the_ca_changes() {
         let copies = CaCopies::default();
         let object = object("team", "demo");
-        *copies.lock(&object).await = Some(FullCopy {
+        *copies.lock(&object).await = Some(CheckedCopy {
             name: "ca".to_owned(),
             ca_digest: "first".to_owned(),
             // A time ahead keeps the check recent on a slow machine.

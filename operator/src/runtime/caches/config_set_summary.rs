@@ -33,6 +33,8 @@ struct SpecKeys {
     json_values: BTreeMap<String, IgnoredAny>,
     secret_refs: BTreeMap<String, IgnoredAny>,
     binary_values: BTreeMap<String, IgnoredAny>,
+    standby: Option<IgnoredAny>,
+    expires_after: Option<IgnoredAny>,
 }
 
 impl ConfigSetSummary {
@@ -45,6 +47,11 @@ impl ConfigSetSummary {
     pub fn is_sibling_of(&self, other: &Self) -> bool {
         let is_for_same = self.targets_namespace(other.metadata.namespace.as_ref(), &other.spec.namespace_ref.name);
         is_for_same && self.metadata.name != other.metadata.name
+    }
+
+    /// Whether its values are meant to stay, unlike those of a standby or temporary change.
+    pub(crate) const fn is_permanent(&self) -> bool {
+        self.spec.standby.is_none() && self.spec.expires_after.is_none()
     }
 
     pub fn keys(&self) -> impl Iterator<Item = &String> {

@@ -80,5 +80,8 @@ pub(super) fn plan_config_map_write(
     name: &str,
     files: &Files,
 ) -> Result<ConfigMapWrite, Cause> {
-    config_map::plan_write(observed.owner, name, files, observed.config_maps.get(name))
+    // The files of a snapshot do not name their store.
+    let mut files = files.clone();
+    files.store.clone_from(&observed.live_content.store);
+    config_map::plan_write(observed.owner, name, &files, observed.config_maps.get(name))
 }

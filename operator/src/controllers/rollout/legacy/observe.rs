@@ -13,7 +13,7 @@ use super::contents::required_snapshots;
 use super::failed::{self, LeftOut};
 use super::observed::Observed;
 use crate::controllers::config_map::plan::{content_digest, to_projection};
-use crate::controllers::config_map::{self, snapshot_name, source};
+use crate::controllers::config_map::{self, hold, snapshot_name, source};
 use crate::controllers::rollout::observe::RolloutOwner;
 use crate::error::Error;
 use crate::names::cluster_version;
@@ -38,8 +38,14 @@ impl<'a> RolloutOwner<'a> {
                 Err(error) => return source::classify_error(name, error).map(Err),
             }
         }
-        let fetched =
-            source::fetch_files_without(self.object, projection, &left_out.indexes(), self.node_client).await?;
+        let fetched = source::fetch_files_without(
+            self.object,
+            projection,
+            &left_out.indexes(),
+            self.node_client,
+            self.context,
+        )
+        .await?;
         let (live_content, render_failure) = match (fetched, &stored_status) {
             (Ok(live_content), _) => (live_content, None),
             // Keep monitoring the previous change even though the newest cannot be rendered.
@@ -68,6 +74,12 @@ impl<'a> RolloutOwner<'a> {
         let mut config_maps = BTreeMap::new();
         for stage in stages {
             let found = config_map::read(self.object, &stage.config_map, self.context).await?;
+            if found
+                .as_ref()
+                .is_some_and(|map| hold::is_held(self.object, map, &live_content))
+            {
+                return Ok(Err(hold::describe(self.object, &stage.config_map)));
+            }
             config_maps.extend(found.map(|map| (stage.config_map.clone(), map)));
         }
         // Read every snapshot that the plan may need: for the stored status, the stages' current contents and the live

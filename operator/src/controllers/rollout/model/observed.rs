@@ -13,6 +13,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use super::facts::{Pod, parse_time, to_duration, to_time};
 use super::groups::Group;
 use crate::controllers::config_map::adopted::awaits_adoption;
+use crate::controllers::config_map::first_values::was_written;
+use crate::controllers::config_map::hold;
 use crate::controllers::config_map::plan::content_digest;
 use crate::controllers::delivery::InheritedReport;
 use crate::reason::Cause;
@@ -49,6 +51,48 @@ pub(crate) struct StagedProjection {
     pub(crate) config_maps: Vec<(String, Result<Option<ConfigMap>, Cause>)>,
     /// Its files for each set of changes that some stage gets.
     pub(crate) contents: BTreeMap<BTreeSet<u64>, Result<Content, Cause>>,
+    /// Why its `ConfigMap`s are not to be created yet.
+    pub(crate) awaited: Option<Cause>,
+}
+
+impl StagedProjection {
+    pub(crate) fn is_missing(&self) -> bool {
+        self.config_maps.iter().all(|(_, map)| matches!(map, Ok(None)))
+    }
+
+    /// Whether none of its `ConfigMap`s has ever existed.
+    pub(crate) fn is_new(&self, owner: &ConfigNamespace) -> bool {
+        self.is_missing() && !self.config_maps.iter().any(|(name, _)| was_written(owner, name))
+    }
+
+    fn existing(&self) -> impl Iterator<Item = &ConfigMap> {
+        self.config_maps
+            .iter()
+            .filter_map(|(_, map)| map.as_ref().ok()?.as_ref())
+    }
+
+    pub(crate) fn last_good(&self, state: &RolloutState) -> Option<&Content> {
+        self.contents.get(&state.stage_views.last()?.changes)?.as_ref().ok()
+    }
+
+    /// Its files once the queued and running changes are delivered. They are read only for a new or held projection.
+    pub(crate) fn upcoming(&self, state: &RolloutState) -> Option<&Content> {
+        self.contents.get(&unfailed_changes(state))?.as_ref().ok()
+    }
+
+    pub(crate) fn has_foreign_config_map(&self, owner: &ConfigNamespace, state: &RolloutState) -> bool {
+        let Some(content) = self.last_good(state) else {
+            return false;
+        };
+        self.existing()
+            .any(|map| hold::is_foreign_to(owner, &map.metadata, &content.files))
+    }
+}
+
+pub(crate) fn unfailed_changes(state: &RolloutState) -> BTreeSet<u64> {
+    let changes = state.view.changes.iter().chain(&state.view.covered);
+    let unfailed = changes.filter(|change| change.state != RolloutChangeState::Failed);
+    unfailed.map(|change| change.index).collect()
 }
 
 pub(crate) struct Content {

@@ -7,8 +7,10 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
 use super::health::SOAK_POLL_INTERVAL;
+use super::holds::{self, Hold};
 use crate::controllers::config_map::DENIAL_REASONS;
 use crate::controllers::config_map::adopted::{Repair, last_repair};
+use crate::controllers::config_map::hold::describe as describe_hold;
 use crate::controllers::config_map::plan::{ConfigMapWrite, plan_write, to_projection};
 use crate::controllers::rollout::model::facts::{Actions, Facts, STALLED_POLL_INTERVAL, Step, parse_time, to_duration};
 use crate::controllers::rollout::model::groups::Group;
@@ -29,6 +31,7 @@ pub(super) struct StagedMap<'a> {
     pub(super) is_written: bool,
     /// Whether it keeps its files for now, while an earlier stage tries a new setting.
     pub(super) is_deferred: bool,
+    pub(super) hold: Option<Hold>,
     /// A time just before the view of its stage was written.
     pub(super) written_at: Option<Timestamp>,
 }
@@ -44,6 +47,12 @@ pub(super) fn plan<'a>(
     let mut status = projection.stored.clone().unwrap_or_default();
     status.config_map_name.clone_from(&projection.name);
     let stored_stages = std::mem::take(&mut status.stages);
+    if let Some(cause) = holds::find_awaited(observed, facts, projection) {
+        status.blocked = None;
+        status.problem = Some(to_problem(cause.clone()));
+        actions.requeue_within(SOAK_POLL_INTERVAL);
+        return status;
+    }
     let stored_revision = observed.stored_progress.rollout.as_ref().map(|own| own.revision);
     let has_moved = stored_revision != Some(saturating_i64(observed.state.view.revision));
     let steps_before = actions.steps.len();
@@ -79,7 +88,16 @@ pub(super) fn plan<'a>(
         let mut is_written = false;
         let was_deferred = std::mem::take(&mut stage.deferred);
         let may_wait = (was_deferred || !has_moved) && !are_earlier_settled && observed.position() < Some(position);
+        let hold = present
+            .zip(current.as_ref())
+            .and_then(|map| holds::find(observed, projection, map, position, &stage));
+        stage.held = hold.is_some();
         match (observed.content(projection, position), existing) {
+            _ if stage.held => {
+                problems.push(describe_hold(observed.owner, name));
+                stage.digest = current.unwrap_or_default();
+                is_written = true;
+            }
             (None, _) => {}
             (Some(Err(cause)), _) | (_, Err(cause)) => problems.push(cause.clone()),
             // New files without a move of the ledger come from a setting, such as the format. They follow the stages too.
@@ -119,23 +137,29 @@ pub(super) fn plan<'a>(
             is_written,
             is_deferred: stage.deferred,
             written_at,
+            hold,
         });
         status.stages.push(stage);
     }
+    let has_writes = actions.steps.len() > steps_before;
+    record_problems(observed, problems, has_writes, &mut status);
+    if status.problem.is_some() {
+        actions.requeue_within(STALLED_POLL_INTERVAL);
+    }
+    status
+}
+
+fn record_problems(observed: &Observed<'_>, mut problems: Vec<Cause>, has_writes: bool, status: &mut RolloutStatus) {
     // A denied write is retried, and the denial stays in the status until it succeeds.
     let is_denial = |problem: &ProjectionProblem| DENIAL_REASONS.contains(&Reason::from(problem.reason.as_str()));
     let mut copies = observed.stored_progress.rollout.iter().flat_map(|own| &own.copies);
-    let is_writing = actions.steps.len() > steps_before || copies.any(|name| !observed.copies.contains_key(name));
+    let is_writing = has_writes || copies.any(|name| !observed.copies.contains_key(name));
     if !status.problem.as_ref().is_some_and(is_denial) || !is_writing {
         problems.dedup();
         let blocker = problems.iter().find(|cause| cause.reason != Reason::AdoptionPending);
         status.blocked = blocker.map(|cause| cause.message.clone());
         status.problem = Cause::combine(&problems).map(to_problem);
     }
-    if status.problem.is_some() {
-        actions.requeue_within(STALLED_POLL_INTERVAL);
-    }
-    status
 }
 
 /// Plans the write that gives `content` to the `ConfigMap` `name`, unless it has that.

@@ -35,6 +35,7 @@ pub(super) fn plan(
     let mut blocker = None;
     for name in &own.copies {
         if let Some(map) = maps.iter().find(|map| copied_values(map.name, name).is_some())
+            && map.hold.is_none()
             && let Some(Ok(content)) = observed.content(map.projection, *positions.get(name).unwrap_or(&map.position))
             && let Err(cause) = config_maps::write(observed, name, content, observed.copies.get(name), actions)
         {

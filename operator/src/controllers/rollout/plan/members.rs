@@ -8,7 +8,9 @@ use kube::ResourceExt as _;
 
 use super::config_maps::StagedMap;
 use super::health;
+use super::holds;
 use super::values::{self, Exposure, Values};
+use crate::controllers::config_map::first_values::has_no_keys;
 use crate::controllers::rollout::model::facts::{Facts, Pod, Workload};
 use crate::controllers::rollout::model::groups::{Group, GroupKind};
 use crate::controllers::rollout::model::observed::Observed;
@@ -135,6 +137,9 @@ pub(super) fn describe<'a>(
         let mut status = health::stored_or_new_status(&observed.stored_progress.workloads, &name);
         let mut values = None;
         let workload = match (facts.workloads.get(&name), restarting) {
+            (Some(Ok(workload)), _) if awaits_first_values(observed, facts, workload, maps) => {
+                Ok(health::NOT_INSTALLED_WORKLOAD.clone())
+            }
             (Some(Ok(workload)), Some(group)) => find_maps(observed, &name, workload, group, maps).map(|used| {
                 if used.is_empty() && workload.config_maps.iter().any(|name| observed.awaits_adoption(name)) {
                     return health::NOT_INSTALLED_WORKLOAD.clone();
@@ -185,6 +190,30 @@ pub(super) fn describe<'a>(
         deal_out_pods(observed, group, &mut members);
     }
     members
+}
+
+/// Whether `workload` has yet to get the values that it needs to start. They need no opt-in, and there is nothing to
+/// compare them with or to return to.
+fn awaits_first_values(observed: &Observed<'_>, facts: &Facts, workload: &Workload, maps: &[StagedMap<'_>]) -> bool {
+    let projections = observed.projections.iter();
+    let awaited = projections.filter(|projection| holds::find_awaited(observed, facts, projection).is_some());
+    let mut awaited_maps = awaited.flat_map(|projection| &projection.config_maps);
+    let used: Vec<_> = maps
+        .iter()
+        .filter(|map| workload.config_maps.contains(map.name))
+        .collect();
+    if awaited_maps.any(|(name, _)| workload.config_maps.contains(name)) {
+        return used.is_empty() || health::is_down(workload);
+    }
+    // Its `ConfigMap`s may have been created empty, before anything announced their values.
+    let is_empty = |map: &&StagedMap<'_>| {
+        let mut specs = observed.owner.spec.projections.iter();
+        let spec = specs.find(|spec| spec.config_map_name == map.projection.name);
+        let last_good = map.projection.last_good(&observed.state);
+        spec.zip(last_good)
+            .is_some_and(|(spec, content)| has_no_keys(spec, &content.files))
+    };
+    workload.opted_in_to.is_none() && health::is_down(workload) && !used.is_empty() && used.iter().all(is_empty)
 }
 
 fn live_exposure(observed: &Observed<'_>, group: &Group) -> Exposure {

@@ -121,6 +121,12 @@ fn stored_or_new_status<'s>(
         }
         status.files.clone_from(&values.files);
     }
+    if values.is_newly_held {
+        status.values.clone_from(&values.initial);
+        status.canary_values = None;
+        status.exposed.clear();
+        status.spared = None;
+    }
     if status.values == values.all {
         status.startup_values.clone_from(&values.startup);
     }

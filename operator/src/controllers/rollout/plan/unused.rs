@@ -5,7 +5,7 @@ use confman_api::projection::Publication;
 use confman_crds::{Projection, ProjectionFormat, UnusedKeys};
 
 use super::members::Member;
-use crate::controllers::config_map::source::is_left_to_sibling;
+use crate::controllers::config_map::source::name_in;
 use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
 
@@ -67,22 +67,12 @@ fn reach(observed: &Observed<'_>, member: &Member<'_>, key: &ConfigKey) -> Reach
 }
 
 fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Member<'_>, key: &ConfigKey) -> Reach {
-    let prefix = projection
-        .folder
-        .as_ref()
-        .map(|folder| format!("{folder}/"))
-        .unwrap_or_default();
-    let shown = key.shown();
-    let Some(name) = shown
-        .strip_prefix(&prefix)
-        .filter(|_| !is_left_to_sibling(observed.owner, projection, key))
-    else {
+    let Some(name) = name_in(observed.owner, projection, key) else {
         return Reach::Unused;
     };
-    let staged = observed
-        .projections
-        .iter()
-        .find(|staged| staged.name == projection.config_map_name && !observed.awaits_adoption(&staged.name));
+    let staged = observed.projections.iter().find(|staged| {
+        staged.name == projection.config_map_name && staged.awaited.is_none() && !observed.awaits_adoption(&staged.name)
+    });
     let Some((staged, workload)) = staged.zip(member.workload.as_ref().ok()) else {
         return Reach::Elsewhere;
     };
@@ -100,7 +90,7 @@ fn reach_through(observed: &Observed<'_>, projection: &Projection, member: &Memb
             contents.find_map(|content| content.files.data.keys().next())
         }
     };
-    let file = file.map_or(name, String::as_str);
+    let file = file.unwrap_or(&name);
     let is_projected = projection.files.is_empty() || projection.files.iter().any(|listed| listed == file);
     if is_projected && workload.uses_file(config_map, file) {
         Reach::Used

@@ -56,6 +56,8 @@ pub(super) struct Values {
     pub(super) canary: Option<String>,
     /// The values that the pods are taken to have when the workload joins the rollout.
     pub(super) initial: String,
+    /// Whether one of `config_maps` has just been held. Whatever it has is no reason to restart a pod.
+    pub(super) is_newly_held: bool,
     pub(super) exposure: Exposure,
     /// Since when a starting container can get them; `None` while a `ConfigMap` lacks them.
     pub(super) available_since: Option<Timestamp>,
@@ -143,6 +145,7 @@ pub(super) fn identify(
         source,
         position,
         is_mounted,
+        is_newly_held: maps.iter().any(|map| map.hold.is_some_and(|hold| hold.is_new)),
         all,
         canary,
         exposure,
@@ -168,6 +171,9 @@ impl<'a> Views<'a> {
     }
 
     fn digest_at(&self, map: &StagedMap<'_>, position: usize) -> Option<String> {
+        if map.hold.is_some() {
+            return Some(self.digest_of(map, map.current.as_ref()?));
+        }
         let earliest = if self.source == Source::Copies { 0 } else { map.position };
         let content = self.observed.content(map.projection, position.max(earliest))?;
         Some(self.digest_of(map, content.as_ref().ok()?))

@@ -44,6 +44,7 @@ pub(super) enum Publish {
     Activation,
 }
 
+#[derive(Clone)]
 pub(super) struct Nodes {
     pub(super) core: Core,
     /// The last log index.

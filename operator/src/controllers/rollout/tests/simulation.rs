@@ -18,9 +18,10 @@ use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::IDLE_POLL_INTERVAL;
 use crate::controllers::rollout::model::facts::{Actions, Facts, Step};
 use crate::controllers::rollout::model::groups;
-use crate::controllers::rollout::model::observed::{Observed, StagedProjection};
+use crate::controllers::rollout::model::observed::{Observed, StagedProjection, unfailed_changes};
 use crate::controllers::rollout::plan::{Planned, plan};
 use crate::controllers::rollout::plan::{blame, health};
+use crate::controllers::rollout::status::in_cluster;
 use crate::rollout_phase::saturating_i64;
 use crate::runtime::prometheus::Query;
 
@@ -121,6 +122,22 @@ impl World {
         world
     }
 
+    /// Replaces the nodes with `backup`, under a new cluster ID.
+    pub(super) fn restore(&mut self, backup: Nodes) {
+        self.note("* restore");
+        let now = self.nodes.core.now;
+        self.nodes = backup;
+        self.nodes.core.now = now;
+        let mut progress = in_cluster(
+            self.progress().clone(),
+            &self.owner,
+            &format!("restored at {}", self.now),
+        );
+        progress.rollout.get_or_insert_default().covers_all = true;
+        self.status.watch_progress = Some(progress);
+        self.due_at = self.now;
+    }
+
     pub(super) fn killed_after(mut self, writes: usize) -> Self {
         self.write_limit = writes;
         self
@@ -155,15 +172,22 @@ impl World {
                 .config_maps
                 .push((name.to_owned(), Ok(self.config_maps.get(name).cloned())));
         }
-        for view in &state.stage_views {
+        let views = state.stage_views.iter().map(|view| view.changes.clone());
+        for changes in views.chain([unfailed_changes(state)]) {
             let render = || Files {
                 index: state.content_revision,
-                data: self.nodes.values(&view.changes),
+                data: self.nodes.values(&changes),
+                store: Some(confman_api::projection::StoreHistory {
+                    cluster_id: self.progress().cluster_id.clone(),
+                    since: confman_api::ids::Timestamp::from_millis(0),
+                    first_index: 0,
+                    last_index: u64::MAX,
+                }),
                 ..Files::default()
             };
             found
                 .contents
-                .entry(view.changes.clone())
+                .entry(changes.clone())
                 .or_insert_with(|| Ok(render().into()));
         }
         found
