@@ -1700,7 +1700,6 @@ resolve! {
     confman_formats::content::ContentType [from_file] []
     confman_formats::spring::Setting [] [boolean line name pointer text]
     confman_node::cli::audit::VerifiedExport [is_complete] [has_begin]
-    confman_node::net::serve::Listener [heard] []
     confman_schema::CompiledSchema [covers_settings_of missing_feature_warning] []
     confman_schema::SchemaSet [checks_content describe_unportable has_independent_keys] []
     confman_store::StateReader [has_member] []
