@@ -1,13 +1,14 @@
 //! Records how a workload was doing before it got a change, so that the change is not blamed for an outage that began
 //! earlier, for a new image, or for what a change that was taken back has left behind.
 
+use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
 
 use super::health;
 use super::members::Member;
 use super::values::Exposure;
-use crate::controllers::rollout::model::facts::{Pod, PodState, parse_time, to_time};
+use crate::controllers::rollout::model::facts::{Pod, PodState, parse_time, to_duration, to_time};
 use crate::controllers::rollout::model::observed::Observed;
 
 /// A pod counts as healthy again this long after a restart, which is also when the kubelet resets its back-off.
@@ -60,6 +61,33 @@ fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
     }
 }
 
+/// Whether the pods of `member` are on their way to other values, so that their health says nothing yet.
+pub(super) fn is_returning(member: &Member<'_>, now: Timestamp) -> bool {
+    member.is_restarting() && member.status.state != DeliveryState::Failed && !fails_on_last_good_values(member, now)
+}
+
+/// Whether a pod that has arrived at the last good values does not run on them, so that the restart cannot finish.
+fn fails_on_last_good_values(member: &Member<'_>, now: Timestamp) -> bool {
+    let (Ok(workload), Some(values), Some(restart)) = (&member.workload, &member.values, &member.status.restart) else {
+        return false;
+    };
+    let is_available =
+        values.available_since.is_some() && restart.values == values.all && restart.refreshed_by.is_none();
+    if member.exposure() != Exposure::None || !is_available || restart.canary_values.is_some() {
+        return false;
+    }
+    let has_arrived = |pod: &&Pod| {
+        (restart.annotation.is_none() || pod.restart_annotation == restart.annotation)
+            && !pod.is_in(&restart.evicting)
+            && !pod.is_in(&restart.outdated)
+    };
+    // While other pods serve, a slow starter gets its full deadline.
+    let deadline = to_duration(member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
+    let is_late = |pod: &Pod| health::is_down(workload) || now.duration_since(pod.changed_at) > deadline;
+    let mut arrived = workload.active_pods().filter(has_arrived);
+    arrived.any(|pod| pod.state == PodState::Crashing || (health::is_stuck(pod, workload, now) && is_late(pod)))
+}
+
 /// Updates the baseline of `member`. `began_at` is set when the planner first sees that it may have new changes.
 pub(super) fn update(
     observed: &Observed<'_>,
@@ -70,9 +98,10 @@ pub(super) fn update(
 ) {
     forgive_crashes(member, returned_at(own));
     let has_overtaken = observed.running().count() > observed.tested().count();
-    let is_returning = member.is_restarting() && member.status.state != DeliveryState::Failed;
     let is_unexposed = member.exposure() == Exposure::None && !has_overtaken;
-    if member.status.template.is_none() || ((is_unexposed || began_at.is_some()) && !is_returning) {
+    // An outage that ends during a restart must not excuse the next change.
+    let is_known = !is_returning(member, now) || (is_unexposed && member.status.was_down);
+    if member.status.template.is_none() || ((is_unexposed || began_at.is_some()) && is_known) {
         record(member, began_at.filter(|_| member.live == Exposure::All), own, now);
     } else if member
         .workload

@@ -7,6 +7,7 @@ use super::baseline;
 use super::blame::{self, HealthFailure, Source};
 use super::members::{Evidence, Member};
 use super::pass::Pass;
+use crate::controllers::rollout::model::facts::PodState;
 use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
 
@@ -19,6 +20,11 @@ pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: He
     }
     if is_of_watch(pass, &failure) && has_live_failure(observed) {
         failure.other_cause.get_or_insert(blame::EARLIER_FAILURE_MESSAGE);
+    }
+    if pass.members.iter().any(is_cured) {
+        failure
+            .other_cause
+            .get_or_insert("another workload was down without it");
     }
     let Some(why) = failure.other_cause else {
         record(pass, &failure, &suspects);
@@ -48,6 +54,12 @@ pub(super) fn handle(pass: &mut Pass<'_>, attempt: &AttemptView, mut failure: He
     pass.own.outage = Some(cause.clone());
     pass.requeue(&cause);
     true
+}
+
+/// Whether `member` was down on the last good values, and serves only from pods that have the changes.
+fn is_cured(member: &Member<'_>) -> bool {
+    let serving = member.pods().iter().filter(|pod| pod.state == PodState::Ready);
+    member.status.was_down && serving.map(|pod| member.evidence(pod) != Evidence::Lacks).min() == Some(true)
 }
 
 /// Whether watched applications still have a change that has failed, since a watch withholds nothing.

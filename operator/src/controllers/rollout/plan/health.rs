@@ -143,6 +143,13 @@ pub(crate) fn is_failing(pod: &Pod, now: Timestamp) -> bool {
     pod.state == PodState::Crashing || (is_unready(pod) && now.duration_since(pod.changed_at) > UNREADY_GRACE_PERIOD)
 }
 
+/// Whether `pod` is failing or, in a `workload` that is down, is overdue to become ready for the first time.
+pub(super) fn is_stuck(pod: &Pod, workload: &Workload, now: Timestamp) -> bool {
+    let is_overdue = matches!(pod.state, PodState::Waiting | PodState::Starting)
+        && now.duration_since(pod.created_at) > UNREADY_GRACE_PERIOD;
+    is_failing(pod, now) || (is_overdue && is_down(workload))
+}
+
 /// Whether `workload` is fully updated, has a ready pod (unless it is scaled to zero) and has no failing pod. Only then
 /// can a later failure be blamed on a change.
 pub(crate) fn is_healthy(workload: &Workload, now: Timestamp) -> bool {

@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{EVICTION_DIVISOR, Restarts, Shortfall};
 use crate::controllers::rollout::model::facts::{Pod, PodState, parse_time};
-use crate::controllers::rollout::plan::health::{describe_pod, is_failing};
+use crate::controllers::rollout::plan::health::{describe_pod, is_down, is_failing, is_stuck};
 use crate::controllers::rollout::plan::selection::UNKNOWN_POD_HINT;
 use crate::controllers::rollout::plan::values::Source;
 
@@ -110,8 +110,9 @@ impl Restarts<'_> {
         if let Some(pod) = others.iter().find(may_become_canary).or(unready) {
             return Some(Shortfall::Waiting(describe_pod(pod)));
         }
-        let is_stuck = |pod: &Pod| is_failing(pod, self.now) && pod.restart_annotation == status.annotation;
-        let is_rolling = status.annotation.is_some() && !self.workload.active_pods().any(is_stuck);
+        let stops_restart =
+            |pod: &Pod| is_stuck(pod, self.workload, self.now) && pod.restart_annotation == status.annotation;
+        let is_rolling = status.annotation.is_some() && !self.workload.active_pods().any(stops_restart);
         // An ordered `StatefulSet` creates no further pod until its failing one has been cured.
         let awaits_cure = self.workload.is_ordered
             && canaries.len() + others.len() == self.workload.pods().len()
@@ -156,7 +157,7 @@ impl Restarts<'_> {
             open + canaries
         };
         let is_for_all = places >= self.workload.replicas() && self.workload.lost.is_empty() && self.can_roll();
-        others.retain(|pod| pod.started_at.is_some() || self.is_recent(pod.created_at));
+        others.retain(|pod| pod.started_at.is_some() || self.is_recent(pod.created_at) || is_down(self.workload));
         if self.name.kind == WorkloadKind::StatefulSet {
             // The lowest ordinal is the primary by convention, so Kubernetes updates the highest first.
             others.retain(|pod| self.is_recreated(pod));

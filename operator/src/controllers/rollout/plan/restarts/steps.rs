@@ -67,11 +67,14 @@ impl Restarts<'_> {
             let is_unwell = is_failing(pod, self.now)
                 || pod.state == PodState::LostReadiness
                 || (!pod.is_ready && self.values.copied_for(pod).is_some());
+            // A container that crashes gets shared values by itself. Only a stage with `restart` has the role to evict.
+            let needs_eviction = self.values.source == Source::Copies
+                || (self.observed.plan.has_restart_stage() && pod.state != PodState::Crashing);
             let is_old = self.is_rolling() && pod.restart_annotation != self.status.annotation;
             is_old
                 && is_unwell
                 && self.name.kind == WorkloadKind::StatefulSet
-                && self.values.source == Source::Copies
+                && needs_eviction
                 && self.find_stuck_pod().is_none()
         };
         let needs_readiness = workload.active_pods().any(is_outdated);
