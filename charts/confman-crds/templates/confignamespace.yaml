@@ -1002,6 +1002,11 @@ spec:
               reviews: []
             description: The observed state of a config namespace.
             properties:
+              acceptedGeneration:
+                description: The last generation that a cluster has accepted whole. `kubectl confman recover` declares only that one again.
+                format: int64
+                nullable: true
+                type: integer
               adoptedConfigMaps:
                 description: The `ConfigMap`s that the projections have adopted. They stay adopted even if a deploy removes their annotations.
                 items:
@@ -1128,6 +1133,23 @@ spec:
                 maxLength: 71
                 nullable: true
                 type: string
+              heldConfigMaps:
+                description: The `ConfigMap`s that stay as they are, because their content is not from this cluster's history, as after a restore.
+                items:
+                  description: A `ConfigMap` whose content the cluster cannot account for. `kubectl confman recover` submits that content for review.
+                  properties:
+                    name:
+                      description: Name of the `ConfigMap`.
+                      type: string
+                    revision:
+                      description: Its annotation `confman.io/revision`, which is a log index of the lost history.
+                      format: int64
+                      nullable: true
+                      type: integer
+                  required:
+                  - name
+                  type: object
+                type: array
               keys:
                 description: Number of keys with a published value, capped at 10000.
                 format: int64
@@ -1893,6 +1915,9 @@ spec:
                             description: Why the stage has failed.
                             nullable: true
                             type: string
+                          held:
+                            description: Whether the `ConfigMap` keeps content that the cluster cannot account for.
+                            type: boolean
                           name:
                             description: Name of the stage.
                             type: string
@@ -2867,6 +2892,11 @@ spec:
                 - revision
                 - suspectsAfter
                 type: object
+              writtenConfigMaps:
+                description: The `ConfigMap`s that the projections have written. Any other may still await its first values.
+                items:
+                  type: string
+                type: array
             type: object
         required:
         - spec

@@ -374,6 +374,10 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              publishedClusterId:
+                description: ID of the last cluster that was seen to have `publishedEdit`. A restored cluster has another.
+                nullable: true
+                type: string
               publishedEdit:
                 description: |-
                   Identifies the last edit that was published, or whose values were already live, by its

@@ -135,7 +135,7 @@ mod tests {
 
     #[test]
     fn only_a_listed_config_map_is_held() {
-        let projections = ["web", "jobs"].map(|name| json!({"configMapName": name}));
+        let projections = ["web", "jobs"].map(|name| json!({"configMapName": name, "format": "keys"}));
         let owner = json!({"metadata": {"name": "shop"}, "status": {"heldConfigMaps": [{"name": "web"}]},
             "spec": {"clusterRef": {"name": "demo"}, "path": "/shop", "projections": projections}});
         let owner = serde_json::from_value(owner).expect("a namespace");
