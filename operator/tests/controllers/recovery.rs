@@ -11,7 +11,8 @@ use kube::ResourceExt as _;
 use kube::api::ListParams;
 use serde_json::{Value, json};
 
-use crate::day_two::{patch_cluster_spec, start_cluster};
+use crate::day_two::patch_cluster_spec;
+use crate::kubelet::Kubelet;
 use crate::projections::wait_data;
 use crate::rbac::{self, EVICT_ROLE, ROLLOUT_ROLE};
 use crate::world::{CLUSTER, World, request_for};
@@ -19,15 +20,20 @@ use crate::world::{CLUSTER, World, request_for};
 /// `released` loses its cluster ID, as if 0.6.0 had written it.
 const CONFIG_MAPS: [&str; 3] = ["adopted", "plain", "released"];
 
-async fn project(world: &World) {
+/// Starts a cluster whose `ConfigMap`s have the value `v1`.
+async fn start_projecting() -> (World, Kubelet) {
+    let world = World::with_operator(1).await;
+    world.create_cluster(json!({})).await;
+    let kubelet = world.start_kubelet();
+    world.wait_cluster("Ready", "True").await;
     let metadata = json!({"name": "adopted", "annotations": {"confman.io/adopt": "payments"}});
     let adopted = json!({"metadata": metadata, "data": {"api-version": "v1"}});
     world.api::<ConfigMap>().must_create(adopted).await;
     let projections = CONFIG_MAPS.map(|name| json!({"configMapName": name, "format": "keys"}));
-    world
-        .change_namespace("payments", "platform", json!({"projections": projections}))
-        .await;
+    world.create_payments(json!({"projections": projections})).await;
+    world.publish("first", "v1").await;
     world.wait_namespace_reason("payments", "Projected", "Projected").await;
+    (world, kubelet)
 }
 
 async fn wait_for_all(world: &World, value: &str) -> Vec<ConfigMap> {
@@ -103,8 +109,7 @@ async fn assert_held_until_equal(world: &World, before: &[ConfigMap]) {
 #[tokio::test(flavor = "multi_thread")]
 async fn older_backup_holds_config_maps_until_it_has_their_content() {
     let backups = tempfile::tempdir().expect("a temporary folder");
-    let (world, _kubelet) = start_cluster(1, 1).await;
-    project(&world).await;
+    let (world, _kubelet) = Box::pin(start_projecting()).await;
     let place = json!({"url": format!("file://{}", backups.path().display()), "claimName": "backups"});
     patch_cluster_spec(&world, json!({"backup": {"destination": place}})).await;
     world.wait_cluster("BackupSucceeded", "True").await;
@@ -119,8 +124,7 @@ async fn older_backup_holds_config_maps_until_it_has_their_content() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn new_cluster_empties_no_config_map() {
-    let (world, _kubelet) = start_cluster(1, 1).await;
-    project(&world).await;
+    let (world, _kubelet) = Box::pin(start_projecting()).await;
     world.publish("fix", "v2").await;
     wait_for_all(&world, "v2").await;
 
@@ -135,8 +139,7 @@ async fn new_cluster_empties_no_config_map() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn upgrade_holds_no_config_map_that_lacks_a_change_or_was_edited() {
-    let (mut world, _kubelet) = start_cluster(1, 1).await;
-    project(&world).await;
+    let (mut world, _kubelet) = Box::pin(start_projecting()).await;
     world.stop_operator().await;
     remove_cluster_id(&world).await;
     let maps = world.api::<ConfigMap>();
@@ -249,8 +252,8 @@ async fn change_for_a_workload_that_is_down_is_delivered_and_not_undone() {
         )
         .await;
     world.publish("first", "v1").await;
-    wait_data(&world, "web", "api-version", "v1").await;
-    run_pods_until(&world, "/watchProgress/workloads/0/desired", json!(1)).await;
+    world.wait_namespace_reason("payments", "Projected", "Projected").await;
+    run_pods_until(&world, "/watchProgress/workloads/0/wasHealthy", json!(true)).await;
 
     // This empties the last good values, and begins a restart that cannot finish.
     world

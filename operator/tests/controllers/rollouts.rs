@@ -63,6 +63,7 @@ async fn operator_may_only_restart_opted_in_workloads() {
     let rollout = json!({"stages": [stage("canary"), stage("main")]});
     let projections = json!({"projections": [{"configMapName": "shop", "format": "keys", "rollout": rollout}]});
     world.create_payments(projections).await;
+    world.wait_namespace_reason("payments", "Projected", "Projected").await;
     let message = world
         .wait_namespace_reason("payments", "Delivered", "RolloutBlocked")
         .await;
@@ -172,6 +173,7 @@ async fn rollout_removal_requires_two_admins() {
     let projections = |rollout: Value| json!([{"configMapName": "shop", "format": "keys", "rollout": rollout}]);
     let staged = projections(json!({"stages": [stage("canary"), stage("main")]}));
     world.create_payments(json!({"projections": staged})).await;
+    world.wait_namespace_reason("payments", "Projected", "Projected").await;
     world
         .wait_namespace_reason("payments", "Stalled", "RolloutBlocked")
         .await;

@@ -46,16 +46,14 @@ pub(in crate::controllers) fn listed<'a>(owner: &'a ConfigNamespace, name: &str)
 
 /// Whether `map` has been a projection of `owner`, or of a `ConfigNamespace` that was deleted.
 pub(in crate::controllers) fn was_projected(owner: &ConfigNamespace, map: &ObjectMeta) -> bool {
-    match annotation(map, PROJECTION_OWNER_ANNOTATION) {
-        Some(name) => name == owner.name_any(),
-        None => {
-            let has_label = map
-                .labels
-                .iter()
-                .any(|labels| labels.contains_key(confman_crds::PROJECTION_LABEL));
-            has_label || is_adopted_by(owner, map)
-        }
+    if let Some(name) = annotation(map, PROJECTION_OWNER_ANNOTATION) {
+        return name == owner.name_any();
     }
+    let has_label = map
+        .labels
+        .iter()
+        .any(|labels| labels.contains_key(confman_crds::PROJECTION_LABEL));
+    has_label || is_adopted_by(owner, map)
 }
 
 /// Whether `map` is a projection that was last written from another history than that of `store`.

@@ -119,7 +119,12 @@ pub(super) fn describe<'a>(
     let missing = names.iter().filter(|name| !facts.workloads.contains_key(name));
     own.missing = missing.map(ToString::to_string).collect();
     let has_http_stage = observed.groups.iter().any(|group| group.config_map().is_none());
-    let has_readers = !facts.workloads.is_empty()
+    let is_reader = |found: &Result<Workload, String>| {
+        !found
+            .as_ref()
+            .is_ok_and(|workload| awaits_first_values(observed, facts, workload, maps))
+    };
+    let has_readers = facts.workloads.values().any(is_reader)
         || (has_http_stage && !observed.state.view.readers.is_empty())
         || maps.iter().any(|map| facts.used_config_maps.contains(map.name));
     own.missing_blocks = has_readers && !own.missing.is_empty();

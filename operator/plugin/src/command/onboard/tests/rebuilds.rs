@@ -59,23 +59,23 @@ fn rebuild_from(printed: &Value) -> Objects {
     objects
 }
 
-/// Onboards with `line`, where `approve` stands for the reviewers and the operator. Each printout on the way must
+/// Onboards with `command`, where `approve` stands for the reviewers and the operator. Each printout on the way must
 /// rebuild exactly what the writes make of the repository.
-fn assert_complete(line: &str, approve: fn(&mut Objects)) {
+fn assert_complete(command: &str, approve: fn(&mut Objects)) {
     let (mut live, mut expected) = (repository(), repository());
-    let mut printouts = vec![printout(&live, line)];
-    expected.write(live.plan(line).setup);
-    live.write(live.plan(line).setup);
-    printouts.push(printout(&live, line));
+    let mut printouts = vec![printout(&live, command)];
+    expected.write(live.plan(command).setup);
+    live.write(live.plan(command).setup);
+    printouts.push(printout(&live, command));
     // The address of a reader is unknown until its namespace is declared.
-    if input(line).args.reader {
+    if input(command).args.reader {
         printouts.clear();
     }
     approve(&mut live);
-    printouts.push(printout(&live, line));
-    expected.write(live.plan(line).switch.into_iter().map(Write::Patch));
-    live.write(live.plan(line).switch.into_iter().map(Write::Patch));
-    printouts.push(printout(&live, line));
+    printouts.push(printout(&live, command));
+    expected.write(live.plan(command).switch.into_iter().map(Write::Patch));
+    live.write(live.plan(command).switch.into_iter().map(Write::Patch));
+    printouts.push(printout(&live, command));
 
     assert!(expected.spec()["rollout"].is_object());
     for (index, printed) in printouts.iter().enumerate() {
