@@ -100,6 +100,15 @@ pub(super) fn apply_samples(demo: &mut DemoContext<'_>) -> anyhow::Result<String
             other => other.map(PollResult::Found),
         })?;
     await_ready(demo)?;
+    // The cluster is ready before the kubelet has probed its pods, and the plugin reaches only ready ones.
+    demo.wait_for("confmancluster", CLUSTER, |cluster| {
+        let ready = &cluster["status"]["readyReplicas"];
+        Ok(if *ready == cluster["spec"]["replicas"] {
+            PollResult::Found(())
+        } else {
+            PollResult::NotYet(format!("{ready} pods are ready"))
+        })
+    })?;
     demo.leader = await_leader(demo, None)?;
     demo.run_as_admin(&["confman", "status"])?;
     if demo.released.is_none() {
