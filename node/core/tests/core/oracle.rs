@@ -145,6 +145,10 @@ impl Oracle {
             | Command::CompareReplicas(_) => unreachable!("histories do not try {:?}", entry.proposal.command),
         }
         assert!(published.is_empty() || may_publish, "this command may not publish");
+        self.add_versions(&published);
+    }
+
+    fn add_versions(&mut self, published: &[&Version]) {
         for version in published {
             self.assert_not_final(version);
             self.keys.add_version(version);
