@@ -1,7 +1,7 @@
 import { Button, FileButton, TextInput } from "@mantine/core";
 import { useDebouncedValue, useWindowEvent } from "@mantine/hooks";
 import { LockIcon, PlusIcon, UploadIcon } from "@primer/octicons-react";
-import { type ReactNode, useEffect, useEffectEvent, useMemo, useRef, useState } from "react";
+import { type ReactNode, type SyntheticEvent, useEffect, useEffectEvent, useMemo, useRef, useState } from "react";
 
 import { ApiError, hasStatus } from "../../api/client";
 import { cachedDrafts } from "../../api/drafts";
@@ -142,7 +142,9 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
     setSearch("");
   };
   // The editor loads late. If the user has moved on by then, it must not catch what is typed into another field.
-  const keepFocus = (): void => setFocused(undefined);
+  // A masked field that replaces the editor in use must get the focus, though.
+  const keepFocus = ({ target }: SyntheticEvent): void =>
+    setFocused((target as HTMLElement).closest<HTMLElement>("[data-edited-key]")?.dataset.editedKey);
   const addImported = (parsed: KeyChange[], isTyped: boolean): void => {
     const changes = isTyped ? parsed : parsed.map((it) => withKnownType(it, hints.get(it.key), live.get(it.key)?.type));
     const added = changes.map((each) => ({ ...editOfChange(each, versionOf(each.key)), isSecret: isSecret(each.key) }));
