@@ -126,6 +126,9 @@ pub const PROJECTION_CLUSTER_ANNOTATION: &str = "confman.io/cluster-id";
 /// Annotation of a projected `ConfigMap`: the path of the config namespace that its files are from.
 pub const PROJECTION_PATH_ANNOTATION: &str = "confman.io/path";
 
+/// Annotation of the `ConfigMap` with a copy of a cluster's CAs: that cluster, as `NAMESPACE/NAME`.
+pub const CA_CLUSTER_ANNOTATION: &str = "confman.io/ca-of-cluster";
+
 /// Annotation by which an existing `ConfigMap` consents to being adopted: name of the `ConfigNamespace` that may do so.
 pub const ADOPT_ANNOTATION: &str = "confman.io/adopt";
 

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use confman_crds::{ConfigNamespace, ConfmanCluster, Connection};
+use confman_crds::{CA_CLUSTER_ANNOTATION, ConfigNamespace, ConfmanCluster, Connection};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DynamicObject, ObjectMeta, Patch, PatchParams, PostParams};
 use kube::{Api, Resource as _, ResourceExt as _};
@@ -25,8 +25,6 @@ use crate::runtime::context::Context;
 /// Condition type: `False` if the CAs cannot be copied, and absent otherwise. It does not affect `Ready`, because not
 /// every namespace has readers.
 pub(super) const CA_PUBLISHED: &str = "CaPublished";
-/// Annotation of a copy: the cluster whose CAs it holds, as `NAMESPACE/NAME`.
-const CLUSTER_ANNOTATION: &str = "confman.io/ca-of-cluster";
 /// Concurrent reconciles conflict when they update the copy, but one of them wins each time.
 const MAX_ATTEMPTS: usize = 32;
 const FOLLOW_INTERVAL: Duration = Duration::from_secs(2);
@@ -225,14 +223,14 @@ fn plan_copy(
 ) -> Option<ConfigMap> {
     let cluster = cluster_of(object);
     if let Some(existing) = existing {
-        let holder = existing.annotations().get(CLUSTER_ANNOTATION)?;
+        let holder = existing.annotations().get(CA_CLUSTER_ANNOTATION)?;
         if *holder != cluster && is_in_use(holder) {
             return None;
         }
     }
     let mut copy = existing.cloned().unwrap_or_default();
     copy.metadata.name = Some(name.to_owned());
-    copy.annotations_mut().insert(CLUSTER_ANNOTATION.to_owned(), cluster);
+    copy.annotations_mut().insert(CA_CLUSTER_ANNOTATION.to_owned(), cluster);
     copy.data = Some([(CA_ENTRY.to_owned(), pem.to_owned())].into());
     // Earlier releases made the objects its owners.
     if let Some(owners) = &mut copy.metadata.owner_references {

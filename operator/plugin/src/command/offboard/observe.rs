@@ -8,8 +8,8 @@ use confman_api::principal::Principal;
 use confman_api::readers::ReaderScope;
 use confman_api::rollout::RolloutView;
 use confman_crds::{
-    CANARY_LABEL, ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, PROJECTION_OWNER_ANNOTATION,
-    ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind,
+    CA_CLUSTER_ANNOTATION, CANARY_LABEL, ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster,
+    PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind,
 };
 use confman_translate::{adoption, pod_template};
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
@@ -78,6 +78,8 @@ pub(super) struct State {
     /// The `ConfigMap`s to hand back.
     pub(super) config_maps: Vec<ConfigMap>,
     pub(super) canary_copies: Vec<ConfigMap>,
+    /// The copies of clusters' CAs, which outlive their `ConfigNamespace`s.
+    pub(super) ca_copies: Vec<ConfigMap>,
     /// The workloads that have opted in to the team's rollouts.
     pub(super) workloads: Vec<(ApiResource, DynamicObject)>,
     /// The names of the `ConfigMap`s to which any pod or workload refers.
@@ -96,6 +98,7 @@ impl State {
             config_sets: Vec::new(),
             config_maps: Vec::new(),
             canary_copies: Vec::new(),
+            ca_copies: Vec::new(),
             workloads: Vec::new(),
             used_config_maps: BTreeSet::new(),
             bindings: Vec::new(),
@@ -184,6 +187,8 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
         let owner = map.annotations().get(PROJECTION_OWNER_ANNOTATION).map(String::as_str);
         if owner.or_else(|| adoption::consents_to(&map.metadata)) == Some(team.name.as_str()) {
             state.add_config_map(map);
+        } else if map.annotations().contains_key(CA_CLUSTER_ANNOTATION) {
+            state.ca_copies.push(map);
         }
     }
     state.config_sets = connection.list().await?;

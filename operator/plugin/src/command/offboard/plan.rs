@@ -169,7 +169,8 @@ fn is_live(object: &impl Resource) -> bool {
 
 pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
     let mut cleanup = Cleanup::default();
-    for copy in &state.canary_copies {
+    let ca_copies = state.ca_copies.iter().filter(|_| state.neighbours.is_empty());
+    for copy in state.canary_copies.iter().chain(ca_copies) {
         if is_live(copy) && !state.used_config_maps.contains(&copy.name_any()) {
             cleanup.deletions.push(Deletion::of(copy));
         }
