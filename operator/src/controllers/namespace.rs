@@ -189,8 +189,12 @@ async fn reconcile_namespace(
     };
     let store = synced.live.as_ref().and_then(|live| live.store.as_ref());
     match Box::pin(inventory::observe(&observed, store, client.as_ref(), context)).await {
-        Ok(inventory) => synced.inventory = inventory,
-        Err(error) => deferred_error = deferred_error.or(Some(error)),
+        Ok(Some(inventory)) => synced.record_inventory(object, inventory),
+        Ok(None) => {}
+        Err(error) => {
+            synced = SyncResult::default();
+            deferred_error.get_or_insert(error);
+        }
     }
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));

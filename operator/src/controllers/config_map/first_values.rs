@@ -2,6 +2,7 @@
 //! wait for it instead of starting on their defaults.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use confman_api::client::OperatorClient;
 use confman_api::ids::ConfigKey;
@@ -9,7 +10,7 @@ use confman_api::projection::{CompareRequest, Projection as Files};
 use confman_api::setting_name::to_stored;
 use confman_crds::{ConfigNamespace, Projection, ProjectionFormat};
 use confman_translate::reader_rollout::has_restart_stage;
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use super::{hold, source};
@@ -19,7 +20,7 @@ use crate::runtime::context::Context;
 
 /// How long after a `ConfigNamespace` the other objects of the same deploy may arrive. Kubernetes rounds the time of
 /// creation down to a second.
-const DEPLOY_GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(3);
+const DEPLOY_GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// A projection, with the values that its `ConfigMap` would get now.
 pub(in crate::controllers) struct FirstValues<'a> {
@@ -32,10 +33,7 @@ pub(in crate::controllers) struct FirstValues<'a> {
 
 /// Whether a `ConfigMap` is not written for a reason that is no failure.
 pub(in crate::controllers) const fn is_pending(reason: &Reason) -> bool {
-    matches!(
-        reason,
-        Reason::AdoptionPending | Reason::AwaitingValues | Reason::Projecting
-    )
+    matches!(reason, Reason::AdoptionPending | Reason::AwaitingValues)
 }
 
 pub(in crate::controllers) fn was_written(owner: &ConfigNamespace, name: &String) -> bool {
@@ -65,22 +63,25 @@ impl FirstValues<'_> {
     ) -> Result<Option<Cause>, Error> {
         let name = &self.projection.config_map_name;
         let is_empty = has_no_keys(self.projection, self.files);
+        // The workloads of a rollout should not start on inherited values alone either.
+        if self.is_new && (is_empty || has_restart_stage(&self.owner.spec)) {
+            self.wait_for_rest_of_deploy().await;
+        }
         if (self.is_new || is_empty)
             && let Some(set) = self.find_unpublished_set(client, context).await?
         {
             return Ok(Some(awaiting(name, &format!("approve ConfigSet {set}, or delete it"))));
         }
-        if is_empty && let Some(cause) = self.find_reason_to_expect_keys(context) {
-            return Ok(Some(cause));
-        }
-        // The workloads of a rollout should not start on inherited values alone either.
-        let may_get_set = self.is_new && (is_empty || has_restart_stage(&self.owner.spec)) && self.is_being_deployed();
-        Ok(may_get_set.then(|| Reason::Projecting.with(format!("ConfigMap {name} is being created"))))
+        Ok(is_empty.then(|| self.find_reason_to_expect_keys(context)).flatten())
     }
 
-    fn is_being_deployed(&self) -> bool {
-        let created_at = self.owner.creation_timestamp();
-        created_at.is_some_and(|time| Timestamp::now().duration_since(time.0).abs() < DEPLOY_GRACE_PERIOD)
+    /// Lets the `ConfigSet` of the same deploy arrive. A requeue instead would cost each new object a status write.
+    async fn wait_for_rest_of_deploy(&self) {
+        let Some(created_at) = self.owner.creation_timestamp() else {
+            return;
+        };
+        let age = Timestamp::now().duration_since(created_at.0).unsigned_abs();
+        tokio::time::sleep(DEPLOY_GRACE_PERIOD.saturating_sub(age)).await;
     }
 
     /// Whether the `ConfigMap` was last written from a history that this store lacks.

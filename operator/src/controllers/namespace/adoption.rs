@@ -5,12 +5,10 @@ use confman_translate::adoption::{IGNORED_ANNOTATION, ignored_changes, import_co
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
-use super::inventory::read_metadata;
+use super::inventory::Inventory;
 use crate::controllers::config_map::adopted::is_adopted_by;
-use crate::error::Error;
 use crate::reason::{Cause, Reason};
 use crate::runtime::conditions::ConditionSpec;
-use crate::runtime::context::Context;
 
 /// Condition type: `True` while a deployer's manifest has content that is not published, and absent otherwise.
 pub(super) const DRIFTED: &str = "Drifted";
@@ -23,11 +21,7 @@ pub(super) struct Adoptions {
 }
 
 /// Reads the marks of the projections in effect: those of the spec, or else those of the status.
-pub(super) async fn observe(
-    object: &ConfigNamespace,
-    is_spec_in_effect: bool,
-    context: &Context,
-) -> Result<Adoptions, Error> {
+pub(super) fn describe(object: &ConfigNamespace, is_spec_in_effect: bool, inventory: &Inventory) -> Adoptions {
     let projections = match &object.status {
         Some(status) if !is_spec_in_effect => &status.projections,
         Some(_) | None => &object.spec.projections,
@@ -35,7 +29,7 @@ pub(super) async fn observe(
     let mut config_maps = Vec::new();
     let mut edits = Vec::new();
     for name in projections.iter().map(|projection| &projection.config_map_name) {
-        let mut metadata = read_metadata(object, name, context).await?.unwrap_or_default();
+        let mut metadata = inventory.metadata.get(name).cloned().unwrap_or_default();
         metadata.name = Some(name.clone());
         if is_adopted_by(object, &metadata) {
             config_maps.push(name.clone());
@@ -43,7 +37,7 @@ pub(super) async fn observe(
         }
     }
     let drifted = Cause::combine(&edits).map(|cause| cause.condition(DRIFTED, "True"));
-    Ok(Adoptions { config_maps, drifted })
+    Adoptions { config_maps, drifted }
 }
 
 fn describe_ignored_edit(object: &ConfigNamespace, name: &str, metadata: &ObjectMeta) -> Option<Cause> {

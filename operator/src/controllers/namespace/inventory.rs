@@ -1,7 +1,7 @@
 //! Lists which `ConfigMap`s of a namespace are written, and which are held. It needs no values, so it also works for a
 //! namespace that a restored cluster does not know.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::client::OperatorClient;
 use confman_api::projection::StoreHistory;
@@ -23,6 +23,8 @@ const HELD: &str = "Held";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Inventory {
+    /// The metadata of the `ConfigMap`s that exist, by name.
+    pub metadata: BTreeMap<String, ObjectMeta>,
     pub written: Vec<String>,
     pub held: Vec<HeldConfigMap>,
 }
@@ -55,7 +57,8 @@ pub(super) async fn observe(
         if let Some(map) = read_metadata(object, &name, context).await? {
             is_written |= hold::was_projected(object, &map);
             let is_suspect = earlier.is_none_or(|store| hold::is_foreign(object, &map, store));
-            suspects.extend(is_suspect.then_some(map));
+            suspects.extend(is_suspect.then(|| map.clone()));
+            inventory.metadata.insert(name.clone(), map);
         } else if let Some(held) = hold::listed(object, &name) {
             // A deleted `ConfigMap` is listed, so that it does not come back empty.
             inventory.held.push(held.clone());
@@ -91,11 +94,7 @@ fn config_map_names(object: &ConfigNamespace) -> BTreeSet<String> {
 }
 
 /// Reads the metadata of the `ConfigMap` `name`, unless it is cached. Returns `None` if it is missing or unreadable.
-pub(super) async fn read_metadata(
-    object: &ConfigNamespace,
-    name: &str,
-    context: &Context,
-) -> Result<Option<ObjectMeta>, Error> {
+async fn read_metadata(object: &ConfigNamespace, name: &str, context: &Context) -> Result<Option<ObjectMeta>, Error> {
     if let Some(cached) = context.projections.lock(object).await.get(name) {
         return Ok(Some(cached.metadata.clone()));
     }

@@ -5,7 +5,7 @@ use confman_api::client::OperatorClient;
 use confman_api::projection::{NamespaceStatus, PendingGovernance};
 use confman_api::publish_request::PublishRequestView;
 use confman_api::warning::Warning;
-use confman_crds::{Connection, DELIVERED, RefusedReview};
+use confman_crds::{ConfigNamespace, Connection, DELIVERED, RefusedReview};
 use confman_translate as translate;
 use confman_translate::terms::FROZEN;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
@@ -154,7 +154,7 @@ pub(super) async fn sync_namespace(
     Ok(SyncResult {
         is_spec_in_effect,
         projected,
-        adoptions: Box::pin(adoption::observe(object, is_spec_in_effect, context)).await?,
+        adoptions: Adoptions::default(),
         delivered: delivery_report.map(|report| report.condition()),
         webhooks,
         connection,
@@ -198,6 +198,13 @@ pub(super) fn is_stalling_condition(condition: &Condition) -> bool {
 }
 
 impl SyncResult {
+    pub(super) fn record_inventory(&mut self, object: &ConfigNamespace, inventory: Inventory) {
+        if !self.is_adopting {
+            self.adoptions = adoption::describe(object, self.is_spec_in_effect, &inventory);
+        }
+        self.inventory = Some(inventory);
+    }
+
     /// The result for an object that awaits approval to claim an existing path.
     fn for_pending_adoption(governance: Option<PendingGovernance>, refused_reviews: Vec<RefusedReview>) -> Self {
         Self {
