@@ -57,8 +57,13 @@ func inspectBackup(a *tenant) {
 func recoverLostChange(a *tenant) {
 	a.awaitNewCluster()
 	a.expectHeld()
+	a.awaitUnharmed("the ConfigSet says that its edit is lost", a.configSet(), func(set live.Object) error {
+		advice := textAt(set.Condition("Ready"), "message")
+		return errors.Join(contains(advice, "Leave Git as it is"), ensure(isDelivered(set) != nil, "it is still delivered"))
+	})
 	a.recoverWith(a.runbook("recover --apply", a.path()), a.runbook("recover --approve", a.path()))
 	a.expectHTTPRead("file-2")
+	a.awaitUnharmed("the ConfigSet is ready again", a.configSet(), live.Ready)
 	a.expectRecovered()
 	a.deliverNewChange()
 }
@@ -154,6 +159,28 @@ func TestDisasterDeletedNamespace(t *testing.T) {
 	a.awaitUnharmed("the ConfigSet is ready", a.configSet(), live.Ready)
 	a.expectRecovered()
 	a.deliverNewChange()
+}
+
+func TestDisasterDeletionDuringCanary(t *testing.T) {
+	a := newStore(t, 1).addTenant("abandoned")
+	a.kubectl("patch", "confignamespace", a.name, "--type=json", `--patch=[{"op":"add","path":"/spec/rollout/stages/0/soak","value":"30s"}]`)
+	a.awaitIdle()
+	saved := a.export("confignamespaces")
+	a.publishGoodFile()
+	a.awaitCanary()
+
+	a.step("Deleting the ConfigNamespace warns, and takes the canary off its untested file.")
+	a.check(contains(a.kubectl("delete", "confignamespace", a.name), "Warning:"))
+	eventually(a.T, "all pods serve the last good file", func() error {
+		pods := a.pods()
+		return errors.Join(ensure(!slices.ContainsFunc(pods, isCanary), "the canary is left"), allReady(pods, a.replicas), a.allServe("file-1"))
+	})
+
+	a.step("A recreated ConfigNamespace continues with a new canary.")
+	stop := a.startClient()
+	a.createAs("", saved)
+	eventually(a.T, "all pods serve the new file", func() error { return a.allServe("file-2") })
+	a.expectHealthyCanary(stop())
 }
 
 // export returns objects as a backup tool restores them: without UIDs, owners or status.
