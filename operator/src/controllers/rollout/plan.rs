@@ -270,11 +270,12 @@ impl Pass<'_> {
         let is_recent = since.is_some_and(|since| since < MAX_COOL_DOWN);
         let is_returning = |member: &Member<'_>| {
             let is_written = member.values.iter().all(|values| values.available_since.is_some());
-            let is_restarting = baseline::is_returning(member, self.facts.now) && is_written && !member.status.was_down;
-            let is_recovering = member.pods().iter().any(|pod| {
-                pod.message == baseline::RECOVERING
-                    || (pod.state == PodState::Starting && !health::is_failing(pod, self.facts.now))
-            });
+            let is_restarting =
+                baseline::is_returning(member, &self.own, self.facts.now) && is_written && !member.status.was_down;
+            let is_recovering = member
+                .pods()
+                .iter()
+                .any(|pod| pod.message == baseline::RECOVERING || pod.state == PodState::Starting);
             is_restarting || (is_recent && is_recovering && member.status.was_down)
         };
         // Changes that were queued again have breached no check, so there is nothing to recover from.

@@ -62,18 +62,38 @@ fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
 }
 
 /// Whether the pods of `member` are on their way to other values, so that their health says nothing yet.
-pub(super) fn is_returning(member: &Member<'_>, now: Timestamp) -> bool {
-    member.is_restarting() && member.status.state != DeliveryState::Failed && !fails_on_last_good_values(member, now)
+pub(super) fn is_returning(member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> bool {
+    // Right after an undo, the status is still that of the failed change, and the restart is yet to be planned.
+    let is_on_its_way = if follows_undo(member, own, now) {
+        member.is_restarting() || has_withdrawn_values(member)
+    } else {
+        member.is_restarting() && member.status.state != DeliveryState::Failed
+    };
+    is_on_its_way && !fails_on_last_good_values(member, own, now)
+}
+
+fn deadline(member: &Member<'_>) -> SignedDuration {
+    to_duration(member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE))
+}
+
+/// Whether `member` was healthy until a change that has just been taken back.
+fn follows_undo(member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> bool {
+    let is_recent = returned_at(own).is_some_and(|at| now.duration_since(at) < deadline(member));
+    is_recent && member.status.was_healthy && member.exposure() == Exposure::None
+}
+
+fn has_withdrawn_values(member: &Member<'_>) -> bool {
+    let pair = member.values.as_ref().zip(member.status.restart.as_ref());
+    pair.is_some_and(|(values, restart)| restart.values != values.all || restart.canary_values.is_some())
 }
 
 /// Whether a pod that has arrived at the last good values does not run on them, so that the restart cannot finish.
-fn fails_on_last_good_values(member: &Member<'_>, now: Timestamp) -> bool {
+fn fails_on_last_good_values(member: &Member<'_>, own: &ReaderProgress, now: Timestamp) -> bool {
     let (Ok(workload), Some(values), Some(restart)) = (&member.workload, &member.values, &member.status.restart) else {
         return false;
     };
-    let is_available =
-        values.available_since.is_some() && restart.values == values.all && restart.refreshed_by.is_none();
-    if member.exposure() != Exposure::None || !is_available || restart.canary_values.is_some() {
+    let is_available = values.available_since.is_some() && restart.refreshed_by.is_none();
+    if member.exposure() != Exposure::None || !is_available || has_withdrawn_values(member) {
         return false;
     }
     let has_arrived = |pod: &&Pod| {
@@ -81,9 +101,9 @@ fn fails_on_last_good_values(member: &Member<'_>, now: Timestamp) -> bool {
             && !pod.is_in(&restart.evicting)
             && !pod.is_in(&restart.outdated)
     };
-    // While other pods serve, a slow starter gets its full deadline.
-    let deadline = to_duration(member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE));
-    let is_late = |pod: &Pod| health::is_down(workload) || now.duration_since(pod.changed_at) > deadline;
+    // A slow starter gets its full deadline while other pods serve, or on its way back to values that it has run on.
+    let is_outage = health::is_down(workload) && !follows_undo(member, own, now);
+    let is_late = |pod: &Pod| is_outage || now.duration_since(pod.changed_at) > deadline(member);
     let mut arrived = workload.active_pods().filter(has_arrived);
     arrived.any(|pod| pod.state == PodState::Crashing || (health::is_stuck(pod, workload, now) && is_late(pod)))
 }
@@ -100,7 +120,7 @@ pub(super) fn update(
     let has_overtaken = observed.running().count() > observed.tested().count();
     let is_unexposed = member.exposure() == Exposure::None && !has_overtaken;
     // An outage that ends during a restart must not excuse the next change.
-    let is_known = !is_returning(member, now) || (is_unexposed && member.status.was_down);
+    let is_known = !is_returning(member, own, now) || (is_unexposed && member.status.was_down);
     if member.status.template.is_none() || ((is_unexposed || began_at.is_some()) && is_known) {
         record(member, began_at.filter(|_| member.live == Exposure::All), own, now);
     } else if member

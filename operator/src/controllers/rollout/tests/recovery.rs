@@ -177,3 +177,16 @@ fn change_that_cures_one_workload_and_harms_another_stays_in_its_stage() {
     assert_eq!(world.reached("cure"), [1, 1]);
     assert!(world.delivery.starts_with("RolloutBlocked"), "{}", world.delivery);
 }
+
+#[test]
+fn slow_return_after_an_undo_does_not_excuse_the_next_change() {
+    let workload = FakeWorkload::new(StatefulSet, "web", ENV_FROM, 1);
+    let mut world = admitted(workload, &serde_json::json!({"deadline": "10m"}));
+    let first = world.publish("colour", BAD);
+    world.run_until(|world| !world.undone.is_empty());
+    let second = world.publish("size", BAD);
+    world.workloads[0].fault = Some(Fault::NoNode);
+    world.run(100);
+    world.workloads[0].fault = None;
+    world.deliver(&[first, second]);
+}
