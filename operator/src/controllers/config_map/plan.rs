@@ -369,10 +369,11 @@ mod tests {
     }
 
     fn rewritten(owner: &ConfigNamespace, files: &Projection, map: &ConfigMap) -> Result<ConfigMap, Reason> {
-        match plan_write(owner, "shop", files, Some(map)).map_err(|cause| cause.reason)? {
-            ConfigMapWrite::Replace(map, _) => Ok(*map),
-            other => unreachable!("it needs an update: {other:?}"),
-        }
+        let write = plan_write(owner, "shop", files, Some(map)).map_err(|cause| cause.reason)?;
+        let ConfigMapWrite::Replace(map, _) = write else {
+            unreachable!("it needs an update: {write:?}")
+        };
+        Ok(*map)
     }
 
     fn written_by_old_cluster() -> ConfigMap {
