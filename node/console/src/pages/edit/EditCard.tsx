@@ -100,7 +100,7 @@ export function EditCard(props: Props): ReactNode {
           </ActionIcon>
         </span>
       </div>
-      <div className="stack tight padded" data-edited-key={key}>
+      <div className="stack tight padded" data-edited-key={shownKey(key)}>
         <SchemaHint hint={hint} />
         <MergeNotice namespace={namespace} edit={edit} version={ownVersion} onChange={onChange} />
         {isDeleted ? <p className="muted">The request deletes this key.</p> : <ValueInput {...props} />}

@@ -138,7 +138,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
     const begun = editOf(key, start, versionOf(key));
     const edit: Edit = { ...begun, format: start ? begun.format : format, isSecret: isSecret(key) };
     update((current) => withEdits(current, [current.edits.find((each) => each.key === key) ?? edit]));
-    setFocused(key);
+    setFocused(shownKey(key));
     setSearch("");
   };
   // The editor loads late. If the user has moved on by then, it must not catch what is typed into another field.
@@ -296,7 +296,7 @@ function Editor({ namespace, live, permanent, hints, state }: EditorProps): Reac
                   hint={hints.get(edit.key)}
                   configSet={configSets.find(({ keys }) => keys.includes(edit.key))}
                   violations={violations.filter(({ pointer }) => keyOfPointer(pointer) === edit.key)}
-                  autoFocus={focused === edit.key}
+                  autoFocus={focused === shownKey(edit.key)}
                   onChange={(change) =>
                     setEdits((all) => all.map((it) => (it.key === edit.key ? patched(it, change) : it)))
                   }
