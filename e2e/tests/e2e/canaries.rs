@@ -8,6 +8,6 @@ fn bad_file_reaches_one_pod_and_good_file_reaches_all() -> anyhow::Result<()> {
     run_on_new_clusters(&[Suite {
         name: "canaries",
         arguments: &["./pods"],
-        tests: "Canary",
+        tests: "^TestCanary",
     }])
 }
