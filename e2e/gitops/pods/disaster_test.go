@@ -51,6 +51,8 @@ func inspectBackup(a *tenant) {
 	delete(spec, "backup")
 	a.store.create("trial", spec)
 	defer a.store.kubectl("delete", "confmancluster", "trial")
+	// The cluster is ready before the kubelet has probed its pod, and the plugin reaches only ready ones.
+	a.store.kubectl("wait", "--for=condition=Ready", "pod/trial-0", "--timeout=2m")
 	a.check(contains(a.kubectl(a.runbook("--confman trial")...), "file-1"))
 }
 
