@@ -33,6 +33,7 @@ mod cluster;
 mod compat;
 mod config_set;
 mod delegation;
+mod deploy;
 mod identity;
 mod login;
 pub mod manifest;
@@ -65,6 +66,7 @@ pub use cluster::{
 };
 pub use config_set::{ConfigSet, ConfigSetEdit, ConfigSetSpec, ConfigSetStatus};
 pub use delegation::Delegation;
+pub use deploy::{DeployState, DeployStatus};
 pub use identity::{ConsoleClient, Forge, ForgeKind, Humans, Identity, IdentityPreset, Issuer, IssuerSubjects};
 pub use login::{ConfmanLogin, ConfmanLoginSpec, ConfmanLoginStatus, LoginUser};
 pub use namespace::{

@@ -9,6 +9,7 @@ use kube::CustomResource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::deploy::DeployStatus;
 use crate::projection::Projection;
 use crate::publish_request::{RefusedReview, Review};
 use crate::reader_rollout::ReaderRollout;
@@ -37,6 +38,7 @@ use crate::workflow::{Freeze, HistoryRetention, Schema, Workflow};
     printcolumn = r#"{"name":"Keys","type":"integer","jsonPath":".status.keys"}"#,
     printcolumn = r#"{"name":"Pending","type":"integer","jsonPath":".status.pendingRequests"}"#,
     printcolumn = r#"{"name":"Delivery","type":"string","jsonPath":".status.conditions[?(@.type==\"Delivered\")].reason"}"#,
+    printcolumn = r#"{"name":"Drift","type":"string","jsonPath":".status.conditions[?(@.type==\"Drifted\")].reason"}"#,
     printcolumn = r#"{"name":"Age","type":"date","jsonPath":".metadata.creationTimestamp"}"#
 )]
 #[serde(rename_all = "camelCase")]
@@ -188,7 +190,7 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
     /// Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-    /// `Delivered`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+    /// `Delivered`, `Drifted`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(schema_with = "schema::conditions")]
     pub conditions: Vec<Condition>,
@@ -217,6 +219,10 @@ pub struct ConfigNamespaceStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     pub adopted_config_maps: Vec<String>,
+    /// The last deploy of each adopted `ConfigMap`, unless it is both in effect and recorded.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub deploys: Vec<DeployStatus>,
     /// The `ConfigMap`s that the projections have written. Any other may still await its first values.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub written_config_maps: Vec<String>,

@@ -50,6 +50,10 @@ pub struct Projection {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[garde(dive)]
     pub rollout: Option<Rollout>,
+    /// Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
+    /// `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accept_deploys: Option<bool>,
 }
 
 /// The parser that a `dotenv` file is quoted for: `sh` (a POSIX shell), `docker` (Docker and kustomize) or `node`

@@ -137,6 +137,9 @@ pub struct ReaderProgress {
     /// Whether this progress covers the projections and the watch too, so that `status.rollouts` only mirrors it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub covers_all: bool,
+    /// Whether the Kubernetes namespace has had pod admission.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub had_pod_admission: bool,
     /// The workloads that do not exist, such as `Deployment shop`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,

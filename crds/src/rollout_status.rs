@@ -288,6 +288,9 @@ pub struct RestartStatus {
     /// Time of the last repair of one of these `ConfigMap`s whose pods have been listed for replacement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repaired_at: Option<String>,
+    /// Identifies the last deploys that reached the pods without a restart by the operator.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deployed: Option<String>,
     /// Identifies the values that all pods have, or are being restarted for.
     pub values: String,
     /// Identifies the values that a stage tries on some of the pods.
