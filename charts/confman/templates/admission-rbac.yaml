@@ -36,6 +36,11 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-workloads]
     verbs: [get, patch]
+  # The CA of the nodes, which it asks whether a deploy is allowed.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [confman.io-server-ca]
+    verbs: [get]
   # It signs nothing while these are not as installed.
   {{- include "confman.readGuards" . | nindent 2 }}
 ---
@@ -53,6 +58,36 @@ subjects:
   - kind: ServiceAccount
     name: confman-admission
     namespace: {{ .Release.Namespace }}
+---
+# What a team binds to admission where a projection has acceptDeploys, to give new pods a copy of the deployed ConfigMap.
+#   kubectl -n NAMESPACE create rolebinding confman-deploys --clusterrole=confman-deploys \
+#     --serviceaccount={{ .Release.Namespace }}:confman-admission
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-deploys
+  labels:
+    {{- include "confman.labels" . | nindent 4 }}
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, update]
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [get, list]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get, list]
+  - apiGroups: [batch]
+    resources: [jobs, cronjobs]
+    verbs: [get, list]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  # Whether this Kubernetes namespace has opted in to pod admission.
+  - apiGroups: [""]
+    resources: [namespaces]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -75,8 +110,13 @@ rules:
     verbs: [get, patch]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [confman-canary-claims]
+    resourceNames: [confman-canary-claims, confman-refused-deploys]
     verbs: [get, update]
+  # It holds a deploy back only while the operator runs.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [confman-operator]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -95,6 +95,21 @@ impl ApiServerLookup {
         }
     }
 
+    /// Lists the `ConfigNamespace`s that are not being deleted. Accepts an untrusted name.
+    pub(super) async fn list_config_namespaces(
+        &self,
+        kubernetes_namespace: &str,
+    ) -> Result<Vec<ConfigNamespace>, Denial> {
+        if !is_valid_object_name(kubernetes_namespace) {
+            return Ok(Vec::new());
+        }
+        let api = Api::<ConfigNamespace>::namespaced(self.client.clone(), kubernetes_namespace);
+        let listed = api.list(&ListParams::default()).await;
+        let mut found = listed.map_err(|error| to_lookup_denial(&error))?.items;
+        found.retain(|object| object.metadata.deletion_timestamp.is_none());
+        Ok(found)
+    }
+
     pub async fn cluster_of_namespace(&self, kubernetes_namespace: &str, name: &str) -> Result<TargetCluster, Denial> {
         let namespace = self.get_config_namespace(kubernetes_namespace, name).await?;
         self.resolve_cluster(kubernetes_namespace, &namespace.spec.cluster_ref)
@@ -219,7 +234,7 @@ pub(super) fn is_valid_object_name(name: &str) -> bool {
     name.len() <= 253 && name.starts_with(is_alphanumeric) && name.chars().all(is_allowed)
 }
 
-fn to_lookup_denial(error: &kube::Error) -> Denial {
+pub(super) fn to_lookup_denial(error: &kube::Error) -> Denial {
     Denial::internal(format!(
         "admission cannot read from the Kubernetes API server: {error}; try again"
     ))

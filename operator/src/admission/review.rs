@@ -49,6 +49,13 @@ pub struct AdmissionRequest<'a> {
     pub options: Value,
 }
 
+impl AdmissionRequest<'_> {
+    /// The tool that writes, such as `helm`, if it names itself.
+    pub(super) fn field_manager(&self) -> Option<&str> {
+        self.options["fieldManager"].as_str()
+    }
+}
+
 #[derive(Debug, Deserialize)]
 pub struct Resource {
     /// Plural name, such as `publishrequests`.
@@ -107,6 +114,10 @@ impl Denial {
         self.code == INTERNAL_ERROR_CODE
     }
 
+    pub(super) fn is_forbidden(&self) -> bool {
+        self.code == FORBIDDEN_CODE
+    }
+
     pub(super) fn is_conflict(&self) -> bool {
         self.code == CONFLICT_CODE
     }
@@ -143,7 +154,7 @@ impl Denial {
             request: Some(format!("{operation:?} {resource} {namespace}/{name}")),
             reason: Some(self.reason.to_lowercase()),
             // Other messages can quote a value from the object.
-            detail: (self.code == FORBIDDEN_CODE).then(|| self.message.clone()),
+            detail: self.is_forbidden().then(|| self.message.clone()),
             ..Entry::default()
         }
     }
@@ -214,7 +225,7 @@ impl PatchOp {
 /// The patch to apply to an allowed object (possibly empty), or the denial.
 pub type AdmissionResult = Result<Vec<PatchOp>, Denial>;
 
-/// What admission does to an object of a team, which it never denies.
+/// What admission does to an object of a team that it allows.
 #[derive(Default)]
 pub(super) struct Mutation {
     pub(super) patch: Vec<PatchOp>,

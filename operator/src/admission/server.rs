@@ -1,5 +1,5 @@
-//! The HTTPS server of the admission service: `/review`, `/workloads` and `/deletions` for the API server, and `/sign`
-//! for the operator. Body sizes, connection counts and durations are all bounded.
+//! The HTTPS server of the admission service: `/review`, `/workloads`, `/deploys` and `/deletions` for the API server,
+//! and `/sign` for the operator. Body sizes, connection counts and durations are all bounded.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -12,6 +12,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use axum::{Extension, Router};
 use confman_api::access_log::{self, Entry, Event};
+use confman_crds::WorkloadKind;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
 use hyper_util::service::TowerToHyperService;
@@ -24,8 +25,8 @@ use tokio_util::sync::CancellationToken;
 use super::review::{AdmissionRequest, AdmissionResult, AdmissionReview, Denial, Mutation, response_json};
 use super::state::Admission;
 use super::{
-    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, deletion, login, pod,
-    publish_request, stored,
+    ServingCertificate, config_map, config_namespace, config_set, confman_cluster, deletion, login, marks, pod,
+    publish_request, refusals, stored,
 };
 use crate::signing_api::{self, SignRequest};
 
@@ -82,6 +83,7 @@ async fn serve_and_drain(
         .route("/review", post(handle_review))
         // Replicas of earlier releases deny an unknown resource at `/review`. For a new path they fail, which is ignored.
         .route("/workloads", post(handle_review))
+        .route("/deploys", post(handle_review))
         .route("/deletions", post(handle_review))
         .layer(DefaultBodyLimit::max(MAX_REVIEW_BODY_BYTES))
         .route(
@@ -265,8 +267,8 @@ async fn handle_review(
         Err(error) => return (StatusCode::BAD_REQUEST, format!("not an AdmissionReview: {error}")).into_response(),
     };
     let (request, started) = (review.request, Instant::now());
-    if let Some(Mutation { patch, warning }) = Box::pin(mutate_workload(&admission, &request)).await {
-        return json_response(&response_json(&request.uid, &Ok(patch), warning.as_deref().as_slice()));
+    if let Some(result) = Box::pin(dispatch_team_object(&admission, &request)).await {
+        return json_response(&respond_failing_open(&request, result));
     }
     let timed_result = tokio::time::timeout(HANDLER_TIMEOUT, dispatch(&admission, &request)).await;
     let result = timed_result.unwrap_or_else(|_| Err(timeout_denial()));
@@ -284,25 +286,60 @@ async fn handle_review(
     json_response(&response_json(&request.uid, &result, &warnings))
 }
 
-/// Handles the objects of teams and deletions, which pass unchanged if admission fails. Returns `None` for the rest.
-async fn mutate_workload(admission: &Admission, request: &AdmissionRequest<'_>) -> Option<Mutation> {
-    let result = match request.resource.resource.as_str() {
-        "configmaps" => config_map::on_update(admission, request).await,
+/// Handles the objects of teams and deletions. Returns `None` for the rest.
+async fn dispatch_team_object(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+) -> Option<Result<Mutation, Denial>> {
+    Some(match request.resource.resource.as_str() {
+        "configmaps" => Box::pin(config_map::on_update(admission, request)).await,
         "confignamespaces" if matches!(request.operation, Operation::Delete) => deletion::on_delete(request),
-        "pods" => pod::on_create(admission, request).await,
+        "pods" => Box::pin(pod::on_create(admission, request)).await,
+        "deployments" => admit_workload(admission, request, WorkloadKind::Deployment).await,
+        "statefulsets" => admit_workload(admission, request, WorkloadKind::StatefulSet).await,
+        "daemonsets" => admit_workload(admission, request, WorkloadKind::DaemonSet).await,
+        "rollouts" => admit_workload(admission, request, WorkloadKind::Rollout).await,
+        "services" => refusals::check_service(&admission.lookup, request)
+            .await
+            .map(|()| Mutation::default()),
+        "namespaces" => marks::on_namespace_update(&admission.lookup, request).await,
         _ => return None,
-    };
-    if let Err(denial) = &result {
-        // Other messages can quote a value from the object.
-        let error = denial.is_internal().then(|| denial.message());
-        tracing::warn!(
-            error,
-            request.namespace,
-            request.name,
-            "an object is admitted unchanged"
-        );
+    })
+}
+
+async fn admit_workload(
+    admission: &Admission,
+    request: &AdmissionRequest<'_>,
+    kind: WorkloadKind,
+) -> Result<Mutation, Denial> {
+    if matches!(request.operation, Operation::Create) {
+        return marks::on_workload_create(&admission.lookup, request, kind).await;
     }
-    Some(result.unwrap_or_default())
+    refusals::check_workload(&admission.lookup, request).await?;
+    marks::on_workload_update(&admission.lookup, request, kind).await
+}
+
+/// Denies only what a handler forbids. After any other error, the object passes unchanged.
+fn respond_failing_open(request: &AdmissionRequest<'_>, result: Result<Mutation, Denial>) -> serde_json::Value {
+    match result {
+        Ok(Mutation { patch, warning }) => response_json(&request.uid, &Ok(patch), warning.as_deref().as_slice()),
+        Err(denial) if denial.is_forbidden() => {
+            // The cause can quote a value, which the access log must not have.
+            Denial::forbidden("the deploy is refused").log(request);
+            response_json(&request.uid, &Err(denial), &[])
+        }
+        Err(denial) => {
+            // Other messages can quote a value from the object.
+            let error = denial.is_internal().then(|| denial.message());
+            tracing::warn!(
+                error,
+                request.namespace,
+                request.name,
+                "an object is admitted unchanged"
+            );
+            response_json(&request.uid, &Ok(Vec::new()), &[])
+        }
+    }
 }
 
 async fn dispatch(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {

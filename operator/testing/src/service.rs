@@ -131,7 +131,7 @@ fn point_webhooks_at(configuration: &mut Value, urls: &[String]) {
         assert!(path != "/review" || !has_selector, "every object is stamped");
         webhook["clientConfig"] = json!({"url": url.replace("/review", path)});
         // On a busy machine, the chart's short timeout would let a write skip admission.
-        if webhook["rules"][0]["resources"][0] == "configmaps" {
+        if webhook["failurePolicy"] == "Ignore" {
             webhook["timeoutSeconds"] = json!(30);
         }
         if webhook.get("namespaceSelector").is_none() {

@@ -13,6 +13,7 @@ mod direct;
 mod foreign_webhook;
 mod governance;
 mod installed;
+mod marks;
 mod outages;
 mod pods;
 mod policies;
