@@ -2,6 +2,7 @@
 //! only, and is merged with that of the other nodes when somebody asks for it.
 
 mod checks;
+mod deploys;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,7 @@ use confman_core::ids::{NamespacePath, Timestamp};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
+use self::deploys::FailedDeploys;
 use crate::readers::ReaderRecord;
 
 const RETENTION: Duration = Duration::from_mins(5);
@@ -105,6 +107,7 @@ impl Entry {
 #[derive(Default)]
 pub(crate) struct ObservationLog {
     entries: Mutex<BTreeMap<NamespacePath, Entry>>,
+    pub(crate) failed_deploys: FailedDeploys,
 }
 
 impl ObservationLog {

@@ -45,6 +45,13 @@ groups:
         annotations:
           summary: ConfigMap {{ $labels.team_namespace }}/{{ $labels.config_map }} has content that the cluster has lost, and gets no changes. Run kubectl confman -n {{ $labels.cluster_namespace }} recover
           description: See docs/operations/monitoring.md#confmanconfigmapheld and docs/operations/backup-and-recovery.md#held-configmaps for the runbook.
+      - alert: ConfmanDeployFailed
+        expr: max by (team_namespace, config_map, state) (confman_operator_deploy_failed) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: The last deploy of ConfigMap {{ $labels.team_namespace }}/{{ $labels.config_map }} was {{ $labels.state | toLower }}, so its manifest differs from the published values. Run kubectl confman -n {{ $labels.team_namespace }} status
+          description: See docs/operations/monitoring.md#confmandeployfailed for the runbook.
       # An automatic undo clears a failure well within this time.
       - alert: ConfmanRolloutFailed
         expr: sum(confman_operator_rollouts{state="Failed"}) > 0

@@ -243,6 +243,8 @@ pub struct NowItem {
 pub enum NowKind {
     /// A change has failed or was aborted, or cannot expire; an idle rollout is blocked; or a standby change is unusable.
     Failure,
+    /// The last deploy of an adopted `ConfigMap` was ignored, undone or refused.
+    Deploy,
     /// A rollout waits for a reviewer, and the caller can promote it.
     Promotion,
     /// A standby change is active.

@@ -14,7 +14,10 @@ use garde::Validate;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-pub use self::observation::{CheckSample, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth, RolloutObservation};
+pub use self::observation::{
+    CheckSample, FailedDeploy, FailedDeploysBody, ObservedCheck, ObservedPod, ObservedWorkload, PodHealth,
+    RolloutObservation,
+};
 use crate::delivery::{ActionView, CarrierView};
 
 /// The header that says which values a response has: `live`, `canary` or `held`. Send it as `live` to get the published

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::cluster::{ClusterMemberView, ClusterStatusView, DiskView, MemberReportView};
+use confman_api::rollout::FailedDeploy;
 use confman_core::cluster::ClusterRecord;
 use confman_core::ids::NamespacePath;
 use confman_store::codec::SUPPORTED_CLUSTER_VERSION;
@@ -28,6 +29,8 @@ use crate::time::now;
 
 /// Timeout for fetching a member's report. A member that takes longer is treated as unreachable.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(1);
+/// Now matters most during an outage, so it does not wait long for a member that is down.
+const FAILED_DEPLOYS_TIMEOUT: Duration = Duration::from_millis(250);
 /// How often the leader polls the other voters for their free disk space.
 const FREE_SPACE_POLL_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -88,6 +91,7 @@ impl Reporter {
             node_id: metrics.id,
             readers: Vec::new(),
             observation: Vec::new(),
+            failed_deploys: Vec::new(),
             rewrite_bytes: self.stats.state_rewrite_bytes(),
             // Retention puts its purge off for up to a day, during which an erasure must not look unfinished.
             is_purge_pending: self.stats.is_sweeping() || !matches!(self.stats.pending_purge(), Ok(None)),
@@ -222,6 +226,34 @@ impl Reporter {
         };
         let client = self.peers.clients_for(id, member)?.snapshot;
         Observed::decode(&request_report(client, request).await?.observation)
+    }
+
+    /// Returns the newest list of failed deploys that the operator has given to any member.
+    pub(crate) async fn fetch_failed_deploys(&self) -> Vec<FailedDeploy> {
+        let known = &self.observations.failed_deploys;
+        if known.claim_refresh(Instant::now()) {
+            let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
+            let mut fetches = Vec::new();
+            for (id, member) in membership.nodes() {
+                if id != self.raft.node_id()
+                    && let Some(clients) = self.peers.clients_for(*id, member)
+                {
+                    let request = ReportRequest {
+                        wants_failed_deploys: true,
+                        ..ReportRequest::default()
+                    };
+                    fetches.push(timeout(
+                        FAILED_DEPLOYS_TIMEOUT,
+                        request_report(clients.snapshot, request),
+                    ));
+                }
+            }
+            let reports = futures::future::join_all(fetches).await;
+            for report in reports.into_iter().flatten().flatten() {
+                known.merge(&report.failed_deploys, now());
+            }
+        }
+        known.list(now())
     }
 
     async fn fetch_report(&self, id: NodeId, member: &Member) -> Option<MemberReport> {

@@ -191,6 +191,9 @@ impl Peer for PeerService {
         if is_member && let Ok(path) = NamespacePath::parse(&request.observation_of) {
             report.observation = self.reporter.observations.encode(&path, Instant::now());
         }
+        if is_member && request.wants_failed_deploys {
+            report.failed_deploys = self.reporter.observations.failed_deploys.encode();
+        }
         Ok(Response::new(Frame::from_message(&report)))
     }
 }

@@ -3,6 +3,7 @@
 
 pub(crate) mod conditions;
 pub(crate) mod delegation;
+pub(crate) mod deploys;
 pub(crate) mod held;
 pub(crate) mod installation;
 pub(crate) mod json_patch;

@@ -123,7 +123,7 @@ fn observe_latency<T>(histograms: &LatencyHistograms, outcome: &Result<T, Denial
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::telemetry::metrics::{ControllerKind, HeldLabels};
+    use crate::telemetry::metrics::{ControllerKind, DeployLabels, HeldLabels};
 
     fn held(name: &str) -> HeldLabels {
         HeldLabels {
@@ -142,6 +142,12 @@ mod tests {
         metrics.set_missing_workloads(2);
         metrics.set_held_config_maps([held("web"), held("recovered")].into());
         metrics.set_held_config_maps([held("web")].into());
+        let undone = DeployLabels {
+            team_namespace: "shop".to_owned(),
+            config_map: "web".to_owned(),
+            state: "Undone".to_owned(),
+        };
+        metrics.set_failed_deploys([undone].into());
         let admission = Metrics::default();
         admission.record_review(&Ok(Vec::new()), Duration::ZERO);
         admission.record_signing(&Ok(()), Duration::ZERO);

@@ -9,6 +9,7 @@
 mod adoption;
 mod connection;
 mod execute;
+mod failed_deploys;
 mod freeze;
 mod inventory;
 mod model;
@@ -88,6 +89,7 @@ pub async fn run(
         () = reconciling => {}
         () = context.backlog.dispatch(&store, &trigger) => {}
         () = connection::follow_offers(&context) => {}
+        () = Box::pin(failed_deploys::keep_reporting(&context)) => {}
     }
 }
 
@@ -206,6 +208,10 @@ async fn reconcile_namespace(
             resync_delay = resync_delay.min(COUNTS_RETRY_DELAY);
         } else {
             status::write(&observed, &status, context).await?;
+            let before = object.status.as_ref().map_or(&[][..], |old| &old.deploys);
+            for event in adoption::failure_events(before, &status.deploys) {
+                context.publish_event(object, event).await;
+            }
         }
     }
     if let Some(event) = declaration_event(&plan, &result, &observed.view) {

@@ -1,7 +1,9 @@
-//! The operator's Prometheus metrics. All labels are bounded: none contains a user or an error message, and only held
-//! `ConfigMap`s are named.
+//! The operator's Prometheus metrics. All labels are bounded: none contains a user or an error message, and only
+//! `ConfigMap`s that need attention are named.
 
 use std::collections::BTreeSet;
+use std::fmt::Debug;
+use std::hash::Hash;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -18,7 +20,7 @@ use strum::VariantArray;
 
 pub const CONTENT_TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
-const MAX_HELD_SERIES: usize = 1000;
+const MAX_NAMED_SERIES: usize = 1000;
 const DURATION_BUCKETS: [f64; 10] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 2.5, 10.0, 60.0];
 
 /// The `kind` label: which controller or resource a sample is about.
@@ -90,6 +92,45 @@ pub(crate) struct HeldLabels {
     pub config_map: String,
 }
 
+/// Names a `ConfigMap` whose last deploy has failed.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, EncodeLabelSet)]
+pub(crate) struct DeployLabels {
+    pub team_namespace: String,
+    pub config_map: String,
+    pub state: String,
+}
+
+/// A gauge that is 1 for each member of a set.
+#[derive(Clone)]
+struct NamedSeries<L> {
+    family: Family<L, Gauge>,
+    exported: Arc<Mutex<BTreeSet<L>>>,
+}
+
+impl<L: Clone + Debug + Ord + Hash + EncodeLabelSet + Send + Sync + 'static> NamedSeries<L> {
+    fn register(registry: &mut Registry, name: &str, help: &str) -> Self {
+        let family = Family::<L, Gauge>::default();
+        registry.register(name, help, family.clone());
+        Self {
+            family,
+            exported: Arc::default(),
+        }
+    }
+
+    /// Removes only the series that have ended: a scrape that found none would reset their alerts.
+    fn set(&self, members: BTreeSet<L>) {
+        let members: BTreeSet<_> = members.into_iter().take(MAX_NAMED_SERIES).collect();
+        let mut exported = self.exported.lock();
+        for ended in exported.difference(&members) {
+            self.family.remove(ended);
+        }
+        for labels in &members {
+            self.family.get_or_create(labels).set(1);
+        }
+        *exported = members;
+    }
+}
+
 /// A shared registry that can be rendered for Prometheus. Cheap to clone.
 #[derive(Clone)]
 pub struct MetricsRegistry(Arc<Registry>);
@@ -119,8 +160,8 @@ pub struct Metrics {
     objects: Family<ObjectLabels, Gauge>,
     rollouts: Family<PhaseLabel, Gauge>,
     missing_workloads: Gauge,
-    held_config_maps: Family<HeldLabels, Gauge>,
-    held_series: Arc<Mutex<BTreeSet<HeldLabels>>>,
+    held_config_maps: NamedSeries<HeldLabels>,
+    failed_deploys: NamedSeries<DeployLabels>,
     disconnected_workloads: Gauge,
     expiring_stamp_keys: Gauge,
     admission_intact: Gauge,
@@ -179,15 +220,19 @@ impl Default for Metrics {
             "Clusters whose last stamp key has expired, or expires within 14 days",
             expiring_stamp_keys.clone(),
         );
-        let held_config_maps = Family::default();
-        registry.register(
+        let held_config_maps = NamedSeries::register(
+            &mut registry,
             "config_map_held",
             "1 for each ConfigMap that is held, because the cluster lacks its content",
-            held_config_maps.clone(),
+        );
+        let failed_deploys = NamedSeries::register(
+            &mut registry,
+            "deploy_failed",
+            "1 for each ConfigMap whose last deploy was ignored, undone or refused",
         );
         Self {
             held_config_maps,
-            held_series: Arc::default(),
+            failed_deploys,
             expiring_stamp_keys,
             rollouts,
             missing_workloads,
@@ -256,17 +301,12 @@ impl Metrics {
         self.expiring_stamp_keys.set(i64::try_from(count).unwrap_or(i64::MAX));
     }
 
-    /// Removes only the series that have ended: a scrape that found none would reset their alerts.
     pub(crate) fn set_held_config_maps(&self, held: BTreeSet<HeldLabels>) {
-        let held: BTreeSet<_> = held.into_iter().take(MAX_HELD_SERIES).collect();
-        let mut exported = self.held_series.lock();
-        for ended in exported.difference(&held) {
-            self.held_config_maps.remove(ended);
-        }
-        for labels in &held {
-            self.held_config_maps.get_or_create(labels).set(1);
-        }
-        *exported = held;
+        self.held_config_maps.set(held);
+    }
+
+    pub(crate) fn set_failed_deploys(&self, failed: BTreeSet<DeployLabels>) {
+        self.failed_deploys.set(failed);
     }
 
     pub fn set_leader(&self, is_leader: bool) {

@@ -8,7 +8,8 @@ use crate::client::transport::{ClientRequest, RequestKind, read_bytes};
 use crate::client::{Client, ClientError, OperatorClient};
 use crate::internal::{CommandResponse, Outcome};
 use crate::rollout::{
-    MoveRollout, RolloutChangeState, RolloutDecisionBody, RolloutObservation, RolloutState, RolloutView,
+    FailedDeploy, FailedDeploysBody, MoveRollout, RolloutChangeState, RolloutDecisionBody, RolloutObservation,
+    RolloutState, RolloutView,
 };
 
 impl Client {
@@ -62,10 +63,23 @@ impl OperatorClient {
         path: &NamespacePath,
         observation: &RolloutObservation,
     ) -> Result<(), ClientError> {
-        // Unlike a command, this is sent every few seconds, so it is not logged.
         let target = format!("/internal/v1/rollout-observation?namespace={path}");
-        let body = serde_json::json!(observation).to_string().into_bytes();
-        let request = ClientRequest::write(Method::PUT, target, body);
+        self.report(target, serde_json::json!(observation)).await
+    }
+
+    /// Replaces the cluster's list of failed deploys, which every node then shows for five minutes. Nodes before version
+    /// 0.7 respond with 404.
+    pub async fn report_failed_deploys(&self, deploys: &[FailedDeploy]) -> Result<(), ClientError> {
+        let body = FailedDeploysBody {
+            deploys: deploys.to_vec(),
+        };
+        self.report("/internal/v1/failed-deploys".to_owned(), serde_json::json!(body))
+            .await
+    }
+
+    /// Unlike a command, a report is sent every few seconds, so it is not logged.
+    async fn report(&self, target: String, body: serde_json::Value) -> Result<(), ClientError> {
+        let request = ClientRequest::write(Method::PUT, target, body.to_string().into_bytes());
         let response = self.transport().send(&request).await?;
         read_bytes(response, RequestKind::Write).await.map(drop)
     }

@@ -3,7 +3,7 @@
 
 use std::net::IpAddr;
 
-use confman_core::ids::Timestamp;
+use confman_core::ids::{NamespacePath, Timestamp};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -123,4 +123,25 @@ pub struct CheckSample {
     pub at: Timestamp,
     /// The worst value of the result, as a decimal number such as `0.07`.
     pub value: String,
+}
+
+/// A deploy of an adopted `ConfigMap` that was ignored, undone or refused.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct FailedDeploy {
+    /// The namespace that projects the `ConfigMap`.
+    pub namespace: NamespacePath,
+    /// What went wrong, and how to go on.
+    pub message: String,
+}
+
+impl FailedDeploy {
+    /// The most that one report lists.
+    pub const MAX_REPORTED: usize = 250;
+}
+
+/// The operator's report of all failed deploys in a cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FailedDeploysBody {
+    /// They replace those of the previous report.
+    pub deploys: Vec<FailedDeploy>,
 }

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use axum::body::Body;
 use confman_api::delivery::{ActionKind, ActionNeeds, NowItem, NowKind, NowView};
 use confman_api::problem::Problem;
+use confman_api::rollout::{FailedDeploy, FailedDeploysBody};
 use confman_core::access::Action;
 use confman_core::hold::Hold;
 use confman_core::ids::NamespacePath;
@@ -25,11 +26,12 @@ use super::publish_requests::actions::{ActionFinder, MAX_POLLED_REHEARSALS, offe
 use super::publish_requests::list::read_inbox;
 use crate::auth::access::{Namespaces, is_allowed, lineage};
 use crate::http::App;
+use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
 use crate::time::now;
 
-/// The most items from each source: ledgers, blocked rollouts, temporary changes, the inbox and freezes.
+/// The most items from each source: ledgers, blocked rollouts, deploys, temporary changes, the inbox and freezes.
 const MAX_ITEMS: usize = 100;
 const MAX_KEYS: usize = 10;
 
@@ -42,11 +44,23 @@ pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Res
     };
     let read_point = app.wait_for_consistency(ctx, reads_any).await?;
     let finder = ActionFinder::new(app, ctx)?;
-    let found = app.read_blocking(move |view| collect(view, &finder)).await?;
+    let deploys = Box::pin(app.reporter.fetch_failed_deploys()).await;
+    let found = app.read_blocking(move |view| collect(view, &finder, &deploys)).await?;
     reply::json_with_freshness(read_point, &found)
 }
 
-fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, ReadError> {
+/// Keeps the operator's list of failed deploys in this node's memory.
+pub(in crate::http) async fn report_deploys(
+    app: &App,
+    ctx: &RequestContext,
+    body: Body,
+) -> Result<Response<Body>, Problem> {
+    let FailedDeploysBody { deploys } = body::read_json(ctx, body).await?;
+    app.reporter.observations.failed_deploys.record(deploys, now());
+    reply::json(&())
+}
+
+fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDeploy]) -> Result<NowView, ReadError> {
     let mut collector = Collector {
         view,
         finder,
@@ -55,6 +69,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder) -> Result<NowView, Re
     };
     collector.add_rollouts()?;
     collector.add_idle_blocked_rollouts();
+    collector.add_failed_deploys(deploys);
     collector.add_temporary_changes()?;
     collector.add_standby_problems()?;
     collector.add_reviews()?;
@@ -142,6 +157,20 @@ impl Collector<'_, '_> {
         }
         let items = self.limit(items);
         self.found.items.extend(items);
+    }
+
+    fn add_failed_deploys(&mut self, deploys: &[FailedDeploy]) {
+        self.found.truncated |= deploys.len() >= FailedDeploy::MAX_REPORTED;
+        let readable: Vec<_> = deploys
+            .iter()
+            .filter(|deploy| self.may_read(&deploy.namespace))
+            .collect();
+        for deploy in self.limit(readable) {
+            self.found.items.push(NowItem {
+                message: deploy.message.clone(),
+                ..new_item(NowKind::Deploy, &deploy.namespace)
+            });
+        }
     }
 
     fn describe_entry(

@@ -2,6 +2,7 @@
 //! in the Kubernetes namespace, and suggests a fix for each problem. It changes nothing apart from logging in.
 
 mod admission;
+mod argo_cd;
 mod bindings;
 mod finding;
 mod folders;

@@ -2,6 +2,9 @@
 
 mod legacy;
 mod report;
+mod wait;
+
+use std::time::Duration;
 
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::RequestId;
@@ -13,9 +16,11 @@ use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
+use crate::objects::deploys;
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::request::carriers;
+use crate::request::outcome::parse_duration;
 use crate::text::{comma_separated, sanitize};
 use crate::{backend, candidates};
 
@@ -38,6 +43,12 @@ pub(crate) struct Status {
     /// Name of the `ConfigNamespace`, or the path of a namespace. Default: the topmost one.
     #[arg(value_name = "NAMESPACE", add = ArgValueCandidates::new(candidates::namespaces))]
     name: Option<String>,
+    /// Wait until the last deploy of each adopted `ConfigMap` is in effect. Fails if one was undone, refused or ignored.
+    #[arg(long)]
+    wait_for_deploy: bool,
+    /// Maximum time to wait, such as 30m. Default: no limit.
+    #[arg(long, requires = "wait_for_deploy", value_parser = parse_duration)]
+    timeout: Option<Duration>,
 }
 
 /// Arguments of `rollout promote`.
@@ -133,6 +144,10 @@ fn find_change(view: &RolloutView, wanted: &str) -> Result<RequestId, Failure> {
 
 pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Failure> {
     let name = match command {
+        Rollout::Status(args) if args.wait_for_deploy => {
+            let connection = Connection::open(options)?;
+            return Box::pin(wait::run(&connection, args.name.as_deref(), args.timeout)).await;
+        }
         Rollout::Status(args) => args.name.as_deref(),
         Rollout::Promote(Promote { decision, .. })
         | Rollout::Retry(Retry { decision, .. })
@@ -140,6 +155,11 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
     };
     let (nodes, location) = Box::pin(backend::connect_to_location(options, name)).await?;
     let path = location.as_namespace()?;
+    if let (Rollout::Status(_), Some(name)) = (command, object_name(&location))
+        && let Some(text) = Box::pin(describe_deploys(options, name)).await
+    {
+        print_notice(&text);
+    }
     let mut view = match nodes.client.rollout(&path).await {
         Ok(view) => view,
         Err(error) if error.is_not_found() && name.is_none() && location.object.is_none() => {
@@ -179,6 +199,13 @@ pub(crate) async fn run(options: &Options, command: &Rollout) -> Result<(), Fail
     options.output.print(&view, || report.render())?;
     carriers::print(&nodes, &view.carriers);
     Ok(())
+}
+
+/// Returns `None` also if the object cannot be read, so that the rollout is still shown.
+async fn describe_deploys(options: &Options, name: &str) -> Option<String> {
+    let connection = Connection::open(options).ok()?;
+    let object = connection.get_config_namespace(name).await.ok()?;
+    deploys::render(deploys::of(&object))
 }
 
 /// Returns the name of the `ConfigNamespace` whose path is the whole location.

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use confman_api::client::ClientError;
 use confman_api::cluster::{ClusterMemberView, ClusterStatusView};
-use confman_api::delivery::NowItem;
+use confman_api::delivery::{NowItem, NowKind};
 use confman_api::ids::NamespacePath;
 use confman_api::publish_request::PublishRequestItem;
 use confman_crds::{ConfigNamespace, ConfmanCluster, PublishRequest};
@@ -24,8 +24,8 @@ use crate::client::connection::{Connection, Options};
 use crate::client::location::ConfigLocation;
 use crate::client::nodes::NodeConnection;
 use crate::failure::{Failure, FailureKind};
-use crate::objects::conditions;
 use crate::objects::held::{self, Hold};
+use crate::objects::{conditions, deploys};
 use crate::output::log_time;
 use crate::output::suggestion::KUBECTL_CONFMAN;
 use crate::output::table::{Cell, DIM, ERROR, SUCCESS, Table, WARNING};
@@ -192,7 +192,17 @@ async fn query_node_status(nodes: &NodeConnection) -> Result<ClusterStatusView, 
 fn render_report(status: &StatusReport, now: Timestamp) -> String {
     let mut parts = Vec::new();
     parts.extend(render_holds(&status.held));
-    parts.extend(now::render(&status.changes.now, true));
+    parts.extend(deploys::render(status.namespaces.iter().flat_map(deploys::of)));
+    // The objects have newer news of their own deploys than the nodes.
+    let has_object = |item: &NowItem| {
+        status
+            .namespaces
+            .iter()
+            .any(|it| it.spec.path == item.namespace.as_str())
+    };
+    let mut items = status.changes.now.clone();
+    items.retain(|item| item.kind != NowKind::Deploy || !has_object(item));
+    parts.extend(now::render(&items, true));
     for cluster in &status.clusters {
         parts.push(cluster_table(&cluster.object));
         parts.push(node_table(cluster));

@@ -2,7 +2,7 @@
 
 use confman_api::digest::Digest;
 use confman_api::internal::{ConfigNamespace as Declared, RequestState};
-use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance};
+use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance, Projection};
 use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
 use confman_translate::pending::to_status;
@@ -53,6 +53,9 @@ pub(super) fn compute_status(
         set_stamp_digests(active_stamp(observed, namespaces), &observed.object, &mut next);
     }
     apply_sync_result(synced, result, &observed.object, &mut next);
+    if !matches!((plan, result), (Plan::UpToDate(_), _) | (_, DeclareResult::Declared(_))) {
+        withhold_accept_deploys(&mut next.projections, &old.projections);
+    }
     if let Some(inventory) = &synced.inventory {
         next.held_config_maps.clone_from(&inventory.held);
         next.written_config_maps.clone_from(&inventory.written);
@@ -110,6 +113,17 @@ pub(super) fn compute_status(
     Some(next)
 }
 
+/// Admission and the operator obey `acceptDeploys` in the status, so a spec that the nodes have not accepted as a whole
+/// can turn it off, but not on.
+fn withhold_accept_deploys(projections: &mut [Projection], before: &[Projection]) {
+    for projection in projections {
+        let was_on = before
+            .iter()
+            .any(|old| old.config_map_name == projection.config_map_name && old.accept_deploys == Some(true));
+        projection.accept_deploys.take_if(|is_on| *is_on && !was_on);
+    }
+}
+
 /// Says beforehand why `deletionPolicy: Delete` would keep the namespace, since a deleted object has no status.
 fn describe_deletion_obstacles(synced: &SyncResult) -> String {
     let Some(live) = synced.live.as_ref().filter(|live| !live.deletion_obstacles.is_empty()) else {
@@ -145,6 +159,7 @@ fn apply_sync_result(
     }
     status.keys = i64::try_from(live.keys).ok();
     status.adopted_config_maps.clone_from(&synced.adoptions.config_maps);
+    status.deploys.clone_from(&synced.adoptions.deploys);
     status.connection.clone_from(&synced.connection);
     status.pending_requests = i64::try_from(live.pending_requests).ok();
     status.deletion_policy = object.spec.deletion_policy.filter(|_| synced.is_spec_in_effect);
@@ -277,6 +292,20 @@ mod tests {
         let refused = DeclareResult::Rejected(Reason::InvalidStamp.with("the stamp is of another spec"));
         assert_eq!(after(&refused), before);
         assert_eq!(after(&DeclareResult::Declared(7)), [], "it has none any more");
+    }
+
+    #[test]
+    fn unaccepted_spec_cannot_turn_on_accept_deploys() {
+        let projections = |accepts: Option<bool>| -> Vec<Projection> {
+            let list = json!([{"configMapName": "web", "format": "keys", "acceptDeploys": accepts}]);
+            serde_json::from_value(list).expect("projections")
+        };
+        let on = Some(true);
+        for (before, wanted, expected) in [(None, on, None), (on, on, on), (on, None, None)] {
+            let mut next = projections(wanted);
+            withhold_accept_deploys(&mut next, &projections(before));
+            assert_eq!(next, projections(expected));
+        }
     }
 
     #[test]

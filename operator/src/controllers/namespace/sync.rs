@@ -271,14 +271,12 @@ impl SyncResult {
                            this object counts until spec.delegations of the ConfmanCluster allows it again";
             Reason::DelegationRemoved.with(message).condition(DELEGATED, "False")
         });
-        let synced = [
-            &self.projected,
-            &self.delivered,
-            &self.webhooks,
-            &self.ca_failure,
-            &self.adoptions.drifted,
-        ]
-        .map(Option::clone);
+        let delivered = self
+            .delivered
+            .as_ref()
+            .map(|of_rollout| self.adoptions.delivered(of_rollout));
+        let drifted = self.adoptions.drifted();
+        let synced = [&self.projected, &delivered, &self.webhooks, &self.ca_failure, &drifted].map(Option::clone);
         let observed = [schema, rotation, undelegated, freeze::frozen_condition(live)];
         synced.into_iter().chain(observed).flatten().collect()
     }

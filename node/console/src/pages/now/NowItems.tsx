@@ -20,6 +20,7 @@ const FIRST_ITEMS = 6;
 
 const LOOKS: Record<string, [label: string, tone: string] | undefined> = {
   failure: ["Failed", "danger"],
+  deploy: ["Failed deploy", "danger"],
   promotion: ["Waits for you", "warning"],
   switch: ["Active switch", "warning"],
   rollout: ["Rollout", "info"],
@@ -33,7 +34,7 @@ export function NowItems({ items }: { items: Schemas["NowItem"][] }): ReactNode 
     <>
       {items.slice(0, shown).map((item) => (
         <Item
-          key={`${item.kind} ${item.namespace} ${item.request ?? item.action?.request ?? item.keys.join()}`}
+          key={`${item.kind} ${item.namespace} ${item.request ?? item.action?.request ?? (item.keys.join() || item.message)}`}
           item={item}
         />
       ))}

@@ -1,6 +1,6 @@
 //! What the operator reports of a rollout's pods, as every node shows it.
 
-use confman_api::rollout::RolloutObservation;
+use confman_api::rollout::{FailedDeploy, RolloutObservation};
 use confman_core::ids::Timestamp;
 use confman_node::time::now;
 use serde_json::{Value, json};
@@ -67,5 +67,34 @@ async fn every_node_shows_the_newest_observation() {
     }
     for node in 0..3 {
         cluster.api(node).get("/rollouts/shop").retry_until(200, "newest").await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_node_lists_the_failed_deploys_that_the_caller_may_read() {
+    let cluster = Cluster::running(Settings::nodes(3)).await;
+    let settings = json!({"governance": {"roles": {"viewer": ["key:reader"]}}});
+    let command =
+        cluster
+            .stamper
+            .declare_settings("shop", "/shop", serde_json::from_value(settings).expect("settings"));
+    cluster
+        .operator_client_for_all()
+        .declare_namespace(&command)
+        .await
+        .expect("it is declared");
+    let deploys = ["/shop", "/hidden"].map(|path| FailedDeploy {
+        namespace: parse(path),
+        message: "was undone".to_owned(),
+    });
+    cluster
+        .operator_client(1)
+        .report_failed_deploys(&deploys)
+        .await
+        .expect("it is kept");
+    for node in 0..3 {
+        cluster.api(node).get("/now").retry_until(200, "was undone").await;
+        let view = cluster.api(node).get("/now").await.json();
+        assert_eq!(view["items"].as_array().map(Vec::len), Some(1), "{view}");
     }
 }

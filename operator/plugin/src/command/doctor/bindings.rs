@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use confman_api::access::Role;
 use confman_api::principal::{KUBERNETES_REALM, Principal, PrincipalKind};
 use confman_crds::{ConfigNamespace, WorkloadKind, WorkloadRef};
-use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
+use confman_translate::cluster_roles::{DEPLOYS_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE, SECRET_READER_ROLE};
 use confman_translate::kubectl::bind_role_command;
 use futures::{StreamExt as _, TryStreamExt as _};
 use k8s_openapi::api::authorization::v1::{LocalSubjectAccessReview, SubjectAccessReviewSpec};
@@ -31,17 +31,16 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
         [only] => Some(only.as_str()),
         _ => None,
     };
-    let operator = Principal::from_kubernetes_username(&format!(
-        "system:serviceaccount:{}:{}",
-        operator_namespace.unwrap_or(installation::DEFAULT_NAMESPACE),
-        installation::OPERATOR
-    ));
-    let reviews = needs(objects, &operator)
-        .into_iter()
-        .map(async |((subject, role), (permission, name))| {
-            let allowed = is_allowed(connection, &subject, permission, name.as_deref()).await;
-            allowed.map(|allowed| (!allowed).then_some((subject, role)))
-        });
+    let home = operator_namespace.unwrap_or(installation::DEFAULT_NAMESPACE);
+    let [operator, admission] = installation::DEPLOYMENTS
+        .map(|name| Principal::from_kubernetes_username(&format!("system:serviceaccount:{home}:{name}")));
+    let reviews =
+        needs(objects, &operator, &admission)
+            .into_iter()
+            .map(async |((subject, role), (permission, name))| {
+                let allowed = is_allowed(connection, &subject, permission, name.as_deref()).await;
+                allowed.map(|allowed| (!allowed).then_some((subject, role)))
+            });
     let missing: Vec<_> = match futures::stream::iter(reviews)
         .buffered(CONCURRENT_REVIEWS)
         .try_collect()
@@ -59,6 +58,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     let findings = missing.into_iter().flatten().map(|(subject, role)| {
         let caveat = match subject.kind {
             _ if subject == operator && operator_namespace.is_none() => ", if that is the operator",
+            _ if subject == admission && operator_namespace.is_none() => ", if that is admission",
             PrincipalKind::User => ", unless a group of theirs has it",
             PrincipalKind::Group | PrincipalKind::ServiceAccount | PrincipalKind::ApiKey => "",
         };
@@ -76,10 +76,13 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
     findings
 }
 
-fn needs(objects: &[ConfigNamespace], operator: &Principal) -> Needs {
+fn needs(objects: &[ConfigNamespace], operator: &Principal, admission: &Principal) -> Needs {
     let mut needs = Needs::new();
     for object in objects {
         let spec = &object.spec;
+        if spec.projections.iter().any(|it| it.accept_deploys == Some(true)) {
+            needs.insert((admission.clone(), DEPLOYS_ROLE), (("create", "configmaps"), None));
+        }
         let mut need = |role, permission, name| {
             needs.entry((operator.clone(), role)).or_insert((permission, name));
         };

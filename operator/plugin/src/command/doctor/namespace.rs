@@ -10,7 +10,7 @@ use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;
 
 use super::finding::{Finding, Status};
-use super::{bindings, workloads};
+use super::{argo_cd, bindings, workloads};
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::command::onboard::projection_name;
@@ -78,6 +78,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.push(Finding::ok("config-namespaces", message));
     }
     findings.extend(bindings::check(connection, &objects).await);
+    findings.extend(Box::pin(argo_cd::check(connection, &objects)).await);
     findings.extend(workloads::check(connection, &objects).await);
     let mut sets = connection.list::<ConfigSet>().await.unwrap_or_default();
     // During a hold it is the cluster that is behind, so the advice on drift would be wrong.

@@ -39,7 +39,11 @@ fn render_item(item: &NowItem, has_kubernetes: bool) -> String {
     facts.extend(item.until.map(|end| format!("until {end}")));
     facts.extend(item.request.as_ref().map(ToString::to_string));
     facts.retain(|fact| !fact.is_empty());
-    let style = if item.kind == NowKind::Failure { ERROR } else { WARNING };
+    let style = if matches!(item.kind, NowKind::Failure | NowKind::Deploy) {
+        ERROR
+    } else {
+        WARNING
+    };
     let kind = format!("{:?}", item.kind);
     let mut lines = vec![
         format!("  {style}{kind:<11}{style:#}{}", to_line(&facts.join("   "))),

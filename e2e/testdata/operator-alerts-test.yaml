@@ -1,0 +1,17 @@
+# Input for `promtool test rules`.
+rule_files: [../../charts/confman/observability/operator-alerts.yaml]
+tests:
+  - interval: 1m
+    input_series:
+      - series: confman_operator_deploy_failed{pod="operator",team_namespace="shop",config_map="web",state="Undone"}
+        values: 1x9 stale
+    alert_rule_test:
+      - {alertname: ConfmanDeployFailed, eval_time: 1m}
+      - alertname: ConfmanDeployFailed
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, team_namespace: shop, config_map: web, state: Undone}
+            exp_annotations:
+              summary: The last deploy of ConfigMap shop/web was undone, so its manifest differs from the published values. Run kubectl confman -n shop status
+              description: See docs/operations/monitoring.md#confmandeployfailed for the runbook.
+      - {alertname: ConfmanDeployFailed, eval_time: 11m}
