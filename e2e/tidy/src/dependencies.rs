@@ -37,7 +37,7 @@ const ALLOWED_DEPENDENCIES: &[(&str, &[&str])] = &[
         ],
     ),
     ("confman-crds", &[]),
-    ("confman-translate", &["confman-api", "confman-crds"]),
+    ("confman-translate", &["confman-api", "confman-crds", "confman-formats"]),
     (
         "confman-operator",
         &["confman-api", "confman-crds", "confman-translate"],

@@ -91,7 +91,10 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
     assert_eq!(deployments.must_get("web").await.spec, spec);
     let marks = get("configmaps,deployments -o jsonpath='{.items[*].metadata.annotations}'");
     assert!(!marks.contains("confman.io/"), "{marks}");
-    let left = get("confignamespaces,configsets,rolebindings -o name");
+    let left = get("confignamespaces,configsets,roles,rolebindings,configmaps -o name");
+    for name in ["confman-configmaps-shop", "/confman-deploys\n", "env-adoption"] {
+        assert!(!left.contains(name), "{left}");
+    }
     assert!(!left.contains("/shop") && !left.contains("/confman-evict\n"), "{left}");
     assert_eq!(
         get(&format!(
@@ -111,6 +114,11 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
 #[tokio::test(flavor = "multi_thread")]
 async fn adopted_config_map_is_handed_back_after_one_approval() {
     Box::pin(onboard_and_offboard("--adopt", "env")).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn config_map_that_accepts_deploys_is_handed_back() {
+    Box::pin(onboard_and_offboard("--adopt --accept-deploys", "env")).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -21,3 +21,5 @@ pub const ROLLOUT_ROLE: &str = "confman-rollout";
 pub const EVICT_ROLE: &str = "confman-evict";
 /// `ClusterRole` that the operator needs to read webhook Secrets.
 pub const SECRET_READER_ROLE: &str = "confman-secret-reader";
+/// `ClusterRole` that admission needs where a projection accepts deploys.
+pub const DEPLOYS_ROLE: &str = "confman-deploys";

@@ -1,7 +1,7 @@
 //! Converts between Kubernetes objects (`confman-crds`) and the state machine's types, validating fields on the way.
 //!
 //! Admission, the controllers and the kubectl plugin all use this crate, so what admission signs is exactly what a node
-//! verifies. It also holds the text that reviewers read (`changes`, `inheritance`). It does no I/O.
+//! verifies. It also holds the text that reviewers read (`changes`, `inheritance`). Only `users` does I/O.
 
 pub mod adoption;
 pub mod changes;
@@ -26,6 +26,7 @@ pub mod rollout;
 mod subject;
 pub mod terms;
 pub mod text;
+pub mod users;
 pub mod warnings;
 mod webhook;
 

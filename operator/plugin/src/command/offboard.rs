@@ -5,7 +5,8 @@
 //!
 //! 1. The rollout and automatic undo go, which another admin approves. The nodes would otherwise keep a rollout that no
 //!    operator moves.
-//! 2. The team's roles go. Revoking needs no approval, so in the first edit it would apply even if that were rejected.
+//! 2. The team's roles and `acceptDeploys` go. Revoking needs no approval, so in the first edit it would apply even if that
+//!    were rejected.
 //! 3. The `ConfigSet`s and the `ConfigNamespace` are deleted, which ends the operator's writes.
 //! 4. The `ConfigMap`s are released, and the other traces are removed.
 

@@ -16,7 +16,8 @@
 //! The rollout comes last because it holds values back from a workload that does not use its `ConfigMap` yet.
 //!
 //! With `--adopt`, the `ConfigMap`s keep their names. The setup adds their consent, the operator adopts each once its
-//! content is published, and the switch changes no pod template.
+//! content is published, and the switch changes no pod template. With `--accept-deploys`, a plain request takes the place of
+//! the `ConfigSet`.
 //!
 //! A reader has no `ConfigSet`. Its setup grants a role, and its switch and rollout wait until that is in force.
 
@@ -48,23 +49,29 @@ mod undo;
 mod workload;
 mod workload_patch;
 mod write;
+mod writers;
+
+use std::io::{self, IsTerminal as _};
 
 pub(super) use self::apply::{approve, write_all};
+pub(super) use self::bindings::config_map_role_name;
 pub(crate) use self::input::{Onboard, projection_name};
+pub(super) use self::observe::find_role;
 pub(super) use self::pod_admission::label_command;
 pub(super) use self::progress::Approval;
 pub(super) use self::write::{Write, is_applied_by_argo_cd, is_applied_by_gitops, manifest};
+pub(super) use self::writers::{is_backup_name, is_deploy_copy_name};
 use crate::client::connection::Connection;
 use crate::failure::{Failure, FailureKind};
-use crate::output::print_notice;
-use crate::text::sanitize;
+use crate::output::{confirm, print_notice};
+use crate::text::{comma_separated, sanitize};
 
 pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), Failure> {
     let writes = args.apply || args.approve;
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
-    let input = Box::pin(observe::input(connection, args))
+    let mut input = Box::pin(observe::input(connection, args))
         .await
         .map_err(|failure| name_required_user(args, failure))?;
     let state = Box::pin(observe::state(connection, &input))
@@ -72,6 +79,10 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
         .map_err(|failure| name_required_user(args, failure))?;
     let mut notes = checks::check_input(&input, &state)?;
     let mut plan = planner::plan(&input, &state)?;
+    if choose_deploys(connection, &state, &plan.undecided_maps)? {
+        input.args.accept_deploys = Some(true);
+        plan = planner::plan(&input, &state)?;
+    }
     if !writes {
         let sets = Box::pin(observe::visible_config_sets(connection)).await?;
         rebuild::add_config_sets(&input, &sets, &mut plan)?;
@@ -85,6 +96,25 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     } else {
         print::run(connection, &input, &state, &plan)
     }
+}
+
+/// Asks at a terminal whether deploys may change `config_maps`. Elsewhere it only warns that they cannot.
+fn choose_deploys(connection: &Connection, state: &observe::State, config_maps: &[String]) -> Result<bool, Failure> {
+    if config_maps.is_empty() {
+        return Ok(false);
+    }
+    print_notice(&sanitize(&format!(
+        "warning: a deployer applies ConfigMap {}. Its edits will be ignored until they are imported and reviewed, \
+         while the rest of the release applies.\nWith --accept-deploys, they are published without a review in Confman. \
+         --accept-deploys=false keeps the review, without this warning",
+        comma_separated(config_maps)
+    )));
+    let is_interactive =
+        io::stdin().is_terminal() && io::stderr().is_terminal() && !connection.options.output.is_machine_readable();
+    if !is_interactive || !adopt::can_accept_deploys(state) {
+        return Ok(false);
+    }
+    confirm("Accept deploys?", "Pass --accept-deploys or --accept-deploys=false")
 }
 
 /// Replaces the advice of an RBAC refusal with who should run the command. Onboarding needs much more than the one

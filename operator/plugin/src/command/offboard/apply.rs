@@ -34,7 +34,7 @@ pub(super) enum Mode {
 enum Step {
     Submit(Write),
     Approve(Approval),
-    RevokeRoles(Write),
+    Revoke(Write),
     DeleteObjects,
     CleanUp,
     WaitForOperator,
@@ -51,8 +51,10 @@ fn next_step(team: &Team, state: &State, user: &KubernetesUser) -> Step {
     if !user.is_among(&state.cluster.spec.root_admins) {
         return Step::Held("The remaining steps need a root admin".to_owned());
     }
-    if let Some(patch) = object.and_then(|object| plan::revoke_roles(state, object)) {
-        Step::RevokeRoles(Write::Patch(patch))
+    if let Some(patch) =
+        object.and_then(|object| plan::revoke_roles(state, object).or_else(|| plan::stop_deploys(object)))
+    {
+        Step::Revoke(Write::Patch(patch))
     } else if state.config_namespace.is_some() || !state.config_sets.is_empty() {
         Step::DeleteObjects
     } else {
@@ -118,7 +120,7 @@ impl Run<'_> {
                         "nothing is submitted yet. Another admin first runs:\n  {command}"
                     )));
                 }
-                Step::Submit(write) | Step::RevokeRoles(write) => {
+                Step::Submit(write) | Step::Revoke(write) => {
                     let written = output::on_stderr(Box::pin(write_all(connection, &[write]))).await;
                     written.map_err(|failure| self.unfinished(failure.kind, &failure.message))?;
                 }

@@ -5,22 +5,24 @@ use std::collections::BTreeSet;
 use confman_api::rollout::{RolloutChangeState, RolloutView};
 use confman_api::value::ValueType;
 use confman_crds::{
-    ConfigNamespaceStatus, DELIVERED, PAUSED_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ProjectionFormat, RolloutStatus,
+    ConfigNamespaceStatus, DELIVERED, DeployState, PAUSED_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ProjectionFormat,
+    RolloutStatus,
 };
 use confman_formats::write::to_flat_text;
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 
 use super::observe::{State, Team};
 use super::plan;
 use crate::client::nodes::parse_value;
-use crate::command::onboard::{is_applied_by_argo_cd, is_applied_by_gitops};
+use crate::command::onboard::{is_applied_by_argo_cd, is_applied_by_gitops, is_deploy_copy_name};
 use crate::failure::{Failure, FailureKind};
 use crate::objects::conditions::find_true;
 use crate::objects::delegation::is_within;
 use crate::output::actions;
-use crate::output::suggestion::KUBECTL_CONFMAN;
+use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::projection;
 use crate::request::waiting::is_returning;
 use crate::text::{comma_separated, shown_keys};
@@ -75,6 +77,7 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
             shown_keys(&state.stored.temporary_keys)
         ));
     }
+    found.extend(state.config_maps.iter().filter_map(|map| unfinished_deploy(team, map)));
     let expects_published_values = found.is_empty();
     for map in &state.config_maps {
         let name = map.name_any();
@@ -85,7 +88,10 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
                  {PAUSED_ANNOTATION}-",
                 team.name, team.namespace
             ));
-        } else if expects_published_values && let Some(file) = find_outdated_file(state, map) {
+        } else if expects_published_values
+            && !has_unrecorded_deploy(map)
+            && let Some(file) = find_outdated_file(state, map)
+        {
             found.push(format!(
                 "ConfigMap {name} does not have the published value of {file} yet. If that lasts, see why:\n  \
                  kubectl -n {} describe confignamespace {}",
@@ -94,6 +100,25 @@ fn obstacles(team: &Team, state: &State) -> Vec<String> {
         }
     }
     found
+}
+
+/// The `ConfigMap` knows of a deploy before the status of its `ConfigNamespace` does.
+fn unfinished_deploy(team: &Team, map: &ConfigMap) -> Option<String> {
+    let deploy = adoption::deploy_status(&map.metadata)?;
+    matches!(deploy.state, DeployState::Pending | DeployState::RollingOut | DeployState::Updating).then(|| {
+        format!(
+            "A deploy of ConfigMap {} is under way. Roll it back, or wait for it:\n  {KUBECTL_CONFMAN} rollout status {} \
+             --wait-for-deploy",
+            map.name_any(),
+            team.name
+        )
+    })
+}
+
+/// Such content differs from the published values by design, and the operator never reverts it.
+fn has_unrecorded_deploy(map: &ConfigMap) -> bool {
+    adoption::deploy_status(&map.metadata)
+        .is_some_and(|it| matches!(it.state, DeployState::Unrecorded | DeployState::Refused))
 }
 
 fn unfinished_changes(team: &Team, view: &RolloutView) -> Vec<String> {
@@ -169,7 +194,7 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
         );
     }
     for map in &state.config_maps {
-        found.extend(config_map_warnings(team, map));
+        found.extend(config_map_warnings(team, state, map));
     }
     let sets = state.config_sets.iter().filter(|set| is_applied_by_gitops(*set));
     let mut deployed: Vec<_> = sets.map(|set| format!("ConfigSet {}", set.name_any())).collect();
@@ -204,19 +229,53 @@ pub(super) fn warnings(team: &Team, state: &State, readers: &BTreeSet<String>) -
             patch.command()
         ));
     }
-    for name in state.canary_copies.iter().map(ConfigMap::name_any) {
+    for name in state.copies.iter().map(ConfigMap::name_any) {
         if state.used_config_maps.contains(&name) {
-            found.push(format!(
-                "the canary's copy {name} stays, because a pod refers to it. Once that pod is replaced, run:\n  \
-                 kubectl -n {} delete configmap {name}",
-                team.namespace
-            ));
+            found.push(used_copy_warning(team, state, &name));
         }
     }
     found
 }
 
-fn config_map_warnings(team: &Team, map: &ConfigMap) -> Vec<String> {
+fn used_copy_warning(team: &Team, state: &State, name: &str) -> String {
+    let delete = format!("kubectl -n {} delete configmap {name}", team.namespace);
+    if !is_deploy_copy_name(name) {
+        return format!(
+            "the canary's copy {name} stays, because a pod refers to it. Once that pod is replaced, run:\n  {delete}"
+        );
+    }
+    let pods = state.pods.iter().filter(|pod| pod.config_maps.contains(name));
+    let commands: BTreeSet<_> = pods.map(|pod| restart_command(&team.namespace, &pod.object)).collect();
+    format!(
+        "the deploy's copy {name} stays, because pods refer to it, but gets no further edit. After the offboarding, \
+         return them to the shared ConfigMap:\n  {}\nOnce they are replaced, run:\n  {delete}",
+        Vec::from_iter(commands).join("\n  ")
+    )
+}
+
+fn restart_command(namespace: &str, pod: &DynamicObject) -> String {
+    let owner = pod.owner_references().iter().find(|it| it.controller == Some(true));
+    let (kind, name) = owner.map_or(("", ""), |it| (it.kind.as_str(), it.name.as_str()));
+    let without_hash = |label: &str| name.strip_suffix(pod.labels().get(label)?.as_str())?.strip_suffix('-');
+    if let Some(deployment) = without_hash("pod-template-hash") {
+        format!(
+            "kubectl -n {namespace} rollout restart deployment/{}",
+            shell_quote(deployment)
+        )
+    } else if let Some(rollout) = without_hash("rollouts-pod-template-hash") {
+        format!("kubectl argo rollouts -n {namespace} restart {}", shell_quote(rollout))
+    } else if matches!(kind, "StatefulSet" | "DaemonSet") {
+        format!(
+            "kubectl -n {namespace} rollout restart {}/{}",
+            kind.to_lowercase(),
+            shell_quote(name)
+        )
+    } else {
+        format!("# let pod {} end, or replace it", pod.name_any())
+    }
+}
+
+fn config_map_warnings(team: &Team, state: &State, map: &ConfigMap) -> Vec<String> {
     let (name, mut found) = (map.name_any(), Vec::new());
     let ignored = adoption::ignored_changes(&map.metadata);
     if !ignored.is_empty() {
@@ -225,7 +284,11 @@ fn config_map_warnings(team: &Team, map: &ConfigMap) -> Vec<String> {
             comma_separated(ignored.keys())
         ));
     }
-    if is_applied_by_argo_cd(map) {
+    let projected = state
+        .config_namespace
+        .as_ref()
+        .and_then(|object| projection::find(object, &name));
+    if is_applied_by_argo_cd(map) && projected.is_none_or(|it| it.accept_deploys != Some(true)) {
         found.push(format!(
             "Argo CD applies ConfigMap {name}. Once the printed one is in Git, remove its entry from ignoreDifferences \
              of the Application, and RespectIgnoreDifferences=true unless another entry needs it. Otherwise Argo CD \

@@ -9,20 +9,19 @@ use confman_api::readers::ReaderScope;
 use confman_api::rollout::RolloutView;
 use confman_crds::{
     CA_CLUSTER_ANNOTATION, CANARY_LABEL, ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster,
-    PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, WorkloadKind,
+    PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION,
 };
-use confman_translate::{adoption, pod_template};
-use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
-use k8s_openapi::api::batch::v1::{CronJob, Job};
-use k8s_openapi::api::core::v1::{ConfigMap, Namespace, Pod};
-use k8s_openapi::api::rbac::v1::RoleBinding;
-use kube::api::{ApiResource, DynamicObject, ListParams};
+use confman_translate::{adoption, users};
+use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
+use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
+use kube::api::{ApiResource, DynamicObject};
 use kube::{Api, ResourceExt as _};
 
 use crate::change::view::EffectiveView;
 use crate::client::cluster::refers_to;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
+use crate::command::onboard::{config_map_role_name, find_role, is_backup_name, is_deploy_copy_name};
 use crate::failure::{Failure, kube_failure};
 use crate::governance::Governed as _;
 use crate::objects::workloads;
@@ -77,13 +76,18 @@ pub(super) struct State {
     pub(super) config_sets: Vec<ConfigSet>,
     /// The `ConfigMap`s to hand back.
     pub(super) config_maps: Vec<ConfigMap>,
-    pub(super) canary_copies: Vec<ConfigMap>,
+    /// The copies for the pods of canaries and deploys.
+    pub(super) copies: Vec<ConfigMap>,
+    /// The backups of the marks of adopted `ConfigMap`s.
+    pub(super) backups: Vec<ConfigMap>,
     /// The copies of clusters' CAs, which outlive their `ConfigNamespace`s.
     pub(super) ca_copies: Vec<ConfigMap>,
     /// The workloads that have opted in to the team's rollouts.
     pub(super) workloads: Vec<(ApiResource, DynamicObject)>,
     /// The names of the `ConfigMap`s to which any pod or workload refers.
     pub(super) used_config_maps: BTreeSet<String>,
+    pub(super) pods: Vec<users::User>,
+    pub(super) config_map_role: Option<Role>,
     pub(super) bindings: Vec<RoleBinding>,
     pub(super) has_canary_label: bool,
 }
@@ -97,10 +101,13 @@ impl State {
             neighbours: Vec::new(),
             config_sets: Vec::new(),
             config_maps: Vec::new(),
-            canary_copies: Vec::new(),
+            copies: Vec::new(),
+            backups: Vec::new(),
             ca_copies: Vec::new(),
             workloads: Vec::new(),
             used_config_maps: BTreeSet::new(),
+            pods: Vec::new(),
+            config_map_role: None,
             bindings: Vec::new(),
             has_canary_label: false,
         }
@@ -126,8 +133,13 @@ impl State {
         let has_hash = hash.len() >= MIN_HASH_CHARS && hash.bytes().all(|byte| byte.is_ascii_hexdigit());
         let mut projections = self.config_namespace.iter().flat_map(|object| &object.spec.projections);
         let is_projection = projections.any(|projection| projection.config_map_name == name);
-        if has_hash && !is_projection && !adoption::is_adopted(&map.metadata) {
-            self.canary_copies.push(map);
+        let is_of_team = is_projection || adoption::is_adopted(&map.metadata);
+        let has_values = map.annotations().contains_key(PROJECTION_DIGEST_ANNOTATION)
+            || adoption::consents_to(&map.metadata).is_some();
+        if !is_of_team && (has_hash || is_deploy_copy_name(&name)) {
+            self.copies.push(map);
+        } else if !is_of_team && is_backup_name(&name) && !has_values {
+            self.backups.push(map);
         } else {
             self.config_maps.push(map);
         }
@@ -184,8 +196,7 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
         return Ok(state);
     }
     for map in maps {
-        let owner = map.annotations().get(PROJECTION_OWNER_ANNOTATION).map(String::as_str);
-        if owner.or_else(|| adoption::consents_to(&map.metadata)) == Some(team.name.as_str()) {
+        if owner_of(&map) == Some(team.name.as_str()) {
             state.add_config_map(map);
         } else if map.annotations().contains_key(CA_CLUSTER_ANNOTATION) {
             state.ca_copies.push(map);
@@ -194,6 +205,7 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
     state.config_sets = connection.list().await?;
     state.config_sets.retain(|set| set.spec.namespace_ref.name == team.name);
     state.bindings = connection.list().await?;
+    state.config_map_role = find_role(connection, &config_map_role_name(&team.name)).await?;
     Box::pin(read_workloads(connection, team, &mut state)).await?;
     let namespaces = Api::<Namespace>::all(connection.client.clone());
     let found = namespaces.get(&team.namespace).await;
@@ -202,29 +214,29 @@ pub(super) async fn state(connection: &Connection, nodes: &NodeConnection, team:
     Ok(state)
 }
 
+/// Returns the name of the `ConfigNamespace` to which `map` belongs.
+fn owner_of(map: &ConfigMap) -> Option<&str> {
+    let name = map.name_any();
+    if (is_backup_name(&name) || is_deploy_copy_name(&name))
+        && let Some(owner) = map.owner_references().iter().find(|it| it.kind == "ConfigNamespace")
+    {
+        return Some(&owner.name);
+    }
+    let marked = map.annotations().get(PROJECTION_OWNER_ANNOTATION).map(String::as_str);
+    marked.or_else(|| adoption::consents_to(&map.metadata))
+}
+
 async fn read_workloads(connection: &Connection, team: &Team, state: &mut State) -> Result<(), Failure> {
-    for resource in [
-        ApiResource::erase::<Deployment>(&()),
-        ApiResource::erase::<StatefulSet>(&()),
-        ApiResource::erase::<DaemonSet>(&()),
-        workloads::resource(WorkloadKind::Rollout),
-        ApiResource::erase::<CronJob>(&()),
-        ApiResource::erase::<Job>(&()),
-        ApiResource::erase::<Pod>(&()),
-    ] {
-        if workloads::is_uninstalled(&connection.client, &resource).await {
+    for (resource, listed) in users::list_by_kind(&connection.client, &team.namespace).await {
+        if listed.is_err() && workloads::is_uninstalled(&connection.client, &resource).await {
             continue;
         }
-        let api = Api::<DynamicObject>::namespaced_with(connection.client.clone(), &team.namespace, &resource);
-        let listed = api.list(&ListParams::default()).await;
-        let listed = listed.map_err(|error| kube_failure(&format!("list {}", resource.plural), &error))?;
-        for object in listed.items {
-            let references = pod_template::config_maps(&object.data).into_iter();
-            state
-                .used_config_maps
-                .extend(references.map(|reference| reference.name));
-            if resource.kind != "Pod" && object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) == Some(&team.name) {
-                state.workloads.push((resource.clone(), object));
+        for user in listed.map_err(|error| kube_failure(&format!("list {}", resource.plural), &error))? {
+            state.used_config_maps.extend(user.config_maps.iter().cloned());
+            if user.kind == "Pod" {
+                state.pods.push(user);
+            } else if user.object.annotations().get(ROLLOUT_OPT_IN_ANNOTATION) == Some(&team.name) {
+                state.workloads.push((resource.clone(), user.object));
             }
         }
     }

@@ -5,7 +5,7 @@ use confman_crds::{
     ConfigNamespace, DeletionPolicy, Projection, RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, Workflow,
 };
 use confman_translate::adoption;
-use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
+use confman_translate::cluster_roles::{DEPLOYS_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
 use confman_translate::rollout::resolve_stages;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::api::rbac::v1::RoleBinding;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::observe::{State, Team};
 use crate::client::cluster::refers_to;
-use crate::command::onboard::Write;
+use crate::command::onboard::{Write, config_map_role_name};
 use crate::governance::Governed as _;
 use crate::objects::conditions::find_true;
 use crate::objects::delegation;
@@ -65,7 +65,8 @@ impl Cleanup {
 pub(super) fn has_traces(team: &Team, state: &State) -> bool {
     state.config_namespace.is_some()
         || !state.config_sets.is_empty()
-        || !state.canary_copies.is_empty()
+        || !state.copies.is_empty()
+        || !state.backups.is_empty()
         || !cleanup(team, state).patches.is_empty()
 }
 
@@ -146,12 +147,21 @@ pub(super) fn revoke_roles(state: &State, object: &ConfigNamespace) -> Option<Js
     JsonPatch::new(object, vec![add("/spec/roles", kept)])
 }
 
+/// Returns the patch that ends `acceptDeploys`, which the nodes would otherwise keep. It needs no approval, so in the first
+/// edit it would have deploys ignored while that waits.
+pub(super) fn stop_deploys(object: &ConfigNamespace) -> Option<JsonPatch> {
+    let projections = object.spec.projections.iter().enumerate();
+    let accepting = projections.filter(|(_, it)| it.accept_deploys == Some(true));
+    let operations = accepting.map(|(index, _)| remove(&format!("/spec/projections/{index}/acceptDeploys")));
+    JsonPatch::new(object, operations.collect())
+}
+
 /// Returns the deletions of the `ConfigSet`s and the `ConfigNamespace`, apart from those under way.
 pub(super) fn delete_objects(state: &State) -> Vec<Deletion> {
     let sets = state.config_sets.iter().filter(|set| is_live(*set));
     let mut deletions: Vec<_> = sets.map(Deletion::of).collect();
     if let Some(object) = state.config_namespace.as_ref().filter(|object| is_live(*object)) {
-        let maps = state.config_maps.iter().chain(&state.canary_copies);
+        let maps = state.config_maps.iter().chain(&state.copies);
         let mut owners = maps.flat_map(ConfigMap::owner_references);
         let mut deletion = Deletion::of(object);
         // The operator would put back an owner reference that was removed beforehand.
@@ -170,11 +180,18 @@ fn is_live(object: &impl Resource) -> bool {
 pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
     let mut cleanup = Cleanup::default();
     let ca_copies = state.ca_copies.iter().filter(|_| state.neighbours.is_empty());
-    for copy in state.canary_copies.iter().chain(ca_copies) {
+    for copy in state.copies.iter().chain(&state.backups).chain(ca_copies) {
         if is_live(copy) && !state.used_config_maps.contains(&copy.name_any()) {
             cleanup.deletions.push(Deletion::of(copy));
         }
     }
+    let role = config_map_role_name(&team.name);
+    let own_bindings = state
+        .bindings
+        .iter()
+        .filter(|it| it.name_any() == role && it.role_ref.name == role);
+    cleanup.deletions.extend(own_bindings.map(Deletion::of));
+    cleanup.deletions.extend(state.config_map_role.iter().map(Deletion::of));
     if state.neighbours.is_empty() {
         cleanup.removes_canary_label = state.has_canary_label;
         // Beside the cluster, the same roles let its admins govern it.
@@ -199,11 +216,8 @@ pub(super) fn cleanup(team: &Team, state: &State) -> Cleanup {
 }
 
 fn is_from_onboarding(binding: &RoleBinding) -> bool {
-    let roles = [
-        TEAM_ROLES.map(|(_, role)| role),
-        [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE],
-    ]
-    .concat();
+    let mut roles = vec![PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE, DEPLOYS_ROLE];
+    roles.extend(TEAM_ROLES.map(|(_, role)| role));
     let role = &binding.role_ref;
     role.kind == "ClusterRole" && role.name == binding.name_any() && roles.contains(&role.name.as_str())
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::ConfigNamespace;
 use confman_translate::adoption;
+use confman_translate::users::User;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::PropagationPolicy;
 use serde::de::DeserializeOwned;
@@ -151,4 +152,30 @@ fn config_map_of_argo_cd_gets_a_warning_about_ignored_differences() {
         let warnings = checks::warnings(&team, &state, &BTreeSet::new()).concat();
         assert_eq!(warnings.contains("ignoreDifferences"), is_warned, "{warnings}");
     }
+}
+
+#[test]
+fn used_deploy_copy_stays_and_its_workload_is_named() {
+    let (team, mut state) = shop();
+    let used = "env-deploy-0123456789ab";
+    for name in [used, "env-deploy-ba9876543210", "env-adoption"] {
+        state.add_config_map(parse(json!({"metadata": {"name": name}})));
+    }
+    let owner =
+        json!({"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-5d8", "uid": "u", "controller": true});
+    let pod = json!({"metadata": {"name": "web-5d8-x", "labels": {"pod-template-hash": "5d8"}, "ownerReferences": [owner]},
+        "spec": {"volumes": [{"name": "v", "configMap": {"name": used}}]}});
+    state.pods.push(User::new("Pod", parse(pod)));
+    state.used_config_maps.insert(used.to_owned());
+    let deleted: Vec<_> = plan::cleanup(&team, &state)
+        .deletions
+        .iter()
+        .map(Deletion::target)
+        .collect();
+    assert_eq!(deleted, ["configmap/env-deploy-ba9876543210", "configmap/env-adoption"]);
+    let warnings = checks::warnings(&team, &state, &BTreeSet::new()).concat();
+    assert!(
+        warnings.contains("-n apps rollout restart deployment/web\n"),
+        "{warnings}"
+    );
 }

@@ -2,9 +2,12 @@
 //!
 //! `selection` decides what happens to each. A new one gets a folder of keys (`values`), whereas one whose keys have moved
 //! earlier gets those again (`reconnect`, or `readopt` if they are in a folder). All workloads that use them join the
-//! `rollout`.
+//! `rollout`. One that accepts `deploys` gets its `first_values` from a request instead of a `ConfigSet`.
 
+mod access;
 mod capacity;
+mod deploys;
+mod first_values;
 mod readopt;
 mod reconnect;
 mod repository;
@@ -20,6 +23,7 @@ use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
+pub(super) use self::deploys::is_deployed;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
@@ -78,10 +82,19 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         readopt::take_over(input, state, map, plan)?;
     }
     joining.extend_from_slice(&selection.released);
+    deploys::mark_projections(input, state, plan)?;
     // The consent comes first, since a projection stalls on a ConfigMap without it.
     plan_consent(input, state, &joining, plan);
     let declared = plan_config_namespace(input, state, selection.restores_projection, plan)?;
-    let sets = values::desired(input, state, workload, &selection.new, &mut plan.notes)?;
+    access::grant(input, state, &declared, plan)?;
+    let accepting = plan.deployed_maps();
+    let (deployed, reviewed): (Vec<&ConfigMap>, Vec<&ConfigMap>) = selection
+        .new
+        .iter()
+        .copied()
+        .partition(|map| accepting.contains(&map.name_any()));
+    first_values::extend_plan(input, state, &deployed, plan)?;
+    let sets = values::desired(input, state, workload, &reviewed, &mut plan.notes)?;
 
     let mut with_rollout = declared.clone();
     let undo = rollout::join(input, state, workload, &mut with_rollout, plan)?;
@@ -90,7 +103,9 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
         let mut stored = state.config_sets().map(|(stored, _)| stored);
         let existing = stored.find(|it| it.metadata.name == set.metadata.name);
         plan.setup.extend(Write::between(existing, &set));
-        let mut finished = set.clone();
+        let Some(mut finished) = deploys::hand_over_keys(&set, plan)? else {
+            continue;
+        };
         // It precedes the rollout, after which a second run would no longer turn on automatic undo.
         if let Some(patch) = config_set::finish(workload, &mut finished, undo, &mut plan.notes) {
             plan.switch.insert(0, patch);
@@ -102,14 +117,22 @@ pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, pla
     Ok(())
 }
 
+pub(super) fn can_accept_deploys(state: &State) -> bool {
+    state.cluster_version() >= Some(i32::from(Feature::Deploys.version()))
+}
+
 fn require_cluster_version(input: &Input, state: &State) -> Result<(), Failure> {
-    let version = Feature::AdoptedConfigMaps.version();
+    let (flag, version) = if input.args.accept_deploys == Some(true) {
+        ("--accept-deploys", Feature::Deploys.version())
+    } else {
+        ("--adopt", Feature::AdoptedConfigMaps.version())
+    };
     if state.cluster_version() >= Some(i32::from(version)) {
         return Ok(());
     }
     Err(FailureKind::Rejected.with_message(format!(
-        "--adopt needs cluster version {version}, which ConfmanCluster {} has not reached.\nUpgrade the operator and \
-         the nodes until its status.clusterVersion is {version}, or leave out --adopt",
+        "{flag} needs cluster version {version}, which ConfmanCluster {} has not reached.\nUpgrade the operator and \
+         the nodes until its status.clusterVersion is {version}, or leave out {flag}",
         input.cluster_name
     )))
 }
@@ -129,7 +152,9 @@ fn plan_consent(input: &Input, state: &State, maps: &[&ConfigMap], plan: &mut Pl
         }
     }
     plan.notes.extend(state.consumers.notes_for_adoption(&names));
-    plan.notes.extend(repository::argo_cd_setting(maps));
+    let (deployed, mut reviewed) = (plan.deployed_maps(), maps.to_vec());
+    reviewed.retain(|map| !deployed.contains(&map.name_any()));
+    plan.notes.extend(repository::argo_cd_setting(&reviewed));
 }
 
 /// Returns the `ConfigNamespace` as the setup leaves it.
@@ -153,6 +178,9 @@ fn plan_config_namespace(
 
 fn add_projection(input: &Input, projections: &mut Vec<Projection>, wanted: &Projection) -> Result<(), Failure> {
     let (owner, name) = (&input.name, &wanted.config_map_name);
+    if let Some(existing) = projections.iter_mut().find(|it| it.config_map_name == *name) {
+        existing.accept_deploys = wanted.accept_deploys;
+    }
     let message = match projections.iter().find(|it| it.config_map_name == *name) {
         Some(existing) if existing == wanted => return Ok(()),
         Some(_) => format!(

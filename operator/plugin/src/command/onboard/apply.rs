@@ -62,6 +62,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
                 }
                 Step::Approve(approval) => return say(&mut progress, &approvals_message(input, &plan, &approval)),
                 Step::Repair => writes.extend(plan.repairs.iter().cloned().map(Write::Patch)),
+                Step::CleanUp => writes.clone_from(&plan.cleanup),
                 Step::Switch => {
                     writes.extend(plan.switch.iter().cloned().map(Write::Patch));
                     if plan.changes_pod_template() {
@@ -103,10 +104,13 @@ pub(crate) async fn write_all(connection: &Connection, writes: &[Write]) -> Resu
             let (verb, done) = match write {
                 Write::Create(..) => ("create", "created"),
                 Write::Patch(_) => ("patch", "patched"),
+                Write::Delete(..) => ("delete", "deleted"),
             };
             match write.send(&connection.client, dry_run).await {
                 Ok(()) if dry_run => {}
                 Ok(()) => output::write(&format!("{} {done}\n", write.target()))?,
+                // Only those who may bind any role can bind one that the dry run has not created.
+                Err(kube::Error::Api(status)) if dry_run && status.code == 404 && write.kind() == "RoleBinding" => {}
                 // Admission also answers 409, for causes that a retry does not remove.
                 Err(kube::Error::Api(status))
                     if status.code == 409 && !status.message.contains("admission webhook") =>
@@ -157,9 +161,13 @@ fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String 
         format!("  {}", approval.description),
     ];
     if plan.awaits_values() && !approval.is_for_values {
+        let source = if plan.awaits_config_set() {
+            format!("ConfigSet {}", input.name)
+        } else {
+            "the ConfigMaps".to_owned()
+        };
         lines.push(format!(
-            "  then the values of ConfigSet {}, by another root admin or one of the team's reviewers",
-            input.name
+            "  then the values of {source}, by another root admin or one of the team's reviewers"
         ));
     }
     let who = if input.args.reader {
@@ -219,6 +227,15 @@ fn adoption_message(input: &Input, plan: &Plan) -> String {
             }
             None => format!("ConfigMap {name} is adopted. Its keys have the same names in {path}"),
         });
+    }
+    let deployed = plan.deployed_maps();
+    if !deployed.is_empty() {
+        return format!(
+            "{}\nDeploys publish their edits of {}, which stay in Git. This prints the marks that a rebuild needs there:\n  {}\n",
+            lines.join("\n"),
+            comma_separated(deployed),
+            input.command("").trim_end()
+        );
     }
     let helm_advice = if plan.is_owned_by_helm {
         "Moving the ConfigSet into the chart takes `helm upgrade --take-ownership` once\n"

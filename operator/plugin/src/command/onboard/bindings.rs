@@ -1,7 +1,7 @@
-//! Plans the `RoleBinding`s of the team, its deployer and the operator. Each is named after its `ClusterRole`.
+//! Plans the `RoleBinding`s of the team, its deployer, the operator and admission. Each is named after its role.
 
 use confman_api::access::Role;
-use confman_translate::cluster_roles::{EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
+use confman_translate::cluster_roles::{DEPLOYS_ROLE, EVICT_ROLE, PROJECTOR_ROLE, ROLLOUT_ROLE};
 use k8s_openapi::api::rbac::v1::{RoleBinding, RoleRef, Subject};
 use kube::api::ObjectMeta;
 
@@ -10,6 +10,7 @@ use crate::failure::{Failure, FailureKind};
 use crate::objects::installation::OPERATOR;
 use crate::rbac::TEAM_ROLES;
 
+const ADMISSION: &str = "confman-admission";
 const RBAC_GROUP: &str = "rbac.authorization.k8s.io";
 
 /// Returns the `ClusterRole`s that the operator needs for the workload's canary.
@@ -22,18 +23,13 @@ pub(super) fn canary_roles(input: &Input) -> &'static [&'static str] {
 }
 
 /// Returns the `ClusterRole`s to bind, each with the subjects to add. The second admin binds nothing.
-pub(super) fn subjects_by_role(input: &Input, for_canary: &[&str]) -> Vec<(&'static str, Vec<Subject>)> {
+pub(super) fn subjects_by_role(input: &Input, needed: &[&str]) -> Vec<(&'static str, Vec<Subject>)> {
     if input.args.approve {
         return Vec::new();
     }
     let groups = |minimum: Role| {
         let holders = input.args.groups().filter(move |(role, _)| *role >= minimum);
-        holders.map(|(_, group)| Subject {
-            api_group: Some(RBAC_GROUP.to_owned()),
-            kind: "Group".to_owned(),
-            name: group.to_owned(),
-            namespace: None,
-        })
+        holders.map(|(_, name)| group(name))
     };
     let operator = service_account(&input.operator_namespace, OPERATOR);
     let team = TEAM_ROLES.map(|(minimum, role)| {
@@ -42,11 +38,31 @@ pub(super) fn subjects_by_role(input: &Input, for_canary: &[&str]) -> Vec<(&'sta
         (role, groups(minimum).chain(deployer).collect::<Vec<_>>())
     });
     let operator = [PROJECTOR_ROLE, ROLLOUT_ROLE, EVICT_ROLE].map(|role| {
-        let is_needed = for_canary.contains(&role) || (role != EVICT_ROLE && input.args.binds_roles());
+        let is_needed = needed.contains(&role) || (role != EVICT_ROLE && input.args.binds_roles());
         let is_bound = is_needed && input.args.binds_operator(&input.admin_paths);
         (role, Vec::from_iter(is_bound.then(|| operator.clone())))
     });
-    team.into_iter().chain(operator).collect()
+    let admission = needed
+        .contains(&DEPLOYS_ROLE)
+        .then(|| service_account(&input.operator_namespace, ADMISSION));
+    team.into_iter()
+        .chain(operator)
+        .chain([(DEPLOYS_ROLE, Vec::from_iter(admission))])
+        .collect()
+}
+
+/// Returns the name of the `Role` that reads the `ConfigMap`s which `config_namespace` has adopted.
+pub(crate) fn config_map_role_name(config_namespace: &str) -> String {
+    format!("confman-configmaps-{config_namespace}")
+}
+
+pub(super) fn group(name: &str) -> Subject {
+    Subject {
+        api_group: Some(RBAC_GROUP.to_owned()),
+        kind: "Group".to_owned(),
+        name: name.to_owned(),
+        namespace: None,
+    }
 }
 
 fn service_account(namespace: &str, name: &str) -> Subject {
@@ -61,18 +77,19 @@ fn service_account(namespace: &str, name: &str) -> Subject {
 /// Returns the binding of `role` with `subjects` added to those that it has.
 pub(super) fn desired(
     input: &Input,
+    role_kind: &str,
     role: &str,
     subjects: Vec<Subject>,
     existing: Option<&RoleBinding>,
 ) -> Result<RoleBinding, Failure> {
     let role_ref = RoleRef {
         api_group: RBAC_GROUP.to_owned(),
-        kind: "ClusterRole".to_owned(),
+        kind: role_kind.to_owned(),
         name: role.to_owned(),
     };
     if let Some(RoleRef { kind, name, .. }) = existing.map(|it| &it.role_ref).filter(|it| **it != role_ref) {
         return Err(FailureKind::Rejected.with_message(format!(
-            "RoleBinding {role} binds {kind} {name}, not ClusterRole {role}.\nRecreate it under another name, then run this again"
+            "RoleBinding {role} binds {kind} {name}, not {role_kind} {role}.\nRecreate it under another name, then run this again"
         )));
     }
     let mut all = existing.and_then(|it| it.subjects.clone()).unwrap_or_default();

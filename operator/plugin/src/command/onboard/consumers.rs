@@ -1,13 +1,9 @@
 //! Finds all that uses a `ConfigMap`, and says what an onboarding means for it.
 
-use std::collections::BTreeSet;
-use std::fmt;
-
 use confman_crds::WorkloadKind;
 use confman_translate::pod_template;
-use k8s_openapi::api::batch::v1::{CronJob, Job};
-use kube::api::{ApiResource, DynamicObject, ListParams};
-use kube::{Api, ResourceExt as _};
+use confman_translate::users::{self, User};
+use kube::ResourceExt as _;
 
 use super::workload::Workload;
 use crate::client::connection::Connection;
@@ -30,54 +26,24 @@ const RELOADER_ANNOTATIONS: [&str; 4] = [
     "configmap.reloader.stakater.com/reload",
 ];
 
-/// An object with a pod template.
-pub(super) struct Consumer {
-    kind: String,
-    object: DynamicObject,
-    config_maps: BTreeSet<String>,
-}
+/// The owners whose Jobs and pods a listed workload stands for.
+const KNOWN_OWNERS: [&str; 5] = ["CronJob", "DaemonSet", "Job", "ReplicaSet", "StatefulSet"];
 
-impl fmt::Display for Consumer {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{} {}", self.kind, self.object.name_any())
-    }
-}
-
-impl Consumer {
-    /// Returns `None` for the Job of a `CronJob`, which stands for all its Jobs.
-    pub(super) fn new(kind: &str, object: DynamicObject) -> Option<Self> {
-        if object.owner_references().iter().any(|owner| owner.kind == "CronJob") {
-            return None;
-        }
-        let references = pod_template::config_maps(&object.data);
-        let config_maps = references.into_iter().map(|reference| reference.name).collect();
-        Some(Self {
-            kind: kind.to_owned(),
-            object,
-            config_maps,
-        })
-    }
-
-    /// Returns `None` for a kind that no rollout can restart.
-    fn to_workload(&self) -> Option<Workload> {
-        let kind = WORKLOAD_KINDS
-            .into_iter()
-            .find(|kind| resource(*kind).kind == self.kind)?;
-        Some(Workload {
-            kind,
-            object: self.object.clone(),
-        })
-    }
-
-    fn is(&self, workload: &Workload) -> bool {
-        self.kind == resource(workload.kind).kind && self.object.metadata.name == workload.object.metadata.name
-    }
+/// Returns `None` for a kind that no rollout can restart.
+fn to_workload(user: &User) -> Option<Workload> {
+    let kind = WORKLOAD_KINDS
+        .into_iter()
+        .find(|kind| resource(*kind).kind == user.kind)?;
+    Some(Workload {
+        kind,
+        object: user.object.clone(),
+    })
 }
 
 /// The consumers in the team's Kubernetes namespace.
 #[derive(Default)]
 pub(super) struct Consumers {
-    pub(super) found: Vec<Consumer>,
+    found: Vec<User>,
     /// The `Rollout`s that refer to a Deployment, each with its pod template.
     rollouts: Vec<Workload>,
     /// The resources that the user may not list.
@@ -87,17 +53,14 @@ pub(super) struct Consumers {
 impl Consumers {
     pub(super) async fn list(connection: &Connection) -> Result<Self, Failure> {
         let mut consumers = Self::default();
-        let jobs = [ApiResource::erase::<Job>(&()), ApiResource::erase::<CronJob>(&())];
-        for resource in WORKLOAD_KINDS.map(resource).into_iter().chain(jobs) {
-            if is_uninstalled(&connection.client, &resource).await {
+        for (resource, listed) in users::list_by_kind(&connection.client, &connection.namespace).await {
+            if listed.is_err() && is_uninstalled(&connection.client, &resource).await {
                 continue;
             }
-            let api =
-                Api::<DynamicObject>::namespaced_with(connection.client.clone(), &connection.namespace, &resource);
-            match api.list(&ListParams::default()).await {
-                Ok(list) => {
-                    for object in list.items {
-                        consumers.found.extend(Consumer::new(&resource.kind, object));
+            match listed {
+                Ok(found) => {
+                    for user in found {
+                        consumers.add(user);
                     }
                 }
                 Err(kube::Error::Api(status)) if status.code == 403 => consumers.forbidden.push(resource.plural),
@@ -108,8 +71,19 @@ impl Consumers {
         Ok(consumers)
     }
 
+    pub(super) fn add(&mut self, user: User) {
+        let has_known_owner = user
+            .object
+            .owner_references()
+            .iter()
+            .any(|owner| KNOWN_OWNERS.contains(&owner.kind.as_str()));
+        if !has_known_owner || !matches!(user.kind.as_str(), "Job" | "Pod") {
+            self.found.push(user);
+        }
+    }
+
     pub(super) fn workloads(&self) -> impl Iterator<Item = Workload> {
-        self.found.iter().filter_map(Consumer::to_workload)
+        self.found.iter().filter_map(to_workload)
     }
 
     pub(super) fn resolve_rollouts(&mut self) {
@@ -153,7 +127,7 @@ impl Consumers {
                 notes.push(format!("ConfigMap {name} is used by {}", comma_separated(&users)));
             }
             for user in users {
-                match user.to_workload() {
+                match to_workload(user) {
                     Some(workload) => notes.extend(reloader_note(&workload)),
                     None => notes.push(format!(
                         "{user} is in no rollout: its pods get what the ConfigMaps have when they start"
@@ -170,7 +144,7 @@ impl Consumers {
         let mut notes = Vec::new();
         for name in config_maps {
             let mut users = self.users_of(name);
-            users.retain(|user| !user.is(workload));
+            users.retain(|user| to_workload(user).is_none_or(|it| it.reference() != workload.reference()));
             if !users.is_empty() {
                 notes.push(format!(
                     "these keep the old ConfigMap {name}, and get no published value: {}. With --adopt, they follow",
@@ -183,7 +157,7 @@ impl Consumers {
         notes
     }
 
-    fn users_of(&self, config_map: &str) -> Vec<&Consumer> {
+    fn users_of(&self, config_map: &str) -> Vec<&User> {
         self.found
             .iter()
             .filter(|it| it.config_maps.contains(config_map))

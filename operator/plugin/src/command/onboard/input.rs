@@ -30,6 +30,10 @@ pub(crate) struct Onboard {
     /// reconnects a workload that a deploy has pointed at its old `ConfigMap`.
     #[arg(long, requires = "target", conflicts_with = "reader")]
     pub(super) adopt: bool,
+    /// Keep the `ConfigMap`s in Git: publish what a deploy changes in them, without a review in Confman. Default: ask at a
+    /// terminal if a deployer applies them, and otherwise false.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", requires = "adopt", conflicts_with = "reader")]
+    pub(super) accept_deploys: Option<bool>,
     /// The program reloads a mounted directory, so a change replaces only its canary, and never a single replica.
     #[arg(long, requires = "adopt", conflicts_with_all = ["reader", "restart"])]
     pub(super) reload: bool,
@@ -218,6 +222,19 @@ impl Input {
         set.spec.namespace_ref.name == self.name && (name == self.name || is_numbered)
     }
 
+    /// Returns how the names of the requests begin that `--accept-deploys` submits.
+    pub(super) fn first_request_prefix(&self) -> String {
+        format!("{}-first-values-", self.name)
+    }
+
+    pub(super) fn resubmit_advice(&self, request: &str) -> String {
+        format!(
+            "To submit the present content instead, its requester runs:\n  kubectl -n {} delete publishrequest {request}\n  {}",
+            self.namespace,
+            self.command("--apply")
+        )
+    }
+
     pub(super) fn projection_name(&self) -> String {
         projection_name(&self.name)
     }
@@ -254,6 +271,10 @@ impl Input {
         words.extend(args.deployment.iter().map(|name| format!(" --deployment {name}")));
         words.extend(args.config_maps.iter().map(|name| format!(" --configmap {name}")));
         words.extend(args.adopt.then(|| " --adopt".to_owned()));
+        words.extend(
+            args.accept_deploys
+                .map(|accepts| format!(" --accept-deploys{}", if accepts { "" } else { "=false" })),
+        );
         words.extend(args.reload.then(|| " --reload".to_owned()));
         words.extend(args.reader.then(|| " --reader".to_owned()));
         words.extend(args.containers.iter().map(|name| format!(" --container {name}")));

@@ -12,7 +12,7 @@ use confman_api::whoami::CredentialKind;
 use confman_crds::{ClusterRef, ConfigNamespace, ConfigSet, ConfmanCluster, Projection, PublishRequest, WorkloadKind};
 use confman_translate::pod_template;
 use k8s_openapi::api::core::v1::{ConfigMap, Namespace};
-use k8s_openapi::api::rbac::v1::RoleBinding;
+use k8s_openapi::api::rbac::v1::{self as rbac, RoleBinding};
 use kube::api::{DynamicObject, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::Value;
@@ -22,6 +22,7 @@ use super::consumers::{Consumers, WORKLOAD_KINDS};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};
 use super::pod_admission::PodAdmission;
 use super::workload::{self, Workload};
+use super::writers::{is_backup_name, is_deploy_copy_name};
 use crate::change::view::EffectiveView;
 use crate::client::connection::Connection;
 use crate::client::nodes::{NodeConnection, collect_pages};
@@ -42,6 +43,10 @@ pub(super) struct State {
     /// `None` if the user only adds a reader, and may not read it.
     pub(super) cluster: Option<ConfmanCluster>,
     pub(super) bindings: Vec<RoleBinding>,
+    /// With `--adopt`, the role that reads the adopted `ConfigMap`s.
+    pub(super) config_map_role: Option<rbac::Role>,
+    /// The requests that `--accept-deploys` has submitted.
+    pub(super) first_requests: Vec<PublishRequest>,
     pub(super) config_namespace: Option<ConfigNamespace>,
     pub(super) config_set: Option<ConfigSet>,
     /// The request for the last edit of the `ConfigSet`.
@@ -93,6 +98,11 @@ impl State {
 
     pub(super) fn projection(&self, config_map: &str) -> Option<&Projection> {
         self.projections().iter().find(|it| it.config_map_name == config_map)
+    }
+
+    /// Whether any projection accepts deploys, or is about to.
+    pub(super) fn accepts_deploys(&self, input: &Input) -> bool {
+        input.args.accept_deploys == Some(true) || self.projections().iter().any(|it| it.accept_deploys == Some(true))
     }
 
     /// Returns the patch that delegates the path, if the cluster is known to need it.
@@ -223,6 +233,8 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
     let mut state = State {
         cluster,
         bindings: Vec::new(),
+        config_map_role: None,
+        first_requests: Vec::new(),
         config_namespace: connection.find(&input.name).await?,
         config_set: None,
         request: None,
@@ -284,6 +296,12 @@ pub(super) async fn visible_config_sets(connection: &Connection) -> Result<Vec<C
     }
 }
 
+pub(crate) async fn find_role(connection: &Connection, name: &str) -> Result<Option<rbac::Role>, Failure> {
+    let api = Api::<rbac::Role>::namespaced(connection.client.clone(), &connection.namespace);
+    let found = Box::pin(api.get_opt(name)).await;
+    found.map_err(|error| kube_failure(&format!("read Role {name}"), &error))
+}
+
 async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option<PublishRequest>, Failure> {
     match set.status.as_ref().and_then(|status| status.request.as_ref()) {
         Some(name) => connection.find(name).await,
@@ -292,6 +310,18 @@ async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option
 }
 
 async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut State) -> Result<(), Failure> {
+    if input.args.binds_roles() {
+        let name = bindings::config_map_role_name(&input.name);
+        state.config_map_role = find_role(connection, &name).await?;
+        state.bindings.extend(connection.find::<RoleBinding>(&name).await?);
+    }
+    if state.accepts_deploys(input) {
+        let prefix = input.first_request_prefix();
+        state.first_requests = connection.list().await?;
+        state
+            .first_requests
+            .retain(|it| it.spec.namespace_ref.name == input.name && it.name_any().starts_with(&prefix));
+    }
     let mut sets = connection.list::<ConfigSet>().await?;
     sets.retain(|set| set.name_any() != input.name);
     for set in sets {
@@ -304,7 +334,10 @@ async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut S
     }
     if state.projection(&input.projection_name()).is_some() {
         for map in connection.list::<ConfigMap>().await? {
-            state.config_maps.insert(map.name_any(), map);
+            let name = map.name_any();
+            if !is_deploy_copy_name(&name) && !is_backup_name(&name) {
+                state.config_maps.insert(name, map);
+            }
         }
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! What an onboarding still lacks: `planner` computes it, and `print` and `apply` carry it out.
 
-use confman_crds::Projection;
+use confman_crds::{Projection, PublishRequest};
 use kube::Resource;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -23,6 +23,14 @@ pub(super) struct Plan {
     pub(super) workload: Option<Workload>,
     /// The patches of the workload, the `ConfigSet` and the rollout, in order. They must wait until `is_switch_due`.
     pub(super) switch: Vec<JsonPatch>,
+    /// The writes that remove what deploys replace. They come last, once `acceptDeploys` is in effect.
+    pub(super) cleanup: Vec<Write>,
+    /// The `ConfigSet`s that have only values which deploys now own.
+    pub(super) retired_sets: Vec<String>,
+    /// The new `ConfigMap`s that a deployer applies, if the user has not said whether to accept deploys.
+    pub(super) undecided_maps: Vec<String>,
+    /// The unpublished requests with the first values of `awaited_maps`.
+    pub(super) awaited_requests: Vec<PublishRequest>,
     /// The keys that the workload reads, and for which the projected `ConfigMap` lacks the same value.
     pub(super) awaited_keys: Vec<String>,
     /// The `ConfigMap`s that the operator adopts once their content is published.
@@ -45,6 +53,18 @@ pub(super) struct Plan {
 impl Plan {
     pub(super) fn awaits_values(&self) -> bool {
         !self.awaited_keys.is_empty() || !self.awaited_maps.is_empty()
+    }
+
+    /// Returns the `ConfigMap`s of `adoptions` that accept deploys.
+    pub(super) fn deployed_maps(&self) -> Vec<String> {
+        let accepting = self.adoptions.iter().filter(|it| it.accept_deploys == Some(true));
+        accepting.map(|it| it.config_map_name.clone()).collect()
+    }
+
+    /// Whether some of the awaited values are in a `ConfigSet`.
+    pub(super) fn awaits_config_set(&self) -> bool {
+        let deployed = self.deployed_maps();
+        !self.awaited_keys.is_empty() || self.awaited_maps.iter().any(|name| !deployed.contains(name))
     }
 
     pub(super) fn changes_pod_template(&self) -> bool {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use confman_crds::{ConfigNamespace, ConfigSet};
 use confman_translate::adoption;
+use confman_translate::cluster_roles::DEPLOYS_ROLE;
 use confman_translate::pod_template;
 use kube::ResourceExt as _;
 
@@ -117,7 +118,9 @@ fn plan_bindings(input: &Input, state: &State, canary: Canary, plan: &mut Plan) 
         Canary::Present | Canary::Planned => bindings::canary_roles(input),
         Canary::Unavailable => &[],
     };
-    for (role, subjects) in bindings::subjects_by_role(input, for_canary) {
+    let mut needed = for_canary.to_vec();
+    needed.extend((input.args.adopt && state.accepts_deploys(input)).then_some(DEPLOYS_ROLE));
+    for (role, subjects) in bindings::subjects_by_role(input, &needed) {
         let existing = state.bindings.iter().find(|binding| binding.name_any() == role);
         // Without new subjects, a binding is only printed, so that the manifests stay complete.
         if subjects.is_empty() && existing.is_none_or(|it| it.role_ref.name != role) {
@@ -129,7 +132,7 @@ fn plan_bindings(input: &Input, state: &State, canary: Canary, plan: &mut Plan) 
             }
             continue;
         }
-        let desired = bindings::desired(input, role, subjects, existing)?;
+        let desired = bindings::desired(input, "ClusterRole", role, subjects, existing)?;
         plan.setup.extend(Write::between(existing, &desired));
         plan.manifests.push(manifest(&desired));
     }

@@ -2,7 +2,7 @@
 //! elsewhere are comments, because applying a partial manifest would remove their other fields: first the commands for
 //! what the live cluster lacks, and then the YAML for a rebuild.
 
-use confman_crds::{CANARY_LABEL, ROLLOUT_OPT_IN_ANNOTATION};
+use confman_crds::{ADOPT_ANNOTATION, CANARY_LABEL, ROLLOUT_OPT_IN_ANNOTATION};
 use confman_translate::text::escape_unprintable;
 use serde_json::{Value, json};
 
@@ -19,6 +19,7 @@ use crate::failure::Failure;
 use crate::governance::Governed;
 use crate::objects::json_patch::JsonPatch;
 use crate::output::{Format, to_yaml_file, write_raw};
+use crate::text::comma_separated;
 
 pub(super) fn run(connection: &Connection, input: &Input, state: &State, plan: &Plan) -> Result<(), Failure> {
     if connection.options.output == Format::Json {
@@ -111,7 +112,7 @@ pub(super) fn to_json(input: &Input, state: &State, plan: &Plan) -> Value {
 fn consents(plan: &Plan) -> impl Iterator<Item = &JsonPatch> {
     plan.setup.iter().filter_map(|write| match write {
         Write::Patch(patch) if write.kind() == "ConfigMap" => Some(patch),
-        Write::Patch(_) | Write::Create(..) => None,
+        Write::Patch(_) | Write::Create(..) | Write::Delete(..) => None,
     })
 }
 
@@ -161,7 +162,8 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
         let text = format!("Once status.projections of ConfigNamespace {name} matches its spec, update the workloads:");
         steps.push((text, plan.repairs.iter().map(JsonPatch::command).collect()));
     }
-    if plan.awaits_values() {
+    steps.extend(deploy_steps(input, plan));
+    if plan.awaits_config_set() {
         let text = format!("A reviewer or another root admin approves the values of ConfigSet {name}:");
         steps.push((text, vec![format!("kubectl confman -n {namespace} approve")]));
     }
@@ -191,6 +193,32 @@ fn steps(input: &Input, state: &State, plan: &Plan) -> Vec<(String, Vec<String>)
             // The manifests have the rollout now, which must find the workload switched.
             steps.insert(applying, (format!("{change}:"), commands));
         }
+    }
+    steps
+}
+
+fn deploy_steps(input: &Input, plan: &Plan) -> Vec<(String, Vec<String>)> {
+    let (namespace, name) = (&input.namespace, &input.name);
+    let config_maps = comma_separated(plan.deployed_maps());
+    if config_maps.is_empty() {
+        return Vec::new();
+    }
+    let approval =
+        format!("If acceptDeploys awaits approval, another admin lets deploys of {config_maps} skip the review:");
+    let repository = format!(
+        "Keep ConfigMap {config_maps} in Git. Of Confman's marks, only {ADOPT_ANNOTATION} and the others in the parts \
+         below belong there."
+    );
+    let mut steps = vec![
+        (
+            approval,
+            vec![format!("kubectl confman -n {namespace} approve namespace/{name}")],
+        ),
+        (repository, Vec::new()),
+    ];
+    for set in &plan.retired_sets {
+        let text = format!("Remove ConfigSet {set}, also from Git. Its values stay:");
+        steps.push((text, vec![format!("kubectl -n {namespace} delete configset {set}")]));
     }
     steps
 }

@@ -1,7 +1,9 @@
 //! Decides from the objects' status what an onboarding waits for, once its setup is written.
 
 use confman_api::internal::RequestState;
-use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest};
+use confman_crds::{
+    ConfigNamespace, ConfigSet, ConfmanCluster, PendingGovernance, PublishRequest, PublishRequestStatus,
+};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use kube::ResourceExt as _;
 
@@ -25,6 +27,7 @@ pub(super) enum Step {
     Held(String),
     Repair,
     Switch,
+    CleanUp,
     Done,
 }
 
@@ -81,13 +84,21 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     if let Some(obstacle) = &plan.reader_obstacle {
         return Step::Wait(obstacle.clone());
     }
+    if !plan.deployed_maps().is_empty() && !are_in_effect(object, plan) {
+        return Step::Wait(format!("acceptDeploys of {subject} is not in effect yet"));
+    }
+    if let Some(first) = plan.awaited_requests.first() {
+        return first_values_step(input, first);
+    }
     // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
     let set = current_set(input, state).map(|(set, _)| set);
     if plan.awaits_values() || (needs_status && set.and_then(unpublished_author).is_some()) {
         values_step(input, state, plan)
-    } else if plan.switch.is_empty() {
+    } else if plan.switch.is_empty() && plan.cleanup.is_empty() {
         Step::Done
+    } else if plan.switch.is_empty() {
+        Step::CleanUp
     } else if let Some(why) = unfinished_rollout(input, state).filter(|_| !plan.sources.is_empty()) {
         Step::Held(why)
     } else {
@@ -172,7 +183,9 @@ fn governance_step(input: &Input, object: &impl Governed, pending: &PendingGover
 }
 
 fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
-    let Some((set, request)) = current_set(input, state) else {
+    // A ConfigSet may have the first values of a ConfigMap that accepts deploys, if an earlier run lacked the flag.
+    let is_awaited = |set: &ConfigSet| plan.awaits_config_set() || unpublished_author(set).is_some();
+    let Some((set, request)) = current_set(input, state).filter(|(set, _)| is_awaited(set)) else {
         return wait_for_operator(&format!("ConfigNamespace {}", input.name));
     };
     let subject = format!("ConfigSet {}", set.name_any());
@@ -190,27 +203,10 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
     }
     let request = request.and_then(|object| Some((object, object.status.as_ref()?, request::state(object)?)));
     match request {
-        Some((object, request_status, RequestState::PendingReview)) => Step::Approve(Approval {
-            namespace: input.namespace.clone(),
-            target: object.name_any(),
-            digest: status_digest(object),
-            description: format!(
-                "the values of {subject}, in {}",
-                request::pending_message(&object.name_any(), request_status)
-            ),
-            is_for_values: true,
-            is_own: unpublished_author(set).is_some_and(|author| input.user.is_same_user(author)),
-        }),
-        Some((object, request_status, RequestState::Approved)) => {
-            let name = object.name_any();
-            Step::Held(match request::hold_reason(request_status) {
-                Some(reason) => format!("{name} is {reason}"),
-                None => format!(
-                    "{name} is approved. A reviewer can publish it: kubectl confman -n {} publish {name}",
-                    input.namespace
-                ),
-            })
+        Some((object, request_status, RequestState::PendingReview)) => {
+            review_step(input, object, request_status, &subject, unpublished_author(set))
         }
+        Some((object, request_status, RequestState::Approved)) => publish_step(input, object, request_status),
         // The ConfigMap may get the values only after the soak of another workload.
         Some((.., RequestState::Published)) if let Some(why) = unfinished_rollout(input, state) => Step::Held(why),
         Some((.., RequestState::Published)) | None if !plan.awaited_maps.is_empty() => Step::Wait(format!(
@@ -224,6 +220,60 @@ fn values_step(input: &Input, state: &State, plan: &Plan) -> Step {
         )),
         Some(_) | None => wait_for(&subject, &status.conditions),
     }
+}
+
+fn first_values_step(input: &Input, object: &PublishRequest) -> Step {
+    let name = object.name_any();
+    let Some(status) = &object.status else {
+        return wait_for_operator(&name);
+    };
+    let stalled = find_true(&status.conditions, "Stalled").map(|it| it.message.as_str());
+    let closed = request::is_final(object).then(|| request::state_name(object));
+    if let Some(why) = stalled.or_else(|| request::outdated_message(status)).or(closed) {
+        return Step::Stalled(format!("{name}: {why}\n{}", input.resubmit_advice(&name)));
+    }
+    match request::state(object) {
+        Some(RequestState::PendingReview) => review_step(
+            input,
+            object,
+            status,
+            "the ConfigMaps",
+            Some(request::requester(object)),
+        ),
+        Some(RequestState::Approved) => publish_step(input, object, status),
+        Some(_) | None => wait_for(&name, &status.conditions),
+    }
+}
+
+fn review_step(
+    input: &Input,
+    object: &PublishRequest,
+    status: &PublishRequestStatus,
+    subject: &str,
+    author: Option<&str>,
+) -> Step {
+    Step::Approve(Approval {
+        namespace: input.namespace.clone(),
+        target: object.name_any(),
+        digest: status_digest(object),
+        description: format!(
+            "the values of {subject}, in {}",
+            request::pending_message(&object.name_any(), status)
+        ),
+        is_for_values: true,
+        is_own: author.is_some_and(|author| input.user.is_same_user(author)),
+    })
+}
+
+fn publish_step(input: &Input, object: &PublishRequest, status: &PublishRequestStatus) -> Step {
+    let name = object.name_any();
+    Step::Held(match request::hold_reason(status) {
+        Some(reason) => format!("{name} is {reason}"),
+        None => format!(
+            "{name} is approved. A reviewer can publish it: kubectl confman -n {} publish {name}",
+            input.namespace
+        ),
+    })
 }
 
 fn wait_for(subject: &str, conditions: &[Condition]) -> Step {

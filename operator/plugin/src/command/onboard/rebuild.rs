@@ -13,7 +13,7 @@ use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
 use super::write::manifest;
-use super::{config_set, workload_patch};
+use super::{adopt, config_set, workload_patch};
 use crate::failure::Failure;
 use crate::objects::delegation::{delegated_paths, is_within};
 use crate::text::comma_separated;
@@ -90,7 +90,7 @@ pub(super) fn add_config_sets(input: &Input, stored: &[ConfigSet], plan: &mut Pl
     let mut drifted = Vec::new();
     for set in stored.iter().filter(|set| set.spec.namespace_ref.name == input.name) {
         let is_standby = set.spec.standby.is_some();
-        if set.spec.expires_after.is_some() && !is_standby {
+        if (set.spec.expires_after.is_some() && !is_standby) || plan.retired_sets.contains(&set.name_any()) {
             continue;
         }
         let name = set.name_any();
@@ -106,6 +106,12 @@ pub(super) fn add_config_sets(input: &Input, stored: &[ConfigSet], plan: &mut Pl
         drifted.extend(set.status.iter().flat_map(|status| &status.drifted_keys));
     }
     missing.extend(drifted);
+    missing.retain(|key| !plan.adoptions.iter().any(|it| adopt::is_deployed(it, key)));
+    if !plan.deployed_maps().is_empty() {
+        plan.notes.push(
+            "a rebuild gives ConfigMaps that accept deploys their content in Git, so commit any hotfix".to_owned(),
+        );
+    }
     if !missing.is_empty() {
         plan.notes.push(format!(
             "a rebuild from Git gets only the values of ConfigSets, and none has the live value of: {}",

@@ -10,6 +10,7 @@ use kube::ResourceExt as _;
 
 use super::input::Input;
 use super::observe::State;
+use super::writers;
 use crate::failure::{Failure, FailureKind};
 
 /// Kubernetes keeps its CA in this `ConfigMap`, in every namespace.
@@ -51,7 +52,7 @@ pub(super) fn select<'s>(
         if is_own_projection(input, state, &name) {
             continue;
         }
-        match reason_to_keep(state, map) {
+        match reason_to_keep(state, map).or_else(|| reason_to_skip(input, map)) {
             Some(why) => notes.push(format!("ConfigMap {name} stays as it is: {why}")),
             None if adoption::entries(map).is_empty() => {
                 notes.push(format!("ConfigMap {name} stays as it is: it is empty"));
@@ -118,6 +119,18 @@ pub(super) fn reason_to_keep(state: &State, map: &ConfigMap) -> Option<String> {
         return Some(format!("{} {} manages it", owner.kind, owner.name));
     }
     (map.name_any() == ROOT_CA).then(|| "Kubernetes manages it".to_owned())
+}
+
+/// Says which controller seems to write `map`. The user can overrule that.
+pub(super) fn reason_to_skip(input: &Input, map: &ConfigMap) -> Option<String> {
+    let name = map.name_any();
+    if input.args.config_maps.contains(&name) || adoption::consents_to(&map.metadata).is_some() {
+        return None;
+    }
+    let controller = writers::other_controller(map)?;
+    Some(format!(
+        "{controller} writes its content. To take it over anyway, pass --configmap {name}"
+    ))
 }
 
 fn add_entries<'s>(sources: &mut Sources<'s>, map: &'s ConfigMap) -> Result<(), Failure> {

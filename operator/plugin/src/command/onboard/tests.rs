@@ -2,6 +2,7 @@
 
 mod adoptions;
 mod canaries;
+mod deploys;
 mod readers;
 mod rebuilds;
 
@@ -11,10 +12,11 @@ use clap::Parser;
 use confman_api::ids::{NamespacePath, Period};
 use confman_api::value::ConfigValue;
 use confman_crds::{ConfigSet, WorkloadKind};
+use confman_translate::users::User;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use super::consumers::{Consumer, Consumers, WORKLOAD_KINDS};
+use super::consumers::{Consumers, WORKLOAD_KINDS};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer};
 use super::observe::State;
 use super::plan::Plan;
@@ -121,9 +123,17 @@ impl Objects {
             workloads.extend(last.map(|object| Workload { kind, object }));
         }
         let mut consumers = Consumers::default();
-        for kind in ["Deployment", "StatefulSet", "DaemonSet", "Rollout", "Job", "CronJob"] {
+        for kind in [
+            "Deployment",
+            "StatefulSet",
+            "DaemonSet",
+            "Rollout",
+            "Job",
+            "CronJob",
+            "Pod",
+        ] {
             for object in self.all(kind) {
-                consumers.found.extend(Consumer::new(kind, object));
+                consumers.add(User::new(kind, object));
             }
         }
         consumers.resolve_rollouts();
@@ -131,6 +141,8 @@ impl Objects {
         State {
             cluster: self.all("ConfmanCluster").pop(),
             bindings: self.all("RoleBinding"),
+            config_map_role: self.all("Role").pop(),
+            first_requests: self.all("PublishRequest"),
             config_namespace: self.all("ConfigNamespace").pop(),
             config_set: sets.next(),
             other_sets: sets.map(|set| (set, None)).collect(),
@@ -156,6 +168,11 @@ impl Objects {
         for write in writes {
             match write {
                 Write::Create(_, object) => self.0.push(object),
+                Write::Delete(resource, metadata) => {
+                    self.0.retain(|it| {
+                        it["kind"] != resource.kind || it["metadata"]["name"].as_str() != metadata.name.as_deref()
+                    });
+                }
                 Write::Patch(patch) => {
                     let object = self.get(&patch.resource.kind, &patch.name);
                     for operation in &patch.operations {

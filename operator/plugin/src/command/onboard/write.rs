@@ -1,7 +1,7 @@
 //! One write to the API server, and the manifests from which writes are derived.
 
 use confman_crds::GOVERNANCE_STAMP_ANNOTATION;
-use kube::api::{ApiResource, DynamicObject, ObjectMeta, PostParams};
+use kube::api::{ApiResource, DeleteParams, DynamicObject, ObjectMeta, PostParams, Preconditions};
 use kube::{Api, Client, Resource, ResourceExt as _};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -30,6 +30,7 @@ pub(super) const INSTANCE_LABEL: &str = "app.kubernetes.io/instance";
 pub(crate) enum Write {
     Create(ApiResource, Value),
     Patch(JsonPatch),
+    Delete(ApiResource, Box<ObjectMeta>),
 }
 
 impl Write {
@@ -45,15 +46,22 @@ impl Write {
         let old = manifest(existing);
         let fields = new["spec"].as_object().into_iter().flatten();
         let paths = fields.map(|(field, _)| format!("/spec/{field}"));
-        let paths = paths.chain(["/subjects".to_owned()]);
+        let paths = paths.chain(["/subjects", "/rules"].map(str::to_owned));
         let changed = paths.filter(|path| old.pointer(path) != new.pointer(path));
         let operations = changed.map(|path| add(&path, new.pointer(&path)));
         JsonPatch::new(existing, operations.collect()).map(Self::Patch)
     }
 
+    /// The deletion fails with status 409 if `object` has changed since it was read.
+    pub(super) fn delete<K: Resource<DynamicType = ()>>(object: &K) -> Self {
+        Self::Delete(ApiResource::erase::<K>(&()), Box::new(object.meta().clone()))
+    }
+
     pub(crate) fn kind(&self) -> &str {
         match self {
-            Self::Create(resource, _) | Self::Patch(JsonPatch { resource, .. }) => &resource.kind,
+            Self::Create(resource, _) | Self::Delete(resource, _) | Self::Patch(JsonPatch { resource, .. }) => {
+                &resource.kind
+            }
         }
     }
 
@@ -62,6 +70,7 @@ impl Write {
         let name = match self {
             Self::Create(_, object) => object["metadata"]["name"].as_str().unwrap_or_default(),
             Self::Patch(patch) => &patch.name,
+            Self::Delete(_, metadata) => metadata.name.as_deref().unwrap_or_default(),
         };
         format!("{}/{name}", self.kind().to_lowercase())
     }
@@ -70,6 +79,9 @@ impl Write {
         let (resource, object) = match self {
             Self::Create(resource, object) => (resource, object),
             Self::Patch(patch) => return patch.send(client, dry_run).await,
+            Self::Delete(resource, metadata) => {
+                return Box::pin(send_deletion(client, resource, metadata, dry_run)).await;
+            }
         };
         let object: DynamicObject = serde_json::from_value(object.clone()).map_err(kube::Error::SerdeError)?;
         let api = Api::namespaced_with(client.clone(), &object.namespace().unwrap_or_default(), resource);
@@ -79,6 +91,24 @@ impl Write {
         };
         api.create(&params, &object).await.map(drop)
     }
+}
+
+async fn send_deletion(
+    client: &Client,
+    resource: &ApiResource,
+    metadata: &ObjectMeta,
+    dry_run: bool,
+) -> kube::Result<()> {
+    let namespace = metadata.namespace.as_deref().unwrap_or_default();
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, resource);
+    let mut params = DeleteParams::default().preconditions(Preconditions {
+        uid: metadata.uid.clone(),
+        resource_version: metadata.resource_version.clone(),
+    });
+    params.dry_run = dry_run;
+    api.delete(metadata.name.as_deref().unwrap_or_default(), &params)
+        .await
+        .map(drop)
 }
 
 /// Returns `object` as it belongs in Git: without its status, and without what the API server and admission add.

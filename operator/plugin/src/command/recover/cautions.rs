@@ -2,12 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::ConfigKey;
 use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, Projection};
+use confman_translate::adoption;
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
@@ -24,10 +22,7 @@ pub(super) fn hand_edits(maps: &[(&Projection, ConfigMap)]) -> Option<String> {
 }
 
 fn is_edited(map: &ConfigMap) -> bool {
-    let binary = map.binary_data.iter().flatten();
-    let binary: BTreeMap<_, _> = binary.map(|(name, bytes)| (name, STANDARD.encode(&bytes.0))).collect();
-    let digest = Digest::of_canonical(&(map.data.clone().unwrap_or_default(), binary)).to_string();
-    map.annotations().get(PROJECTION_DIGEST_ANNOTATION) != Some(&digest)
+    map.annotations().get(PROJECTION_DIGEST_ANNOTATION) != Some(&adoption::content_digest(map))
 }
 
 /// Returns when the hold began. It stands for the time of the restore, which the nodes tell only the operator.
@@ -51,6 +46,7 @@ pub(super) fn reverted_keys(
 
 #[cfg(test)]
 mod tests {
+    use confman_api::digest::Digest;
     use serde_json::json;
 
     use super::*;

@@ -90,7 +90,7 @@ fn changed_keys<'i>(map: &ConfigMap, published: &Folder<'i>) -> Vec<&'i str> {
 }
 
 /// A digest covers the type of a value, which a `ConfigMap` does not record.
-fn possible_digests(bytes: &[u8]) -> Vec<Digest> {
+pub(super) fn possible_digests(bytes: &[u8]) -> Vec<Digest> {
     let text = String::from_utf8_lossy(bytes);
     let readings = [
         ConfigValue::from_text(&text),

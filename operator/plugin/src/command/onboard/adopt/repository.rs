@@ -9,7 +9,7 @@ use kube::ResourceExt as _;
 
 use crate::command::onboard::input::Input;
 use crate::command::onboard::observe::State;
-use crate::command::onboard::sources::reason_to_keep;
+use crate::command::onboard::sources::{reason_to_keep, reason_to_skip};
 use crate::command::onboard::write::is_applied_by_argo_cd;
 
 const HELM_HOOK_ANNOTATION: &str = "helm.sh/hook";
@@ -26,7 +26,7 @@ pub(super) fn obstacle(input: &Input, state: &State, map: &ConfigMap) -> Option<
              workload"
         ));
     }
-    let mut found = Vec::new();
+    let mut found = Vec::from_iter(reason_to_skip(input, map));
     if let Some(other) = adoption::consents_to(&map.metadata).filter(|owner| *owner != input.name) {
         found.push(format!(
             "it is promised to ConfigNamespace {other}. Remove its annotation {ADOPT_ANNOTATION}"

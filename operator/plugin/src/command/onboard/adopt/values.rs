@@ -22,7 +22,7 @@ use crate::failure::Failure;
 use crate::files::LoadedFile;
 
 /// The values of all the team's `ConfigSet`s, by stored key.
-type Listed = BTreeMap<String, ConfigValue>;
+pub(super) type Listed = BTreeMap<String, ConfigValue>;
 
 /// A `ConfigSet` that is being filled.
 struct Part {
@@ -31,13 +31,13 @@ struct Part {
     has_grown: bool,
 }
 
-struct Entry {
+pub(super) struct Entry {
     /// The nested key, as people write it.
-    key: String,
+    pub(super) key: String,
     /// The text, or the bytes in base64.
-    content: String,
-    is_binary: bool,
-    size: Size,
+    pub(super) content: String,
+    pub(super) is_binary: bool,
+    pub(super) size: Size,
 }
 
 /// Returns the `ConfigSet`s `NAME`, `NAME-2` and so on, with the entries of `maps` that the team does not list yet.
@@ -96,7 +96,7 @@ pub(super) fn has_same_folder(input: &Input, state: &State, map: &ConfigMap) -> 
     Ok(require_same_folder(input, map, &all_listed(input, state)?).is_ok())
 }
 
-fn all_listed(input: &Input, state: &State) -> Result<Listed, Failure> {
+pub(super) fn all_listed(input: &Input, state: &State) -> Result<Listed, Failure> {
     let mut listed = Listed::new();
     for (set, _) in state.config_sets() {
         if set.spec.namespace_ref.name == input.name {
@@ -138,12 +138,12 @@ fn new_part(input: &Input, state: &State, parts: &[Part], notes: &mut Vec<String
     }
 }
 
-fn stored_key(map: &ConfigMap, key: &str) -> String {
+pub(super) fn stored_key(map: &ConfigMap, key: &str) -> String {
     format!("{}{FOLDER_SEPARATOR}{key}", map.name_any())
 }
 
 /// Fails if the folder has anything that `map` does not, since the operator would then never adopt it.
-fn require_same_folder(input: &Input, map: &ConfigMap, listed: &Listed) -> Result<(), Failure> {
+pub(super) fn require_same_folder(input: &Input, map: &ConfigMap, listed: &Listed) -> Result<(), Failure> {
     let (name, prefix, entries) = (map.name_any(), stored_key(map, ""), adoption::entries(map));
     let mut differences = BTreeSet::new();
     for stored in listed.keys().chain(input.live_digests.keys()) {
@@ -162,7 +162,7 @@ fn require_same_folder(input: &Input, map: &ConfigMap, listed: &Listed) -> Resul
     config_set::refuse_differences(input, differences.into_iter())
 }
 
-fn missing_entries(
+pub(super) fn missing_entries(
     input: &Input,
     map: &ConfigMap,
     listed: &Listed,
@@ -202,7 +202,7 @@ fn to_entry(stored_key: &str, bytes: &[u8], text: Option<&str>, notes: &mut Vec<
         "binaryData"
     };
     notes.push(format!(
-        "{key} is {why}: it goes to spec.binaryValues, and reviewers cannot read it"
+        "{key} is {why}: it is submitted in base64, and reviewers cannot read it"
     ));
     let content = STANDARD.encode(bytes);
     let size = Size::of_entry(stored_key, bytes, &json!(content));

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{ARGS, ExistingPath, Input, Objects, Step, Write, input, next_step, print, targets};
 
-const ADOPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt";
+pub(super) const ADOPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt";
 
 impl Objects {
     pub(super) fn at_version_6(mut self) -> Self {
@@ -46,12 +46,12 @@ impl Objects {
         self.at_version_6()
     }
 
-    fn adoption_step(&self) -> Step {
+    pub(super) fn adoption_step(&self) -> Step {
         next_step(&input(ADOPT), &self.state(), &self.plan(ADOPT))
     }
 
     #[track_caller]
-    fn assert_noted(&self, line: &str, fragment: &str) {
+    pub(super) fn assert_noted(&self, line: &str, fragment: &str) {
         let notes = self.plan(line).notes.join("\n");
         assert!(notes.contains(fragment), "{fragment:?} is not in: {notes}");
     }
@@ -182,7 +182,13 @@ fn disconnected_workload_gets_the_published_values_without_an_import() {
     let setup = objects.plan(ADOPT).setup;
     assert_eq!(
         targets(&setup),
-        ["configmap/env", "configmap/files", "confignamespace/shop"]
+        [
+            "configmap/env",
+            "configmap/files",
+            "confignamespace/shop",
+            "role/confman-configmaps-shop",
+            "rolebinding/confman-configmaps-shop"
+        ]
     );
     objects.write(setup);
     let projections = objects.spec()["projections"].clone();
@@ -248,7 +254,7 @@ fn only_a_directory_without_pod_admission_lacks_a_canary() {
 }
 
 impl Objects {
-    fn finish_adoption(&mut self, line: &str) {
+    pub(super) fn finish_adoption(&mut self, line: &str) {
         self.write(self.plan(line).setup);
         self.adopt_as_operator();
         self.onboard(line);

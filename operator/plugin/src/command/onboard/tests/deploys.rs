@@ -1,0 +1,106 @@
+//! Tests of `--accept-deploys`, and of who else writes a `ConfigMap`.
+
+use serde_json::json;
+
+use super::adoptions::ADOPT;
+use super::{Objects, Step, input, targets};
+
+const ACCEPT: &str = "/teams/shop web --editors devs --reviewers leads --adopt --accept-deploys";
+
+fn at_version_7() -> Objects {
+    let mut objects = Objects::new();
+    objects.get("ConfmanCluster", "demo")["status"] = json!({"clusterVersion": 7});
+    objects
+}
+
+#[test]
+fn new_team_gets_a_request_instead_of_a_config_set() {
+    Objects::new()
+        .at_version_6()
+        .assert_refused(&input(ACCEPT), "needs cluster version 7");
+    let mut objects = at_version_7();
+    objects.write(objects.plan(ACCEPT).setup);
+    assert!(objects.state().config_set.is_none());
+    assert_eq!(
+        objects.get("RoleBinding", "confman-deploys")["subjects"][0]["name"],
+        "confman-admission"
+    );
+    assert_eq!(
+        objects.get("Role", "confman-configmaps-shop")["rules"][0]["resourceNames"],
+        json!(["env", "files"])
+    );
+    for line in [ACCEPT, ADOPT, "/teams/shop web --adopt --approve"] {
+        let plan = objects.plan(line);
+        assert_eq!((plan.setup.len(), plan.awaited_requests.len()), (0, 1), "{line}");
+    }
+    objects.get("ConfigMap", "env")["data"]["LEVEL"] = json!("warn");
+    objects.assert_refused(&input(ACCEPT), "delete publishrequest shop-first-values-1");
+}
+
+#[test]
+fn keys_leave_the_config_set_unpruned_once_deploys_are_accepted() {
+    let mut objects = at_version_7();
+    objects.finish_adoption(ADOPT);
+    objects.get("ConfigSet", "shop")["spec"]["prune"] = json!(true);
+    objects.write(objects.plan(&format!("{ACCEPT} --configmap env")).setup);
+    objects.set_condition("ConfigNamespace", "shop", "Ready", "Ready");
+    assert!(matches!(objects.adoption_step(), Step::Wait(_)));
+    let projections = objects.spec()["projections"].clone();
+    objects.get("ConfigNamespace", "shop")["status"]["projections"] = projections;
+    assert_eq!(objects.adoption_step(), Step::CleanUp);
+
+    objects.get("ConfigSet", "shop")["status"] = json!({"driftedKeys": ["files/app.yaml"]});
+    assert!(objects.plan(ADOPT).cleanup.is_empty());
+    objects.get("ConfigSet", "shop")["status"] = json!({});
+    objects.write(objects.plan(ADOPT).cleanup);
+    let spec = objects.state().config_set.expect("a ConfigSet").spec;
+    assert!(!spec.prune && spec.values.keys().eq(["files/app.yaml"]));
+    assert_eq!(objects.adoption_step(), Step::Done);
+
+    assert_eq!(targets(&objects.plan(ACCEPT).cleanup), ["configset/shop"]);
+    objects.write(objects.plan(ACCEPT).cleanup);
+    assert!(objects.state().config_set.is_none());
+}
+
+#[test]
+fn deployer_raises_the_question_unless_the_flag_answers_it() {
+    let mut objects = at_version_7();
+    objects.get("ConfigMap", "env")["metadata"]["managedFields"] = json!([{"manager": "argocd-controller"}]);
+    assert_eq!(objects.plan(ADOPT).undecided_maps, ["env"]);
+    assert!(objects.plan(&format!("{ACCEPT}=false")).undecided_maps.is_empty());
+    objects.assert_noted(ACCEPT, "ServerSideDiff=true,IncludeMutationWebhook=true");
+    assert!(!objects.plan(ACCEPT).notes.concat().contains("jsonPointers"));
+}
+
+#[test]
+fn content_of_a_controller_is_adopted_only_by_name() {
+    for (manager, field, adopted) in [
+        ("service-ca-operator", "f:data", 1),
+        ("service-ca-operator", "f:metadata", 2),
+        ("kustomize-controller", "f:data", 2),
+        ("kapp-controller", "f:data", 2),
+        ("pulumi-kubernetes-1f2e", "f:data", 2),
+        ("HashiCorp", "f:data", 2),
+        ("confman-operator", "f:data", 2),
+    ] {
+        let mut objects = at_version_7();
+        objects.get("ConfigMap", "env")["metadata"]["managedFields"] =
+            json!([{"manager": manager, "fieldsV1": {field: {}}}]);
+        assert_eq!(objects.plan(ADOPT).awaited_maps.len(), adopted, "{manager}");
+    }
+    let mut objects = at_version_7();
+    objects.get("ConfigMap", "env")["metadata"]["annotations"] =
+        json!({"service.beta.openshift.io/inject-cabundle": "true"});
+    objects.assert_noted(ADOPT, "pass --configmap env");
+    assert_eq!(objects.plan(&format!("{ADOPT} --configmap env")).awaited_maps, ["env"]);
+}
+
+#[test]
+fn only_pods_of_unknown_controllers_are_named() {
+    let mut objects = at_version_7();
+    for (name, kind) in [("web-1", "ReplicaSet"), ("clone-1", "CloneSet")] {
+        let owner = json!({"apiVersion": "v1", "kind": kind, "name": "owner", "uid": "1"});
+        objects.add_sharer("Pod", &json!({"name": name, "ownerReferences": [owner]}));
+    }
+    objects.assert_noted(ADOPT, "env is used by Deployment web, Pod clone-1\n");
+}

@@ -1,0 +1,91 @@
+//! Tells who writes a `ConfigMap`: a deployer, another controller, or the operator for its own use.
+
+use confman_translate::adoption;
+use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
+use kube::ResourceExt as _;
+
+use super::write::{is_applied_by_argo_cd, is_applied_by_gitops, is_applied_from_manifest};
+
+/// Labels and annotations of `ConfigMap`s that a controller fills without an owner reference.
+const CONTROLLER_MARKS: [(&str, &str); 7] = [
+    ("service.beta.openshift.io/inject-cabundle", "OpenShift"),
+    ("service.alpha.openshift.io/inject-cabundle", "OpenShift"),
+    ("config.openshift.io/inject-trusted-cabundle", "OpenShift"),
+    ("reflector.v1.k8s.emberstack.com/reflects", "Reflector"),
+    ("replicator.v1.mittwald.de/replicate-from", "kubernetes-replicator"),
+    ("replicator.v1.mittwald.de/replicated-at", "kubernetes-replicator"),
+    ("kubed.appscode.com/origin", "Config Syncer"),
+];
+
+/// Parts of the field managers of deployers, some of which are controllers too.
+const DEPLOYERS: [&str; 9] = [
+    "argocd",
+    "flux",
+    "hashicorp",
+    "helm",
+    "kapp",
+    "kustomize",
+    "pulumi",
+    "spinnaker",
+    "terraform",
+];
+
+/// Parts of the field managers of controllers. Any script can be a manager, so an unknown name proves nothing.
+const CONTROLLERS: [&str; 8] = [
+    "controller",
+    "injector",
+    "kyverno",
+    "manager",
+    "operator",
+    "pilot-discovery",
+    "reflector",
+    "replicator",
+];
+
+pub(super) fn has_deployer(map: &ConfigMap) -> bool {
+    is_applied_by_gitops(map)
+        || is_applied_by_argo_cd(map)
+        || is_applied_from_manifest(map)
+        || content_managers(map).any(|manager| contains_any(manager, &DEPLOYERS))
+}
+
+/// Names the controller that writes the content of `map`, if there is a sign of one.
+pub(super) fn other_controller(map: &ConfigMap) -> Option<String> {
+    for (mark, controller) in CONTROLLER_MARKS {
+        let value = map.annotations().get(mark).or_else(|| map.labels().get(mark));
+        if value.is_some_and(|value| value != "false") {
+            return Some(format!("{controller} ({mark})"));
+        }
+    }
+    let mut others = content_managers(map).filter(|it| !it.starts_with("confman") && !contains_any(it, &DEPLOYERS));
+    let manager = others.find(|it| contains_any(it, &CONTROLLERS))?;
+    Some(format!("the field manager {manager}"))
+}
+
+fn content_managers(map: &ConfigMap) -> impl Iterator<Item = &str> {
+    let entries = map.managed_fields().iter().filter(|entry| has_content(entry));
+    entries.filter_map(|entry| entry.manager.as_deref())
+}
+
+fn has_content(entry: &ManagedFieldsEntry) -> bool {
+    let fields = entry.fields_v1.as_ref();
+    fields.is_some_and(|fields| fields.0["f:data"].is_object() || fields.0["f:binaryData"].is_object())
+}
+
+fn contains_any(manager: &str, parts: &[&str]) -> bool {
+    let manager = manager.to_lowercase();
+    parts.iter().any(|part| manager.contains(part))
+}
+
+/// Whether `name` is that of the copy that the pods of a deploy get.
+pub(crate) fn is_deploy_copy_name(name: &str) -> bool {
+    name.rsplit_once("-deploy-")
+        .is_some_and(|(original, _)| adoption::is_deploy_copy(original, name))
+}
+
+/// Whether `name` is that of the backup of an adopted `ConfigMap`'s marks.
+pub(crate) fn is_backup_name(name: &str) -> bool {
+    name.rsplit_once('-')
+        .is_some_and(|(original, _)| adoption::backup_name(original) == name)
+}

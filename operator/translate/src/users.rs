@@ -1,0 +1,132 @@
+//! Finds what uses the `ConfigMap`s of a Kubernetes namespace, for the controllers, admission and the plugin alike.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use futures::future::join_all;
+use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
+use k8s_openapi::api::batch::v1::{CronJob, Job};
+use k8s_openapi::api::core::v1::Pod;
+use kube::api::{ApiResource, DynamicObject, GroupVersionKind, ListParams};
+use kube::{Api, Client, ResourceExt as _};
+use serde_json::Value;
+
+use crate::pod_template;
+
+const PAGE_SIZE: u32 = 100;
+const ARGO_ROLLOUT: &str = "Rollout";
+
+/// A pod, or an object with a pod template.
+#[derive(Clone, Debug)]
+pub struct User {
+    pub kind: String,
+    pub object: DynamicObject,
+    pub config_maps: BTreeSet<String>,
+}
+
+impl User {
+    pub fn new(kind: &str, object: DynamicObject) -> Self {
+        let references = pod_template::config_maps(&object.data);
+        Self {
+            kind: kind.to_owned(),
+            object,
+            config_maps: references.into_iter().map(|reference| reference.name).collect(),
+        }
+    }
+}
+
+impl fmt::Display for User {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{} {}", self.kind, self.object.name_any())
+    }
+}
+
+/// Returns all that refers to a `ConfigMap` and can still start a container, with the pods last.
+pub async fn list(client: &Client, namespace: &str) -> kube::Result<Vec<User>> {
+    let mut users = Vec::new();
+    for (resource, listed) in list_by_kind(client, namespace).await {
+        match listed {
+            // RBAC also refuses a kind that is not installed.
+            Err(kube::Error::Api(status)) if resource.kind == ARGO_ROLLOUT && matches!(status.code, 403 | 404) => {}
+            other => users.extend(other?),
+        }
+    }
+    users.retain(|user| !user.config_maps.is_empty());
+    Ok(users)
+}
+
+/// Like [`list`], but keeps the error of each kind, and the objects that name no `ConfigMap`, such as a `Rollout` with a
+/// `workloadRef`.
+pub async fn list_by_kind(client: &Client, namespace: &str) -> Vec<(ApiResource, kube::Result<Vec<User>>)> {
+    let resources = vec![
+        ApiResource::erase::<Deployment>(&()),
+        ApiResource::erase::<StatefulSet>(&()),
+        ApiResource::erase::<DaemonSet>(&()),
+        ApiResource::from_gvk(&GroupVersionKind::gvk("argoproj.io", "v1alpha1", ARGO_ROLLOUT)),
+        ApiResource::erase::<CronJob>(&()),
+        ApiResource::erase::<Job>(&()),
+        ApiResource::erase::<Pod>(&()),
+    ];
+    let mut requests = Vec::new();
+    for resource in &resources {
+        requests.push(list_kind(client, namespace, resource));
+    }
+    let results = join_all(requests).await;
+    resources.into_iter().zip(results).collect()
+}
+
+async fn list_kind(client: &Client, namespace: &str, resource: &ApiResource) -> kube::Result<Vec<User>> {
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, resource);
+    let mut params = ListParams::default().limit(PAGE_SIZE);
+    let mut users = Vec::new();
+    loop {
+        let page = api.list(&params).await?;
+        for object in page.items {
+            if !has_ended(&resource.kind, &object.data["status"]) {
+                users.push(User::new(&resource.kind, object));
+            }
+        }
+        params.continue_token = page.metadata.continue_.filter(|token| !token.is_empty());
+        if params.continue_token.is_none() {
+            return Ok(users);
+        }
+    }
+}
+
+/// Whether an object with this `status` will start no further container.
+fn has_ended(kind: &str, status: &Value) -> bool {
+    match kind {
+        "Pod" => matches!(status["phase"].as_str(), Some("Succeeded" | "Failed")),
+        "Job" => {
+            let mut conditions = status["conditions"].as_array().into_iter().flatten();
+            status["completionTime"].is_string()
+                || conditions.any(|it| it["type"] == "Failed" && it["status"] == "True")
+        }
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_pods_and_jobs_end() {
+        for (kind, status, expected) in [
+            ("Pod", json!({"phase": "Failed"}), true),
+            ("Pod", json!({"phase": "Pending"}), false),
+            ("Job", json!({"completionTime": "2030-01-01T00:00:00Z"}), true),
+            (
+                "Job",
+                json!({"conditions": [{"type": "Failed", "status": "True"}]}),
+                true,
+            ),
+            ("Job", json!({"failed": 1}), false),
+            ("Rollout", json!({"phase": "Failed"}), false),
+        ] {
+            assert_eq!(has_ended(kind, &status), expected, "{kind}: {status}");
+        }
+    }
+}
