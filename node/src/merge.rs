@@ -2,16 +2,15 @@
 
 #[cfg(test)]
 mod line_tests;
-mod neighbours;
 mod words;
 
 use std::collections::BTreeMap;
 
 use confman_core::json::{Json, JsonNode, pointer_token};
 use confman_core::value::{ConfigValue, ValueType};
+use confman_formats::merge::try_merge_lines;
 use diffy::{ConflictStyle, IncompleteHunkStyle, MergeOptions};
 
-use self::neighbours::SameSetting;
 use crate::budget::large_work;
 
 /// Longer texts are not merged, since the time can grow with the square of their lines.
@@ -47,14 +46,14 @@ pub(crate) fn merge(base: Option<&ConfigValue>, ours: &ConfigValue, theirs: &Con
 
 /// Makes the change from `before` to `after` in `current`. Like [`merge`], but neighbouring lines do not conflict.
 pub(crate) fn merge_change(before: Option<&ConfigValue>, after: &ConfigValue, current: &ConfigValue) -> Option<Merged> {
-    merge_neighbours(before, after, current, SameSetting::Conflicts)
+    merge_neighbours(before, after, current, |_| false)
 }
 
 fn merge_neighbours(
     base: Option<&ConfigValue>,
     ours: &ConfigValue,
     theirs: &ConfigValue,
-    same_setting: SameSetting,
+    keeps_ours: fn([&str; 3]) -> bool,
 ) -> Option<Merged> {
     let merged = merge(base, ours, theirs)?;
     if merged.conflicts.is_empty() {
@@ -64,7 +63,7 @@ fn merge_neighbours(
     let resolved = large_work::run_on(sides, || {
         let [base, ours, theirs] = sides.map(ConfigValue::json_string);
         let (base, ours, theirs) = (base?, ours?, theirs?);
-        ConfigValue::from_text(&neighbours::merge(&base, &ours, &theirs, same_setting)?).ok()
+        ConfigValue::from_text(&try_merge_lines(&base, &ours, &theirs, keeps_ours)?).ok()
     });
     Some(resolved.map_or(merged, |value| Merged {
         value,
@@ -75,7 +74,9 @@ fn merge_neighbours(
 /// Takes the change from `before` to `after` out of `current`. Settings and members whose value has nothing of that
 /// change by now keep it. Returns `None` on a conflict. The values must not be secrets.
 pub(crate) fn merge_inverse(before: &ConfigValue, after: &ConfigValue, current: &ConfigValue) -> Option<ConfigValue> {
-    let merged = merge_neighbours(Some(after), current, before, SameSetting::KeepsOurs)?;
+    let merged = merge_neighbours(Some(after), current, before, |[changed, later, original]| {
+        !words::has_words_of_change(original, changed, later)
+    })?;
     let is_resolved = merged.conflicts.is_empty()
         || (current.value_type() == ValueType::Json && !keeps_part_of_change(before, after, &merged.value));
     is_resolved.then_some(merged.value)

@@ -5,7 +5,7 @@
 //! manifests, and reports anything ambiguous or lost. [`export`] and [`mod@write`] turn keys back into files, and
 //! [`spring`] builds the property sources of a Spring application.
 //! [`config_set`] reads the manifests that a pull request changes.
-//! [`content`] parses a value that holds a file, for schemas.
+//! [`content`] parses a value that holds a file, for schemas, and [`merge`] merges two edits of one.
 
 #[doc(hidden)]
 mod compat;
@@ -24,6 +24,7 @@ pub mod key_vault;
 pub mod limits;
 mod lines;
 pub mod lists;
+pub mod merge;
 mod message;
 pub mod options;
 mod parse;

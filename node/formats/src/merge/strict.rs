@@ -1,22 +1,13 @@
-//! Resolves the conflicts of a three-way merge in which the two sides changed only neighbouring lines. Lines are
-//! located by position, because another environment can have the same line in another section.
+//! Applies the edits of two sides only if nothing about them is in doubt. Lines are located by position, because another
+//! environment can have the same line in another section.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use diffy::{DiffOptions, Line, Patch};
-
-use super::words::has_words_of_change;
-
-/// What happens if both sides give one setting a new value.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum SameSetting {
-    Conflicts,
-    /// Their side takes a change back. Our value stays, unless it still has part of that change.
-    KeepsOurs,
-}
+use super::diff::{compare, split_lines};
+use super::outline::first_word;
 
 /// Replaces the base's lines from `start` up to `end`.
-#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Replacement<'t> {
     start: usize,
     end: usize,
@@ -33,7 +24,7 @@ impl Replacement<'_> {
         let ([old], [new]) = (&base[self.start..self.end], self.lines.as_slice()) else {
             return false;
         };
-        setting_name(old).is_some() && setting_name(old) == setting_name(new)
+        first_word(old).is_some() && first_word(old) == first_word(new)
     }
 
     /// If both add or remove lines at one place, it is not clear what belongs where.
@@ -43,21 +34,17 @@ impl Replacement<'_> {
 }
 
 /// Returns `base` with every change of both sides, or `None` if two of them overlap.
-pub(super) fn merge(base: &str, ours: &str, theirs: &str, same_setting: SameSetting) -> Option<String> {
-    // With this much context, a single hunk has every line.
-    let mut options = DiffOptions::new();
-    options.set_context_len(base.len());
-    let [ours, theirs] = [ours, theirs].map(|edited| options.create_patch(base, edited));
-    let mut lines: Vec<&str> = base.split_inclusive('\n').collect();
-    let mut all = replacements(&ours);
-    let mut others = replacements(&theirs);
-    if same_setting == SameSetting::KeepsOurs {
-        let changed = changed_settings(&lines, &all);
-        others.retain(|other| {
-            let our_line = changed.get(&other.start).filter(|_| other.is_same_setting(&lines));
-            our_line.is_none_or(|our_line| has_words_of_change(&other.lines.concat(), lines[other.start], our_line))
-        });
-    }
+///
+/// If both give one setting a new value, `keeps_ours` gets the three lines in the same order, and can let ours stay.
+pub fn try_merge_lines(base: &str, ours: &str, theirs: &str, keeps_ours: impl Fn([&str; 3]) -> bool) -> Option<String> {
+    let mut lines = split_lines(base);
+    let mut all = replacements(&lines, ours)?;
+    let mut others = replacements(&lines, theirs)?;
+    let changed = changed_settings(&lines, &all);
+    others.retain(|other| {
+        let our_line = changed.get(&other.start).filter(|_| other.is_same_setting(&lines));
+        our_line.is_none_or(|our_line| !keeps_ours([lines[other.start], our_line.as_str(), other.lines[0]]))
+    });
     all.extend(others);
     all.sort();
     all.dedup();
@@ -73,12 +60,6 @@ pub(super) fn merge(base: &str, ours: &str, theirs: &str, same_setting: SameSett
     }
     let are_separate = lines.iter().rev().skip(1).all(|line| line.ends_with('\n'));
     are_separate.then(|| lines.concat())
-}
-
-/// Returns the first word of a line such as `pool: 5`, `pool=5` or `pool 5;`.
-fn setting_name(line: &str) -> Option<&str> {
-    let (name, _) = line.trim().split_once([':', '=', ' ', '\t'])?;
-    name.contains(char::is_alphanumeric).then_some(name)
 }
 
 /// Maps the lines of `base` whose value is gone after `edits` to their new text. A value remains in a line that was moved,
@@ -99,30 +80,16 @@ fn changed_settings(base: &[&str], edits: &[Replacement<'_>]) -> BTreeMap<usize,
     changed
 }
 
-/// Lists the changes in `patch`, line by line where their number stays the same.
-fn replacements<'t>(patch: &'t Patch<'_, str>) -> Vec<Replacement<'t>> {
-    let mut blocks = Vec::new();
-    let mut open = Replacement::default();
-    for hunk in patch.hunks() {
-        for line in hunk.lines() {
-            match *line {
-                Line::Delete(_) => open.end += 1,
-                Line::Insert(text) => open.lines.push(text),
-                Line::Context(_) => {
-                    let start = open.end + 1;
-                    blocks.push(open);
-                    open = Replacement {
-                        start,
-                        end: start,
-                        lines: Vec::new(),
-                    };
-                }
-            }
-        }
-    }
-    blocks.push(open);
+/// Lists the changes in `edited`, line by line where their number stays the same.
+fn replacements<'t>(base: &[&'t str], edited: &'t str) -> Option<Vec<Replacement<'t>>> {
+    let edited = split_lines(edited);
     let mut found = Vec::new();
-    for block in blocks {
+    for block in compare(base, &edited)?.into_iter().filter(|block| !block.is_equal) {
+        let block = Replacement {
+            start: block.old.start,
+            end: block.old.end,
+            lines: edited[block.new].to_vec(),
+        };
         if block.keeps_length() {
             for (start, line) in (block.start..block.end).zip(block.lines) {
                 found.push(Replacement {
@@ -135,12 +102,12 @@ fn replacements<'t>(patch: &'t Patch<'_, str>) -> Vec<Replacement<'t>> {
             found.push(block);
         }
     }
-    found
+    Some(found)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{SameSetting, merge};
+    use super::try_merge_lines;
 
     #[test]
     fn neighbours_merge_and_overlaps_conflict() {
@@ -155,7 +122,7 @@ mod tests {
             ("a\nb\nc\n", "a\nb", None),
         ] {
             assert_eq!(
-                merge("a\nb\n", ours, theirs, SameSetting::Conflicts).as_deref(),
+                try_merge_lines("a\nb\n", ours, theirs, |_| false).as_deref(),
                 expected,
                 "{ours:?} {theirs:?}"
             );
