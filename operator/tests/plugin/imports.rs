@@ -1,5 +1,7 @@
 //! `import` and `export` of files and `ConfigMaps`, with and without Kubernetes.
 
+use confman_operator_testing::wait::{ensure, eventually};
+
 use crate::cluster::{Cluster, OPS_API_KEY};
 use crate::reviews::assert_shows;
 
@@ -65,4 +67,59 @@ END
     let alone = "KUBECONFIG=/nowhere kubectl-confman";
     assert_shows(&direct(&format!("{alone} review --all")), 0, &["/region", "key:ops"]);
     assert_shows(&direct(&format!("{alone} withdraw")), 0, &["withdrawn"]);
+}
+
+/// A chart's output as Windows saves it, with empty documents, a list and objects that are not adopted.
+const RENDERED: &str = "\u{feff}---\r\n# Source: empty.yaml\r\n---\r\n---\r\napiVersion: v1\r\nkind: List\r\nitems:\r\n\
+    - {apiVersion: v1, kind: Service, metadata: {name: app}}\r\n\
+    - {apiVersion: v1, kind: ConfigMap, metadata: {name: other}}\r\n\
+    - {apiVersion: v1, kind: ConfigMap, metadata: {name: app, namespace: \"\"}, data: {conf: \"a=1\\nb=1\\n\"}}\r\n";
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_of_a_manifest_is_reported_and_merged_with_a_hotfix() {
+    let cluster = Cluster::serving().await;
+    cluster.world.bind_role("cluster-admin", &["ada"]).await;
+    let terminal = cluster.terminal();
+    let run = |line: &str| terminal.capture(line);
+    let publish = |text: &str| {
+        let import =
+            format!("mkdir -p in && printf '{text}' > in/conf && kubectl confman import payments --from-file in");
+        assert_shows(&run(&import), 0, &[]);
+        assert_shows(
+            &terminal.capture_confirmed("kubectl confman approve --context bob"),
+            0,
+            &[],
+        );
+    };
+    let config_map_has = |text: &str| {
+        let (stored, _) = run("kubectl get configmap app -o yaml");
+        ensure(stored.contains(text), stored)
+    };
+    publish(r"a=1\nb=1\n");
+    let adopt = r#"kubectl --context admin create configmap app --from-file in &&
+        kubectl --context admin annotate configmap app confman.io/adopt=payments &&
+        kubectl --context platform patch confignamespace payments --type merge \
+            -p '{"spec": {"projections": [{"configMapName": "app", "format": "keys"}]}}'"#;
+    assert_shows(&run(adopt), 0, &[]);
+    eventually("it is adopted", async || {
+        // The projection can be approved only once the operator has submitted it.
+        let _ = terminal.capture_confirmed("kubectl confman --context bob approve namespace/payments");
+        config_map_has("confman.io/adopted")
+    })
+    .await;
+    publish(r"a=hotfix\nb=1\n");
+    eventually("the hotfix is projected", async || config_map_has("a=hotfix")).await;
+
+    let pipe =
+        |old: &str, new: &str, command: &str| run(&format!("printf %s '{}' | {command}", RENDERED.replace(old, new)));
+    let diff = "kubectl confman diff --exit-code -f -";
+    assert_shows(&pipe("", "", diff), 0, &["ConfigMap app", "no changes"]);
+    assert_shows(&pipe("b=1", "b=2", diff), 3, &["+b=2", "would be ignored"]);
+    let import = "kubectl confman import payments --from-configmap app --dry-run";
+    let rendered = format!("{import} --rendered -");
+    assert_shows(&pipe("b=1", "b=2", &rendered), 0, &[" a=hotfix", "+b=2"]);
+    assert_shows(&pipe("a=1", "a=2", &rendered), 0, &["conflicts", "-a=hotfix", "+a=2"]);
+    let deploy = r#"kubectl patch configmap app --field-manager helm -p '{"data": {"conf": "a=1\nb=3\n"}}'"#;
+    assert_shows(&run(deploy), 0, &[]);
+    assert_shows(&run(import), 0, &[" a=hotfix", "+b=3"]);
 }

@@ -1,5 +1,6 @@
 //! `diff`: shows the changes in a request, in manifests if they were applied, or between two versions of a key.
 
+mod deploy;
 pub(super) mod plan;
 pub(super) mod report;
 
@@ -26,8 +27,8 @@ pub(crate) struct Diff {
     #[arg(id = "what", value_name = "REQUEST|KEY", required_unless_present = "filename")]
     #[arg(add = ArgValueCandidates::new(candidates::open_requests))]
     target: Option<String>,
-    /// Check the `ConfigSet`s and `PublishRequest`s in a file or directory against the live values; - for standard
-    /// input. Exits with 3 if one would be rejected.
+    /// Check the `ConfigSet`s, `PublishRequest`s and adopted `ConfigMap`s in a file or directory against the live
+    /// values; - for standard input. Exits with 3 if one would be rejected or ignored.
     #[arg(short, long, value_name = "FILE|DIR", conflicts_with_all = ["what", "from", "to"])]
     filename: Vec<PathBuf>,
     /// Exit with 7 if the manifests change something.

@@ -1,8 +1,10 @@
 //! `import`: submits the keys of a file, a directory or a `ConfigMap` as one request.
 
 mod adopted;
+mod rebase;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
@@ -42,6 +44,9 @@ pub(crate) struct Import {
     name: String,
     #[command(flatten)]
     files: Files,
+    /// Submit what deploying these manifests would change in the adopted `ConfigMap`; - for standard input.
+    #[arg(long, value_name = "FILE", requires = "from_configmap", conflicts_with = "prune")]
+    rendered: Option<PathBuf>,
     /// Also delete the namespace's own keys that are not imported; for a projected `ConfigMap`, only in its folder.
     #[arg(long)]
     prune: bool,
@@ -56,7 +61,13 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
     if !args.files.has_source() {
         return Err(FailureKind::Usage.with_message("give --from-file or --from-configmap"));
     }
-    let adopted = Box::pin(AdoptedEdit::find(options, &args.files, &args.name)).await?;
+    let mut adopted = Box::pin(AdoptedEdit::find(options, &args.files, &args.name)).await?;
+    if let Some(path) = &args.rendered {
+        let edit = adopted.as_mut().filter(|edit| edit.is_adopted()).ok_or_else(|| {
+            FailureKind::Usage.with_message("--rendered needs a ConfigMap that this namespace has adopted.\nImport other manifests with --from-file")
+        })?;
+        edit.read_rendered(path)?;
+    }
     let adopted = adopted.as_ref();
     let mut imported = match adopted {
         Some(edit) => edit.import(&args.files, &args.name)?,
@@ -78,6 +89,9 @@ pub(crate) async fn run(options: &Options, args: &Import) -> Result<(), Failure>
         }
         failure
     })?;
+    if let Some(edit) = adopted {
+        Box::pin(edit.rebase(&view, &mut imported)).await?;
+    }
     let Some(changes) = Box::pin(plan_changes(options, &backend, args, &view, &mut imported, adopted)).await? else {
         return Ok(());
     };

@@ -21,6 +21,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use super::deploy;
 use crate::change::terms::TermOptions;
 use crate::client::connection::{Connection, Options};
 use crate::client::nodes::{NodeConnection, collect_pages};
@@ -88,10 +89,17 @@ impl ObjectPlan {
 pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Result<Vec<ObjectPlan>, Failure> {
     let objects = manifests::read_objects(paths)?;
     let (mut plans, mut connections, mut nodes_by_cluster) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-    let is_planned = |object: &&Value| matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"));
-    for object in objects.iter().filter(is_planned) {
+    let is_request = |object: &Value| matches!(object["kind"].as_str(), Some("ConfigSet" | "PublishRequest"));
+    // Checking requests must not need permission to read the ConfigMaps that lie next to them.
+    let requires_config_maps = !objects.iter().any(is_request);
+    for object in objects
+        .iter()
+        .filter(|object| is_request(object) || object["kind"] == "ConfigMap")
+    {
         let text = |value: &Value| value.as_str().map(str::to_owned);
-        let namespace = text(&object["metadata"]["namespace"]).or_else(|| options.namespace.clone());
+        let namespace = manifests::namespace_of(object)
+            .or(options.namespace.as_deref())
+            .map(str::to_owned);
         // Connections are reused, because opening one may run the kubeconfig's exec plugin.
         let connection = match connections.entry(namespace.clone()) {
             Entry::Occupied(open) => open.into_mut(),
@@ -105,6 +113,17 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
             name: text(&object["metadata"]["name"]).unwrap_or_default(),
             ..ObjectPlan::default()
         };
+        if !is_request(object) {
+            let found = Box::pin(deploy::plan(connection, object, requires_config_maps)).await?;
+            plans.extend(found.map(|found| ObjectPlan {
+                path: NamespacePath::parse(&found.path).ok(),
+                diff: found.diff,
+                errors: found.errors,
+                notes: found.notes,
+                ..planned
+            }));
+            continue;
+        }
         match request_for_manifest(connection, object, &mut planned).await? {
             Ok(Some(spec)) => dry_run(connection, &spec, &objects, &mut nodes_by_cluster, &mut planned).await?,
             Ok(None) => {}
@@ -113,7 +132,9 @@ pub(super) async fn plan_manifests(options: &Options, paths: &[PathBuf]) -> Resu
         plans.push(planned);
     }
     if plans.is_empty() {
-        return Err(FailureKind::NotFound.with_message("the files have no ConfigSet and no PublishRequest"));
+        return Err(FailureKind::NotFound.with_message(
+            "the files have no ConfigSet, no PublishRequest and no adopted ConfigMap; -n chooses another namespace",
+        ));
     }
     Ok(plans)
 }

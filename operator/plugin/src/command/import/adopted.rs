@@ -1,33 +1,56 @@
 //! Imports an adopted `ConfigMap` into the namespace that projects it. Its content is already published, so the source is
-//! the edit that admission ignored or, while it is paused, what was written by hand. A paused projection that is not
-//! adopted is imported likewise, in any format.
+//! the edit that admission ignored, or a rendered manifest. While it is paused, or has a deploy that a rule has refused,
+//! the source is its present content. A paused projection that is not adopted is imported likewise, in any format.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use confman_api::ids::ConfigKey;
 use confman_api::value::ConfigValue;
-use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION, Projection, ProjectionFormat};
+use confman_crds::{ConfigNamespace, DeployState, PROJECTION_OWNER_ANNOTATION, Projection, ProjectionFormat};
 use confman_formats::write::to_flat_text;
 use confman_formats::{Entry, Format, ImportResult};
 use confman_translate::adoption;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
+use super::rebase;
 use crate::change::view::EffectiveView;
 use crate::client::connection::{Connection, Options};
 use crate::failure::{Failure, FailureKind};
-use crate::files::Files;
+use crate::files::{Files, manifests};
 use crate::output::print_notice;
 use crate::output::suggestion::{KUBECTL_CONFMAN, key_arguments};
 use crate::projection;
 use crate::projection::plan::{Changes, Store, plan};
 use crate::text::sanitize;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Source {
+    /// The files that a manifest changes.
+    Manifest,
+    Paused,
+    RefusedDeploy,
+}
+
+impl Source {
+    fn of(map: &ConfigMap) -> Self {
+        if adoption::is_paused(&map.metadata) {
+            Self::Paused
+        } else if adoption::deploy_status(&map.metadata).is_some_and(|status| status.state == DeployState::Refused) {
+            Self::RefusedDeploy
+        } else {
+            Self::Manifest
+        }
+    }
+}
+
 pub(super) struct AdoptedEdit {
     projection: Projection,
     /// The entries to submit.
     content: ConfigMap,
-    is_paused: bool,
+    stored: Box<ConfigMap>,
+    source: Source,
     removed: BTreeSet<ConfigKey>,
     /// The changed keys whose new value was not kept.
     unrecorded: Vec<ConfigKey>,
@@ -86,12 +109,13 @@ impl AdoptedEdit {
         let mut edit = Self {
             projection: projection.clone(),
             content: ConfigMap::default(),
-            is_paused: adoption::is_paused(&map.metadata),
+            stored: Box::new(map.clone()),
+            source: Source::of(map),
             removed: BTreeSet::new(),
             unrecorded: Vec::new(),
             changes: None,
         };
-        if edit.is_paused {
+        if edit.source != Source::Manifest {
             edit.content.clone_from(map);
             return Ok(edit);
         }
@@ -106,6 +130,56 @@ impl AdoptedEdit {
             }
         }
         Ok(edit)
+    }
+
+    pub(super) fn is_adopted(&self) -> bool {
+        self.changes.is_none()
+    }
+
+    /// Replaces the edit with what deploying the manifests at `path` would change.
+    pub(super) fn read_rendered(&mut self, path: &Path) -> Result<(), Failure> {
+        let (name, namespace) = (self.stored.name_any(), self.stored.namespace().unwrap_or_default());
+        let found = manifests::read_objects(&[path.to_owned()])?
+            .into_iter()
+            .rfind(|object| {
+                object["kind"] == "ConfigMap"
+                    && object["metadata"]["name"] == name
+                    && manifests::namespace_of(object).is_none_or(|named| named == namespace)
+            });
+        let found = found.ok_or_else(|| {
+            FailureKind::NotFound.with_message(format!(
+                "the manifests have no ConfigMap {name} for namespace {namespace}.\nRender them with the release's name and namespace"
+            ))
+        })?;
+        self.content = manifests::to_config_map(&found)?;
+        let merged = adoption::preview_deploy(&self.stored, &self.content).map;
+        let changed = manifests::changed_files(&self.stored, &merged);
+        let remaining = adoption::entries(&merged);
+        let removed = changed.iter().filter(|file| !remaining.contains_key(**file));
+        self.removed = removed
+            .map(|file| projection::key_of(&self.projection, file))
+            .collect::<Result<_, _>>()?;
+        let ConfigMap { data, binary_data, .. } = &mut self.content;
+        data.get_or_insert_default()
+            .retain(|file, _| changed.contains(file.as_str()));
+        binary_data
+            .get_or_insert_default()
+            .retain(|file, _| changed.contains(file.as_str()));
+        self.unrecorded.clear();
+        self.source = Source::Manifest;
+        Ok(())
+    }
+
+    /// Carries the `imported` files of a deploy over to the permanent values in `view`.
+    pub(super) async fn rebase(&self, view: &EffectiveView, imported: &mut ImportResult) -> Result<(), Failure> {
+        match self.source {
+            Source::Manifest => rebase::merge_edit(view, &self.projection, &self.stored, &self.content, imported),
+            Source::Paused => Ok(()),
+            Source::RefusedDeploy => {
+                print_notice("note: this is the content of a refused deploy; files that it removed need --prune");
+                rebase::remove_temporary(view, imported).await
+            }
+        }
     }
 
     /// Returns the new values under their keys, after the importer has checked them for credentials.
@@ -178,7 +252,7 @@ impl AdoptedEdit {
 
     /// Whether the entries are the whole content, so that `--prune` can tell what is gone.
     pub(super) fn is_complete(&self) -> bool {
-        self.is_paused && self.changes.is_none()
+        self.source != Source::Manifest && self.changes.is_none()
     }
 
     /// Whether to delete `key`, which is not among the imported ones.
