@@ -6,6 +6,7 @@
 mod activity;
 mod audit;
 mod cluster;
+mod deploy;
 mod events;
 mod governance;
 mod keys;

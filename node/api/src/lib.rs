@@ -40,6 +40,7 @@ mod compat;
 pub mod config;
 pub mod cursor;
 pub mod delivery;
+pub mod deploy;
 pub mod diff;
 pub mod draft;
 pub mod effective;

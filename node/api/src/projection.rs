@@ -12,6 +12,7 @@ use confman_core::webhook::TargetName;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 
+use crate::deploy::FileContent;
 use crate::namespaces::FreezeView;
 use crate::publish_request::ObjectView;
 
@@ -112,6 +113,10 @@ pub struct Projection {
     /// For the format `keys`: by full key, each file name that differs from its key without the projected folder.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub renamed: BTreeMap<ConfigKey, String>,
+    /// For the format `keys`: what each file with a temporary value or deletion would be in this view without temporary
+    /// changes. `None` if it would be absent or a secret.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub permanent: BTreeMap<String, Option<FileContent>>,
     /// The store that has answered. Nodes before 0.7.0 omit it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<StoreHistory>,

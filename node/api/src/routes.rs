@@ -420,6 +420,12 @@ routes! {
     LeaveService: Internal Post "/internal/v1/leave-service", Courier, "Makes a cut-off node unready for a while", NONE;
     ObserveRollout: Internal Put "/internal/v1/rollout-observation", Courier, "Reports a rollout's pods and checks",
         NAMESPACE_STATUS_PARAMS;
+    PublishDeploy: Internal Post "/internal/v1/deploys", Courier, "Publishes a deploy without review", NONE;
+    ReadDeploy: Internal Get "/internal/v1/deploys", Courier, "Reads how far a deploy has come", parameters::DEPLOY_PARAMS;
+    WithdrawDeploy: Internal Post "/internal/v1/deploys:withdraw", Courier, "Takes back a deploy that is rolling out", NONE;
+    AdmitDeploy: Public Post "/api/v1/admission/deploys", Open,
+        "Tells admission whether the rules allow a deploy; answers 401 without its stamp, and stores nothing", NONE,
+        body: BodyKind::Json(&[]);
 }
 
 #[cfg(test)]

@@ -84,6 +84,8 @@ pub enum Feature {
     SpringSettings,
     /// `workflow.warnings: deny` also refuses text that common parsers refuse.
     PortableText,
+    /// The operator can publish the deploys of a `ConfigMap` without review.
+    Deploys,
 }
 
 impl Feature {
@@ -124,6 +126,7 @@ impl Feature {
             | Self::SpringSettings
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
+            Self::Deploys => 7,
         }
     }
 

@@ -23,6 +23,8 @@ pub mod comment;
 mod compat;
 pub mod config_set;
 pub mod delegation;
+pub mod deploy;
+mod deploy_scope;
 pub mod diff;
 pub mod digest;
 pub mod effect;

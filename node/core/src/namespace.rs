@@ -20,6 +20,7 @@ use self::rollout_record::Rollout;
 use crate::access::Role;
 use crate::canonical_json::canonical_json;
 use crate::cluster_version::{BindingVersion, Feature};
+use crate::deploy_scope::DEPLOYS_LABEL;
 use crate::digest::Digest;
 use crate::identity::{Forge, Identity};
 use crate::ids::{NamespacePath, RequestId, Timestamp};
@@ -117,7 +118,7 @@ pub struct Claim {
 }
 
 /// The settings of a namespace. The governance stamp covers `governance`, `webhooks` and the checks and watch in the
-/// safeguards label, but not the descriptive fields.
+/// safeguards label, and the label that accepts deploys, but not the descriptive fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct NamespaceSettings {
@@ -242,8 +243,7 @@ impl NamespaceSettings {
         let Self {
             webhooks,
             governance,
-            // `safeguards` reads the rollout rules from these.
-            labels: _,
+            labels,
             safeguards_cache: _,
             // Every cluster version has these.
             display_name: _,
@@ -254,6 +254,7 @@ impl NamespaceSettings {
         let has_comments = events.any(|event| *event == WebhookEvent::Commented);
         let features = [
             self.safeguards().rollout.map(|rules| rules.min_cluster_version()),
+            labels.contains_key(DEPLOYS_LABEL).then_some(Feature::Deploys.version()),
             has_values.then_some(Feature::EffectiveViews.version()),
             has_comments.then_some(Feature::Collaboration.version()),
         ];
@@ -451,6 +452,7 @@ pub fn governance_digest_with(settings: &NamespaceSettings, inline_schema: Optio
         governance,
         inline_schema,
         webhooks: &settings.webhooks,
+        deploys: settings.labels.get(DEPLOYS_LABEL).map(String::as_str),
     })
 }
 
@@ -465,4 +467,6 @@ struct GovernanceDigestInput<'a> {
     webhooks: &'a [WebhookTarget],
     #[serde(skip_serializing_if = "Option::is_none")]
     safeguards: Option<Safeguards>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    deploys: Option<&'a str>,
 }

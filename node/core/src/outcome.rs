@@ -113,4 +113,6 @@ pub enum Outcome {
     },
     /// What an erasure would be for. Only a dry run has this outcome.
     ErasurePlanned(Box<Erasure>),
+    /// The deploy was published or withdrawn, now or earlier, or there was nothing to withdraw.
+    DeployRecorded,
 }

@@ -17,6 +17,7 @@ use crate::verdict::Verdict;
 use crate::webhook::DeliveryResult;
 
 mod cluster;
+mod deploy;
 mod entry;
 mod maintenance;
 mod request;
@@ -27,6 +28,7 @@ pub use crate::compat::proposal::*;
 pub use cluster::{
     AddStampKey, GovernCluster, InitialiseCluster, RegisterStampKey, ResetTime, RetireStampKey, SetIdentity,
 };
+pub use deploy::{DeployedValue, PublishDeploy, WithdrawDeploy};
 pub use entry::{
     DeleteDraft, DeleteEntry, MarkRotationDue, Precondition, PutDraft, PutEntry, RollBackEntry, UpdateEntryMetadata,
 };
@@ -127,6 +129,8 @@ pub enum Command {
     SweepRows(SweepRows),
     FinishSweep(FinishSweep),
     ResetTime(ResetTime),
+    PublishDeploy(PublishDeploy),
+    WithdrawDeploy(WithdrawDeploy),
     /// Stands in for [`Self::PutEntry`] in a simulated next release, to test clusters with mixed versions.
     #[cfg(feature = "next-version")]
     NextPutEntry(PutEntry),
@@ -209,6 +213,7 @@ impl Command {
             Self::RetireStampKey(_) => RetireStampKey::MIN_CLUSTER_VERSION,
             Self::PublishHeld(_) | Self::UndoRequest(_) | Self::UndoRollout(_) => 2,
             Self::VerifyPullRequests(_) | Self::ReportPullRequestCheck(_) => Feature::ReviewRules.version(),
+            Self::PublishDeploy(_) | Self::WithdrawDeploy(_) => Feature::Deploys.version(),
             Self::ResetTime(_) => Feature::TimeResets.version(),
             Self::DeleteSchema(_) => Feature::TeamSchemas.version(),
             Self::AddComment(_) => Feature::Collaboration.version(),
@@ -272,6 +277,8 @@ impl Command {
             | Self::DecideErasure(_)
             | Self::StartReencryption(_)
             | Self::ResetTime(_)
+            | Self::PublishDeploy(_)
+            | Self::WithdrawDeploy(_)
             | Self::RecoverCluster(_) => true,
             Self::FinishSweep(command) => !matches!(command.sweep, Sweep::Retention),
             Self::MoveRollout(command) => !matches!(
@@ -347,6 +354,8 @@ impl Command {
             | Self::UndoWrite(_)
             | Self::SweepRows(_)
             | Self::FinishSweep(_)
+            | Self::PublishDeploy(_)
+            | Self::WithdrawDeploy(_)
             | Self::RaiseClusterVersion(_) => None,
         }
     }
@@ -368,6 +377,8 @@ impl Command {
             Self::UndoRollout(command) => command.verdict.as_ref(),
             Self::ActivateStandby(command) => command.verdict.as_ref(),
             Self::UndoWrite(command) => command.verdict.as_ref(),
+            Self::PublishDeploy(command) => command.verdict.as_ref(),
+            Self::WithdrawDeploy(command) => command.verdict.as_ref(),
             _ => None,
         }
     }

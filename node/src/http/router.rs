@@ -36,7 +36,7 @@ use super::middleware::{access_log, login};
 use super::released_clients::Release;
 use super::response::reply;
 use super::routes::{
-    activity, adapter, admin, audit, azure, backups, comments, config, console, consul, drafts, effective,
+    activity, adapter, admin, audit, azure, backups, comments, config, console, consul, deploys, drafts, effective,
     encryption_keys, erasures, health, history, identity, internal, keys, merge, namespaces, now, parse, poll,
     projection, promotion, publications, publish_requests, readers, reset_time, rollback, rollouts, schemas, search,
     spring, stamp_keys, unversioned, watch, whoami,
@@ -280,6 +280,10 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::DecideRolloutRoot | RouteId::DecideRollout => rollouts::decide(app, ctx, body).boxed(),
         RouteId::RolloutState => rollouts::read_for_operator(app, ctx).boxed(),
         RouteId::ObserveRollout => rollouts::observe(app, ctx, body).boxed(),
+        RouteId::PublishDeploy => deploys::publish(app, ctx, body).boxed(),
+        RouteId::ReadDeploy => deploys::read(app, ctx).boxed(),
+        RouteId::WithdrawDeploy => deploys::withdraw(app, ctx, body).boxed(),
+        RouteId::AdmitDeploy => deploys::admit(app, ctx, body).boxed(),
         RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
         RouteId::Now => now::read(app, ctx).boxed(),

@@ -13,6 +13,7 @@ pub mod config;
 pub mod console;
 pub(super) mod consul;
 mod delivery;
+pub(super) mod deploys;
 pub mod drafts;
 pub mod effective;
 pub(super) mod encryption_keys;

@@ -20,6 +20,8 @@ impl Validator {
             Command::RollBackEntry(rollback) => Some(rollback.namespace.clone()),
             Command::DescribeEntry(describe) => Some(describe.namespace.clone()),
             Command::OpenRequest(open) => Some(open.namespace.clone()),
+            Command::PublishDeploy(deploy) => Some(deploy.namespace.clone()),
+            Command::WithdrawDeploy(withdrawal) => Some(withdrawal.namespace.clone()),
             Command::UndoWrite(undo) => Some(undo.namespace.clone()),
             Command::MoveRollout(step) => Some(step.namespace.clone()),
             Command::DecideRollout(decide) => Some(decide.namespace.clone()),

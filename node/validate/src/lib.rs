@@ -13,6 +13,7 @@ pub mod baseline;
 mod binding_keys;
 pub mod changes;
 mod deadline;
+mod deploys;
 mod endings;
 mod gate;
 #[cfg(test)]
@@ -205,6 +206,7 @@ impl Validator {
                 ..
             }) => *batch = self.validate_end_of_bake(view, namespace)?,
             Command::DecideRollout(decide) => decide.batch = self.validate_decision(view, decide)?,
+            Command::WithdrawDeploy(withdrawal) => self.prepare_deploy_withdrawal(view, withdrawal)?,
             _ => self.prepare_change(view, command)?,
         }
         Ok(())
@@ -273,6 +275,7 @@ impl Validator {
                 undo.verdict = self.validate_undo(view, &undo.request_id, http_reviewer(&undo.review))?;
             }
             Command::UndoRollout(undo) => undo.verdict = self.validate_undo(view, &undo.request_id, None)?,
+            Command::PublishDeploy(deploy) => deploy.verdict = self.validate_deploy(view, deploy)?,
             Command::UndoWrite(undo) => undo.verdict = self.validate_undo_of_write(view, undo)?,
             Command::DeclareNamespace(_) | Command::PutNamespace(_) | Command::PutSchema(_) => {
                 self.check_schema(view, command)?;
@@ -300,6 +303,7 @@ impl Validator {
             | Command::FinishSweep(_)
             | Command::MoveRollout(_)
             | Command::DecideRollout(_)
+            | Command::WithdrawDeploy(_)
             | Command::DeleteDraft(_)
             | Command::DeleteNamespace(_)
             | Command::DeleteSchema(_)

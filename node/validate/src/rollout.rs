@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use confman_core::cluster_version::Feature;
+use confman_core::deploy::written_together;
 use confman_core::effect::{Edit, inheriting_descendants};
 use confman_core::folder_owner::refuse_partial_handover;
 use confman_core::ids::NamespacePath;
@@ -317,18 +318,33 @@ impl Validator {
         view: &V,
         undo: &UndoWrite,
     ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
-        let restored = History::new(view).restored(&undo.namespace, &undo.key, undo.version.saturating_sub(1))?;
-        let previous = view.version(&undo.namespace, &undo.key, restored.number)?;
-        let ended = view
-            .version(&undo.namespace, &undo.key, undo.version)?
-            .as_ref()
-            .map(HeldChange::for_direct_write);
-        let intent = ended.as_ref().map(Intent::ending).unwrap_or_default();
-        let value = previous.and_then(|version| version.value);
-        let edit = Edit::single_value(&undo.key, value.as_ref());
-        self.build_verdict(view, &undo.namespace, &edit, ValidationPurpose::Undo, intent, &|_| {
-            false
-        })
+        match view.version(&undo.namespace, &undo.key, undo.version)? {
+            Some(written) => self.validate_end_of_write(view, &written_together(view, &written)?),
+            None => Ok(None),
+        }
+    }
+
+    pub(super) fn validate_end_of_write<V: Snapshot>(
+        &self,
+        view: &V,
+        ended: &HeldChange,
+    ) -> Result<Option<Verdict>, ValidationError<V::Error>> {
+        let namespace = &ended.namespace;
+        let mut history = History::new(view);
+        let mut values = Vec::new();
+        for (key, base) in &ended.versions {
+            let restored = view.version(namespace, key, history.restored(namespace, key, *base)?.number)?;
+            values.push(restored.and_then(|version| version.value));
+        }
+        let edit = Edit::Values(ended.versions.keys().zip(values.iter().map(Option::as_ref)).collect());
+        self.build_verdict(
+            view,
+            namespace,
+            &edit,
+            ValidationPurpose::Undo,
+            Intent::ending(ended),
+            &|_| false,
+        )
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_api::canonical_json::canonical_json;
+use confman_api::deploy::{DEPLOYS_LABEL, DeployScope, DeployScopes};
 use confman_api::namespace::SOAK_LABEL;
 use confman_api::projection::{ProjectionFormat, formats_label};
 use confman_api::safeguards::{MAX_SAFEGUARDS_BYTES, SAFEGUARDS_LABEL};
@@ -49,5 +50,75 @@ pub(crate) fn build_labels(spec: &ConfigNamespaceSpec) -> Result<BTreeMap<String
         );
         return Err(FieldError::new("spec", detail));
     }
-    Ok(labels.chain(soak).chain(safeguards).collect())
+    Ok(labels
+        .chain(soak)
+        .chain(safeguards)
+        .chain(deploys_label(projections)?)
+        .collect())
+}
+
+fn deploys_label(projections: &[Projection]) -> Result<Option<(String, String)>, FieldError> {
+    let mut scopes = DeployScopes::default();
+    for (position, projection) in projections.iter().enumerate() {
+        if projection.accept_deploys == Some(true) {
+            let field = format!("spec.projections[{position}].acceptDeploys");
+            let scope = deploy_scope(projection).map_err(|detail| FieldError::new(field.as_str(), detail))?;
+            scopes.0.insert(projection.config_map_name.clone(), scope);
+        }
+    }
+    if scopes.0.is_empty() {
+        return Ok(None);
+    }
+    let text = canonical_json(&scopes);
+    DeployScopes::parse(&text).map_err(|detail| FieldError::new("spec.projections", detail))?;
+    Ok(Some((DEPLOYS_LABEL.to_owned(), text)))
+}
+
+fn deploy_scope(projection: &Projection) -> Result<DeployScope, &'static str> {
+    if projection.format != Format::Keys {
+        return Err("needs format: keys, so that each file is one key");
+    }
+    if projection.folder.is_none() && projection.files.is_empty() {
+        return Err("needs folder or files, which limit the keys that a deploy can change");
+    }
+    if projection.rollout.is_some() {
+        return Err("cannot be combined with the projection's rollout; use spec.rollout");
+    }
+    if projection.effective == Some(true) {
+        return Err(
+            "cannot be combined with effective, since a deploy cannot remove an inherited file; remove one of them",
+        );
+    }
+    Ok(DeployScope {
+        folder: projection.folder.clone(),
+        files: projection.files.iter().cloned().collect(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn label_with(field: &str, value: Value) -> Result<Option<String>, FieldError> {
+        let mut projection = json!({"configMapName": "web", "format": "keys", "folder": "web", "acceptDeploys": true});
+        projection[field] = value;
+        let label = deploys_label(&[serde_json::from_value(projection).expect("a projection")])?;
+        Ok(label.map(|(_, text)| text))
+    }
+
+    #[test]
+    fn accepted_deploys_need_own_keys_in_a_folder_or_list() {
+        let expected = r#"{"web":{"files":["a"],"folder":"web"}}"#;
+        assert_eq!(label_with("files", json!(["a"])), Ok(Some(expected.to_owned())));
+        assert_eq!(label_with("acceptDeploys", json!(false)), Ok(None));
+        for (field, value) in [
+            ("format", json!("json")),
+            ("folder", Value::Null),
+            ("effective", json!(true)),
+        ] {
+            assert!(label_with(field, value).expect_err(field).to_string().contains(field));
+        }
+    }
 }

@@ -7,7 +7,7 @@ use utoipa::openapi::schema::AllOfBuilder;
 use utoipa::openapi::{ContentBuilder, ObjectBuilder, Ref, Response, ResponseBuilder, Type};
 
 use crate::problem::{PROBLEM_JSON, ProblemType};
-use crate::routes::{Access, Method, Route};
+use crate::routes::{Access, Method, Route, RouteId};
 
 /// Problems that any route can return: an invalid parameter, oversized headers, a timeout or an internal error.
 const COMMON_PROBLEMS: &[ProblemType] = &[
@@ -63,7 +63,10 @@ pub(super) fn problem_types(route: &Route) -> Vec<ProblemType> {
     let negotiates = !is_write && has_content_negotiation(route) || is_watch || route.is_spring();
     let sets = [
         (true, COMMON_PROBLEMS),
-        (route.access != Access::Open, AUTHENTICATION_PROBLEMS),
+        (
+            route.access != Access::Open || route.id == RouteId::AdmitDeploy,
+            AUTHENTICATION_PROBLEMS,
+        ),
         (route.pattern.contains('{'), PATH_PROBLEMS),
         (
             has_parameter("consistency") || is_watch || is_reader_list || is_rollout,

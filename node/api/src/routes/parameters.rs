@@ -279,6 +279,7 @@ pub(super) const REQUESTS_BY_STATE_PARAMS: &[Parameter] = &[
     LIMIT,
 ];
 const NAMESPACE: Parameter = parameter("namespace", "path of the namespace");
+pub(super) const DEPLOY_PARAMS: &[Parameter] = &[NAMESPACE, parameter("id", "the ID of the deploy")];
 pub(super) const NAMESPACE_STATUS_PARAMS: &[Parameter] = &[NAMESPACE];
 pub(super) const NAMESPACES_BY_OBJECT_PARAMS: &[Parameter] = &[
     NAMESPACE,

@@ -25,6 +25,16 @@ pub(crate) struct Caller {
 }
 
 impl Caller {
+    /// The operator, when it acts without a user's stamp.
+    pub(crate) fn operator() -> Self {
+        Self {
+            actor: Actor::new(Principal::operator()),
+            login: Principal::operator(),
+            channel: Channel::Kubernetes,
+            stamp_key_id: None,
+        }
+    }
+
     pub(crate) fn principal(&self) -> &Principal {
         &self.actor.principal
     }

@@ -43,6 +43,8 @@ pub(super) fn dispatch<V: StateView>(context: &Context<'_, V>, command: &Command
         Command::RecoverAdmins(command) => cluster::recover_admins::apply(context, command),
         Command::MoveRollout(command) => rollout::move_rollout::apply(context, command),
         Command::DecideRollout(command) => rollout::decide_rollout::apply(context, command),
+        Command::PublishDeploy(command) => entry::publish_deploy::apply(context, command),
+        Command::WithdrawDeploy(command) => rollout::withdraw_deploy::apply(context, command),
         Command::UndoWrite(command) => rollout::undo_write::apply(context, command),
         Command::RequestErasure(command) => sweep::request_erasure::apply(context, command),
         Command::DecideErasure(command) => sweep::decide_erasure::apply(context, command),

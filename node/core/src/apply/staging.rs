@@ -42,7 +42,9 @@ pub(super) fn stage_changes<V: StateView>(
         }
     }
     // These write entries only to record failures.
-    if matches!(command, Command::MoveRollout(_) | Command::DecideRollout(_)) {
+    let fails_deploy =
+        matches!(command, Command::WithdrawDeploy(_)) && !rows.iter().any(|row| matches!(row, Change::PutVersion(_)));
+    if fails_deploy || matches!(command, Command::MoveRollout(_) | Command::DecideRollout(_)) {
         return Ok(());
     }
     // An extension writes its versions again, with the same values.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::Row;
+use crate::deploy_scope::DEPLOYS_LABEL;
 use crate::entry::EntryMeta;
 use crate::erasure::{Part, SettingsText};
 use crate::ids::{ConfigKey, NamespacePath};
@@ -109,10 +110,15 @@ fn edit_settings(settings: &mut NamespaceSettings, edit: &mut dyn FnMut(Part, &m
         edit(Part::New(SettingsText::DisplayName), text);
     }
     for (name, text) in &mut settings.labels {
-        if name != SAFEGUARDS_LABEL {
+        if is_free_label(name) {
             edit(Part::New(SettingsText::Labels), text);
         }
     }
+}
+
+/// The other labels hold rules, which an erasure must not change.
+fn is_free_label(name: &str) -> bool {
+    ![SAFEGUARDS_LABEL, DEPLOYS_LABEL].contains(&name)
 }
 
 fn edit_meta(meta: &mut EntryMeta, edit: &mut dyn FnMut(Part, &mut String)) {
@@ -151,7 +157,7 @@ fn strings_mut(member: &mut Value) -> Vec<&mut String> {
         Value::String(text) => vec![text],
         Value::Array(tags) => tags.iter_mut().flat_map(strings_mut).collect(),
         Value::Object(labels) => {
-            let free = labels.iter_mut().filter(|(name, _)| name.as_str() != SAFEGUARDS_LABEL);
+            let free = labels.iter_mut().filter(|(name, _)| is_free_label(name));
             free.flat_map(|(_, value)| strings_mut(value)).collect()
         }
         Value::Null | Value::Bool(_) | Value::Number(_) => Vec::new(),

@@ -7,6 +7,7 @@ mod backlog;
 mod comments;
 mod declarations;
 mod deletion_obstacles;
+mod deploys;
 mod descendants;
 mod diffs;
 mod effective;

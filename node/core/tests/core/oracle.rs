@@ -126,6 +126,8 @@ impl Oracle {
             | Command::UndoRequest(_)
             | Command::UndoRollout(_)
             | Command::UndoWrite(_)
+            | Command::PublishDeploy(_)
+            | Command::WithdrawDeploy(_)
             | Command::ActivateStandby(_)
             | Command::RequestErasure(_)
             | Command::DecideErasure(_)

@@ -79,7 +79,10 @@ async fn receive_body(ctx: &RequestContext, body: Body) -> Result<Bytes, Problem
             .field("Content-Encoding")
             .limit("identity"));
     }
-    let limit = if ctx.route.id == RouteId::SubmitRequest {
+    let limit = if matches!(
+        ctx.route.id,
+        RouteId::SubmitRequest | RouteId::PublishDeploy | RouteId::AdmitDeploy
+    ) {
         &RELAYED_REQUEST_BODY
     } else {
         &limits::BODY

@@ -340,7 +340,7 @@ fn check_same_id(path: &RequestId, body: &RequestId) -> Result<(), Problem> {
     Err(Problem::new(ProblemType::InvalidBody, detail).field("requestId"))
 }
 
-async fn propose(app: &App, command: Command, origin: WriteOrigin) -> Result<Response<Body>, Problem> {
+pub(super) async fn propose(app: &App, command: Command, origin: WriteOrigin) -> Result<Response<Body>, Problem> {
     outcome_response(app.proposer.propose(command, origin).await)
 }
 

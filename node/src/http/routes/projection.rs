@@ -2,6 +2,7 @@
 
 mod folder;
 mod legacy;
+mod permanent;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -28,6 +29,8 @@ use confman_store::{PageBudget, ReadError, StateReader};
 use http::Response;
 
 use self::folder::Folder;
+use self::permanent::ServedView;
+pub(super) use self::permanent::file_content;
 use super::collisions::sort_oldest_first_by;
 use super::effective::view_layers;
 use super::namespaces::warnings::binding_warnings;
@@ -95,25 +98,42 @@ pub async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Pro
                 Err(problem) => return Ok(Err(problem)),
             }
         };
-        view.with_held_values(held, || {
+        let versions = view.with_held_values(held.clone(), || {
             let Some(mut versions) = view.effective_versions_below(&layers, folder.prefix.as_ref(), budget)? else {
-                return Ok(Err(projection_too_large()));
+                return Ok::<_, ReadError>(None);
             };
             if let Some(layout) = projection_layout(format) {
                 let name_of = |key: &ConfigKey| layout.name_for_key(&folder.inner_key(key)?).ok();
                 sort_oldest_first_by(view, &layers, &mut versions, name_of)?;
             }
-            Ok(Ok(Some((versions, folder.clone()))))
-        })
+            Ok(Some(versions))
+        })?;
+        let Some(versions) = versions else {
+            return Ok(Err(projection_too_large()));
+        };
+        let mut beneath = BTreeMap::new();
+        if format == ProjectionFormat::Keys {
+            let served = ServedView {
+                layers: &layers,
+                folder: &folder,
+                held: held.as_ref(),
+                changes: &changes,
+                versions: &versions,
+            };
+            beneath = served.permanent_versions(view, budget)?;
+        }
+        Ok(Ok(Some((versions, beneath, folder))))
     });
-    let Some((versions, folder)) = read.await?? else {
+    let Some((versions, beneath, folder)) = read.await?? else {
         return reply::json(&None::<Projection>);
     };
+    let permanent = permanent::to_files(beneath, &schemas, &folder);
     let projection =
         crate::http::run_blocking(move || render_projection(versions, &schemas, format, &folder)).await??;
     reply::json(&Projection {
         index: read_point.index,
         store: store_history(app.reader.state(), read_point.index),
+        permanent,
         ..projection
     })
 }
@@ -326,6 +346,7 @@ fn render_projection(
             .chain(nameless)
             .collect(),
         renamed,
+        permanent: BTreeMap::new(),
         store: None,
     })
 }

@@ -7,12 +7,12 @@ use confman_core::namespace::OmittedFields;
 use confman_core::principal::Principal;
 use confman_core::proposal::{
     AddComment, AddStampKey, AuthenticatedReview, Checkpoint, Command, CompareReplicas, DecideRollout,
-    DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DismissApproval, FailedRollout,
-    GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishHeld, PutDraft,
-    PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster, RegisterStampKey,
-    ReleaseNamespace, ResetTime, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry, RolloutDecision,
-    RolloutStep, SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata, WithdrawCause,
-    WithdrawRequest,
+    DeclareNamespace, DeleteDraft, DeleteEntry, DeleteNamespace, DeleteSchema, DeployedValue, DismissApproval,
+    FailedRollout, GovernCluster, IssueApiKey, MarkRotationDue, MoveRollout, OpenRequest, Precondition, PublishDeploy,
+    PublishHeld, PutDraft, PutNamespace, PutSchema, RaiseClusterVersion, RecordDelivery, RecoverAdmins, RecoverCluster,
+    RegisterStampKey, ReleaseNamespace, ResetTime, RetireStampKey, Review, ReviewRequest, RevokeApiKey, RollBackEntry,
+    RolloutDecision, RolloutStep, SetIdentity, SubmitRequest, UndoRollout, UndoWrite, UpdateEntryMetadata,
+    WithdrawCause, WithdrawDeploy, WithdrawRequest,
 };
 use confman_core::publish_request::Decision;
 use confman_core::stamp::{GovernanceStatement, KeyRetirementStatement, RequesterStatement, StampKeyStatement};
@@ -166,6 +166,7 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
         verdict: None,
     };
     let mut commands = sweep_commands(&promote.actor);
+    commands.extend(deploy_commands(&undo));
     commands.extend([
         ("activate-standby", Command::ActivateStandby(activate)),
         ("move-rollout", Command::MoveRollout(select)),
@@ -174,6 +175,34 @@ fn rollout_commands() -> Vec<(&'static str, Command)> {
         ("declare-auto-undo", Command::DeclareNamespace(undoing)),
     ]);
     commands
+}
+
+/// A deploy of the key of `undo`, and its withdrawal.
+fn deploy_commands(undo: &UndoWrite) -> [(&'static str, Command); 2] {
+    let change = DeployedValue {
+        before: Some(confman_core::digest::Digest::of(b"80")),
+        value: confman_core::value::ConfigValue::from_text("8080").ok(),
+    };
+    let publish = PublishDeploy {
+        namespace: undo.namespace.clone(),
+        config_map: "web".to_owned(),
+        id: "0123456789ab".to_owned(),
+        user: Some("ada".to_owned()),
+        changes: [(undo.key.clone(), change)].into(),
+        is_applied: true,
+        verdict: None,
+    };
+    let withdraw = WithdrawDeploy {
+        namespace: undo.namespace.clone(),
+        id: publish.id.clone(),
+        cause: "a newer deploy has replaced it".to_owned(),
+        verdict: None,
+        batch: None,
+    };
+    [
+        ("publish-deploy", Command::PublishDeploy(publish)),
+        ("withdraw-deploy", Command::WithdrawDeploy(withdraw)),
+    ]
 }
 
 fn sweep_commands(actor: &confman_core::principal::Actor) -> Vec<(&'static str, Command)> {

@@ -278,6 +278,10 @@ async fn every_route_denies_access_by_default() {
     let mut checked = 0;
     for route in ROUTES.iter().filter(|route| route.port != Port::Internal) {
         let name = format!("{:?}", route.id);
+        if route.id == RouteId::AdmitDeploy {
+            assert_eq!(send(&cluster, route, None).await.status, 401, "{name} needs a stamp");
+            continue;
+        }
         if route.access == Access::Open {
             assert_eq!(send(&cluster, route, None).await.status, 200, "{name} is open");
             continue;

@@ -5,6 +5,7 @@
 mod advice;
 mod backlog;
 mod comparisons;
+mod deploys;
 mod endings;
 mod failures;
 mod histories;

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use confman_api::deploy::{DeployCheckStatement, DeployRequest};
 use confman_core::access::Role;
 use confman_core::cluster::StampKey;
 use confman_core::ids::{ClusterId, ConfigKey, NamespacePath, RequestId, Timestamp};
@@ -42,6 +43,14 @@ impl Stamper {
 
     fn sign<S: Statement>(&self, statement: S) -> Signed<S> {
         Signed::sign(statement, KEY_ID, &self.key)
+    }
+
+    pub(crate) fn deploy_check(&self, deploy: &DeployRequest, time: Timestamp) -> Signed<DeployCheckStatement> {
+        self.sign(DeployCheckStatement {
+            cluster_id: self.cluster_id.clone(),
+            deploy_digest: confman_core::digest::Digest::of_canonical(deploy),
+            time,
+        })
     }
 
     pub(crate) fn login(&self, username: &str, public_key: [u8; 32], time: Timestamp) -> Signed<LoginStatement> {

@@ -8,3 +8,4 @@ mod moving;
 mod outcome;
 mod retry;
 pub(super) mod undo_write;
+pub(super) mod withdraw_deploy;

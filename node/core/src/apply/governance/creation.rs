@@ -10,6 +10,7 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::unsettled::search;
 use crate::audit::AuditAction;
 use crate::cluster_version::{BindingVersion, Feature};
+use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
 use crate::ids::{ConfigKey, NamespacePath};
 use crate::namespace::{ConfigNamespace, Governance, NamespaceSettings, effective_retention, iter_lineage};
 use crate::outcome::Rejection;
@@ -23,8 +24,8 @@ use super::rules::{self, check_workflow_in_hierarchy, find_loosenings, loosening
 use super::update::without_loosenings;
 use super::{final_folders, initial_roles};
 
-/// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, and
-/// `workflow.pullRequests`, go into a governance request. So does every loosening at a path that was in use before,
+/// Creates a namespace under the nearest of `ancestors`. Roles that need a second admin, accepted deploys and
+/// `workflow.pullRequests` go into a governance request. So does every loosening at a path that was in use before,
 /// since its readers and its history remain.
 pub(crate) fn create_namespace<V: StateView>(
     context: &Context<'_, V>,
@@ -94,8 +95,12 @@ pub(crate) fn create_namespace<V: StateView>(
             namespace.settings.governance.roles.clone_from(&partial.granted);
         }
         let source = namespace.settings.governance.review_rules.pull_requests.take();
+        let accepts_deploys = !DeployScopes::from_labels(&namespace.settings.labels).0.is_empty();
+        if accepts_deploys {
+            namespace.settings.labels.remove(DEPLOYS_LABEL);
+        }
         let reason = partial.map(|partial| partial.reason);
-        reason.or_else(|| source.map(|_| format!("{} is new", desired.path)))
+        reason.or_else(|| (source.is_some() || accepts_deploys).then(|| format!("{} is new", desired.path)))
     };
     if namespace.settings.governance.schema.is_some() {
         namespace.schema_bound_at = BindingVersion::at(context.cluster()?.version);

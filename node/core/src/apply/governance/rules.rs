@@ -18,6 +18,7 @@ use crate::access::Role;
 use crate::apply::context::{ApplyResult, Context, Lineage, check_length, invalid_field};
 use crate::audit::AuditChange;
 use crate::cluster_version::Feature;
+use crate::deploy_scope::{DEPLOYS_LABEL, DeployScopes};
 use crate::ids::{NamespacePath, Timestamp};
 use crate::loosening::Loosening;
 use crate::namespace::{
@@ -86,7 +87,7 @@ pub(crate) fn check_settings<V: StateView>(
             format!("{subjects} subjects given, the limit is {limit}"),
         ));
     }
-    check_labels(labels, supports_safeguards(context))?;
+    check_labels(context, labels)?;
     WebhookTarget::validate_targets(webhooks).map_err(|error| invalid_field("webhooks", error.to_string()))?;
     if let Some(SchemaBinding::Inline(text)) = schema {
         check_schema_length(context, "schema.inline", text)?;
@@ -147,7 +148,7 @@ pub(crate) fn effective_safeguards<V: StateView>(context: &Context<'_, V>, setti
     }
 }
 
-fn check_labels(labels: &BTreeMap<String, String>, supports_safeguards: bool) -> Result<(), Rejection> {
+fn check_labels<V: StateView>(context: &Context<'_, V>, labels: &BTreeMap<String, String>) -> Result<(), Rejection> {
     let (given, limit) = (labels.len(), NamespaceSettings::MAX_LABELS);
     if given > limit {
         return Err(invalid_field("labels", format!("{given} given, the limit is {limit}")));
@@ -156,7 +157,12 @@ fn check_labels(labels: &BTreeMap<String, String>, supports_safeguards: bool) ->
         if name.is_empty() {
             return Err(invalid_field("labels", "a name is empty"));
         }
-        if supports_safeguards && name == SAFEGUARDS_LABEL {
+        if context.has(Feature::Deploys) && name == DEPLOYS_LABEL {
+            return DeployScopes::parse(value)
+                .map(drop)
+                .map_err(|detail| invalid_field("labels", detail));
+        }
+        if supports_safeguards(context) && name == SAFEGUARDS_LABEL {
             check_length("labels", Some(value), MAX_SAFEGUARDS_BYTES)?;
             let invalid = |error| invalid_field("labels", format!("{name} does not describe rollouts: {error}"));
             return Safeguards::parse(value).map(drop).map_err(invalid);
@@ -188,15 +194,17 @@ pub(crate) fn find_loosenings<V: StateView>(
                 // Only an empty namespace is deleted with its object.
                 goes_with_object: _,
             },
-        // `effective_safeguards` reads the rollout rules from these.
-        labels: _,
+        labels,
         safeguards_cache: _,
         // One admin may change these.
         display_name: _,
         description: _,
         webhooks: _,
     } = new;
-    let weakened = effective_safeguards(context, &old.settings).find_loosenings(&effective_safeguards(context, new));
+    let mut weakened =
+        effective_safeguards(context, &old.settings).find_loosenings(&effective_safeguards(context, new));
+    weakened
+        .extend(DeployScopes::from_labels(&old.settings.labels).find_loosenings(&DeployScopes::from_labels(labels)));
     let (before, new) = (&old.settings.governance, &new.governance);
     let mut updated = old.clone();
     updated.settings.governance.workflow = *workflow;

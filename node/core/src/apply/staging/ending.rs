@@ -6,6 +6,7 @@ use super::publish::Publish;
 use crate::apply::context::{ApplyError, ApplyResult, Context, load_retained_version};
 use crate::apply::workflow::undo::undo_unavailable;
 use crate::cluster_version::Feature;
+use crate::deploy::{DeployRecord, written_together};
 use crate::namespace::{ConfigNamespace, inheritance_chain, iter_lineage};
 use crate::proposal::Command;
 use crate::rollout::{HeldChange, HeldState, Rollout, governing_rollout};
@@ -25,7 +26,16 @@ pub(super) fn find_ended_change<V: StateView>(
         && !rows.is_empty()
     {
         let written = load_retained_version(context, &undo.namespace, &undo.key, undo.version)?;
-        return Ok(Some(HeldChange::for_direct_write(&written)));
+        return written_together(context.view, &written)
+            .map(Some)
+            .map_err(ApplyError::Storage);
+    }
+    if let Command::WithdrawDeploy(withdrawal) = command {
+        let deploy = DeployRecord::find(context.view, &withdrawal.namespace, &withdrawal.id);
+        let change = deploy
+            .map_err(ApplyError::Storage)?
+            .map(|deploy| deploy.to_change(context.view));
+        return change.transpose().map_err(ApplyError::Storage);
     }
     Ok(rows.iter().find_map(|row| {
         let Change::PutRequest(request) = row else { return None };

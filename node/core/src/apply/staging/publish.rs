@@ -27,6 +27,8 @@ pub(super) struct Publish<'a> {
     /// For each key, the log index of the temporary change that has the same value, if any.
     repeats: BTreeSet<Option<u64>>,
     validated: Option<&'a ValidatedViews>,
+    /// True for a deploy that the pods of its own namespace have already.
+    is_applied: bool,
 }
 
 /// How a change concerns the readers of one rollout.
@@ -55,6 +57,7 @@ impl<'a> Publish<'a> {
             unshielded_keys: BTreeSet::new(),
             repeats: BTreeSet::new(),
             validated: command.verdict().and_then(|verdict| verdict.views.as_deref()),
+            is_applied: matches!(command, Command::PublishDeploy(deploy) if deploy.is_applied),
         };
         for row in rows {
             if let Change::PutVersion(version) = row {
@@ -154,6 +157,9 @@ impl<'a> Publish<'a> {
                 accept_at_once(context, history, rollout, &change)?;
             }
             return Ok(());
+        }
+        if self.is_applied && !owner.path.is_below(&change.namespace) {
+            return accept_at_once(context, history, rollout, &change);
         }
         // Making a temporary value permanent, or extending it, changes nothing for the readers that have it.
         if let Some(repeated) = self.repeated_change() {

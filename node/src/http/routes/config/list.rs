@@ -164,7 +164,9 @@ impl KeyListQuery {
                     .workflow
                     .as_ref()
                     .is_some_and(|workflow| workflow.set_position.is_some());
-                if is_in_change_set && event.resource.namespace == *namespace {
+                // A deploy has no request, but one event for each of its keys.
+                let is_in_deploy = event.seq > 0 && event.workflow.is_none() && event.resource.key.is_some();
+                if (is_in_change_set || is_in_deploy) && event.resource.namespace == *namespace {
                     FilterAction::Keep
                 } else {
                     FilterAction::PassOver

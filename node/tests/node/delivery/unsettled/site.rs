@@ -103,7 +103,7 @@ impl Site {
         self.put_settings(level, settings).await
     }
 
-    async fn put_settings(&self, level: usize, settings: Value) -> Answer {
+    pub(super) async fn put_settings(&self, level: usize, settings: Value) -> Answer {
         let path = format!("/namespaces{}", self.paths[level]);
         let response = self.tree.user("ada").put(&path, settings).await;
         self.approve_governance(&response).await

@@ -6,7 +6,9 @@ use crate::apply::StateUpdate;
 use crate::apply::caller::Caller;
 use crate::apply::commands::entry::put_entry::written_outcome;
 use crate::apply::commands::request::undo_rollout::{check_is_monitored, check_restores_no_secret};
-use crate::apply::context::{ApplyResult, Context, check_key_is_not_namespace, check_length, load_retained_version};
+use crate::apply::context::{
+    ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, check_length, load_retained_version,
+};
 use crate::apply::folders::check_restored_keys;
 use crate::apply::inheritance::{check_undo_needs_no_approval, effect_of_write};
 use crate::apply::journal::{AuditEventBuilder, Journal};
@@ -15,13 +17,15 @@ use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_versi
 use crate::apply::workflow::restoration::plan_restorations;
 use crate::apply::workflow::undo::{check_unchanged_since, undo_unavailable};
 use crate::audit::AuditAction;
+use crate::deploy::{DeployProgress, DeployRecord, written_together};
 use crate::effect::Edit;
-use crate::namespace::{Channel, effective_workflow, iter_lineage};
-use crate::principal::{Actor, Principal};
+use crate::entry::Version;
+use crate::namespace::{effective_workflow, iter_lineage};
 use crate::proposal::UndoWrite;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 use crate::unsettled::History;
+use crate::verdict::Verdict;
 use crate::webhook::WebhookEvent;
 
 pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite) -> ApplyResult<StateUpdate, V> {
@@ -57,50 +61,85 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     if context.time >= end {
         Err(undo_unavailable(format!("its undo window ended at {end}")))?;
     }
-    check_restores_no_secret(context, namespace, key, written.number - 1, verdict)?;
-    let restoration = plan_restorations(context, namespace, [(key, written.number - 1)].into_iter())?.pop();
-    let restoration = restoration.ok_or_else(|| undo_unavailable("it has no key"))?;
-    let value = restoration.version.as_ref().and_then(|version| version.value.as_ref());
-    if value.is_some() {
-        check_key_is_not_namespace(context, namespace, key)?;
-        check_not_final(context, &lineage, key)?;
-        check_restored_keys(context, namespace, [key], written.position.index, written.published_at)?;
+    let deploy = DeployRecord::of_version(context.view, &written).map_err(ApplyError::Storage)?;
+    if let Some(deploy) = deploy
+        && deploy.is_applied(context.view).map_err(ApplyError::Storage)?
+    {
+        Err(undo_unavailable(
+            "no rollout delivered this deploy; deploy the earlier content again",
+        ))?;
     }
-    let operator = Caller {
-        actor: Actor::new(Principal::operator()),
-        login: Principal::operator(),
-        channel: Channel::Kubernetes,
-        stamp_key_id: None,
-    };
-    let effect = effect_of_write(context, &lineage, &Edit::single_value(key, value), verdict)?;
+    take_back(context, &lineage, &written, &command.cause, verdict)
+}
+
+/// Restores what the direct write of `written` replaced, in all of its keys.
+pub(super) fn take_back<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    written: &Version,
+    cause: &str,
+    verdict: Option<&Verdict>,
+) -> ApplyResult<StateUpdate, V> {
+    let (namespace, operator) = (&written.namespace, Caller::operator());
+    let bases = written_together(context.view, written)
+        .map_err(ApplyError::Storage)?
+        .versions;
+    let mut history = History::new(context.view);
+    for (key, base) in &bases {
+        check_unchanged_since(context, &mut history, namespace, key, base + 1)?;
+        check_restores_no_secret(context, namespace, key, *base, verdict)?;
+    }
+    let restorations = plan_restorations(context, namespace, bases.iter().map(|(key, base)| (key, *base)))?;
+    let mut values = Vec::new();
+    for (key, restoration) in bases.keys().zip(&restorations) {
+        let value = restoration.version.as_ref().and_then(|version| version.value.as_ref());
+        if value.is_some() {
+            check_key_is_not_namespace(context, namespace, key)?;
+            check_not_final(context, lineage, key)?;
+            check_restored_keys(context, namespace, [key], written.position.index, written.published_at)?;
+        }
+        values.push((key, value));
+    }
+    let effect = effect_of_write(context, lineage, &Edit::Values(values), verdict)?;
     check_undo_needs_no_approval(context, effect.as_ref(), &operator)?;
-    let live = context.live_head(namespace, key)?;
     let target = ValidationTarget {
         namespace,
-        lineage: &lineage,
-        live_version: live.map_or(0, |live| live.number),
+        lineage,
+        live_version: context
+            .live_head(namespace, &written.key)?
+            .map_or(0, |live| live.number),
         effect: effect.as_ref(),
     };
     check_schemas(context, &target, verdict)?;
-    let new = NewVersion {
-        namespace,
-        key,
-        live_version: target.live_version,
-        value: restoration.written().and_then(|version| version.value.clone()),
-        published_by: operator.principal(),
-        request_id: None,
-        approvers: Vec::new(),
-        is_sensitive: restoration.written().is_some_and(|version| version.is_sensitive),
-        lifetime: restoration.lifetime,
-    };
+
     let mut journal = Journal::new(context);
-    let version = publish_version(context, &mut journal, &lineage, new)?;
-    let event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, operator.principal(), namespace)
-        .caller(&operator, BTreeSet::new())
-        .key(key)
-        .change(restoration.to_audit_change(live.as_ref(), &version));
-    journal.record_event(event.comment(Some(&command.cause)));
+    let mut last = written.head();
+    for (key, restoration) in bases.keys().zip(&restorations) {
+        let live = context.live_head(namespace, key)?;
+        let new = NewVersion {
+            namespace,
+            key,
+            live_version: live.map_or(0, |live| live.number),
+            value: restoration.written().and_then(|version| version.value.clone()),
+            published_by: operator.principal(),
+            request_id: None,
+            approvers: Vec::new(),
+            is_sensitive: restoration.written().is_some_and(|version| version.is_sensitive),
+            lifetime: restoration.lifetime,
+        };
+        last = publish_version(context, &mut journal, lineage, new)?;
+        let event = AuditEventBuilder::new(AuditAction::ConfigRolledBack, operator.principal(), namespace)
+            .caller(&operator, BTreeSet::new())
+            .key(key)
+            .change(restoration.to_audit_change(live.as_ref(), &last));
+        journal.record_event(event.comment(Some(cause)));
+        journal.enqueue_webhooks(context, lineage, WebhookEvent::RolledBack)?;
+    }
     journal.index_for_descendants(effect.as_ref());
-    journal.enqueue_webhooks(context, &lineage, WebhookEvent::RolledBack)?;
-    Ok(journal.finish(written_outcome(&version)))
+    if let Some(deploy) = DeployRecord::of_version(context.view, written).map_err(ApplyError::Storage)?
+        && deploy.progress(context.view).map_err(ApplyError::Storage)? != DeployProgress::Delivered
+    {
+        journal.put_all(deploy.undone_row(context.position.index));
+    }
+    Ok(journal.finish(written_outcome(&last)))
 }

@@ -1,0 +1,174 @@
+//! Publishes a deploy. It passes the namespace's own `requireApproval`, and meets every other rule of a direct write.
+//!
+//! A dry run tells whether the rules allow the deploy, and so ignores the changes that it would wait for.
+
+use crate::apply::StateUpdate;
+use crate::apply::caller::Caller;
+use crate::apply::context::{ApplyError, ApplyResult, Context, Lineage, check_key_is_not_namespace, invalid_field};
+use crate::apply::folders::check_folder_owners;
+use crate::apply::inheritance::{check_effect_needs_no_approval, check_not_frozen, effect_of_write};
+use crate::apply::journal::{AuditEventBuilder, Journal};
+use crate::apply::unsettled::{check_overrides_no_activation, check_reveals_settled_values};
+use crate::apply::validation::{ValidationTarget, check_verdict, rules_for_key};
+use crate::apply::workflow::publish::{Lifetime, NewVersion, check_not_final, publish_version};
+use crate::apply::workflow::terms::reject_hold;
+use crate::audit::{AuditAction, AuditChange};
+use crate::deploy::{DeployBase, DeployRecord, DeployScopes, refuse_secret, withheld_from_config_maps};
+use crate::effect::{Edit, Effect};
+use crate::hold::Hold;
+use crate::outcome::{Outcome, Rejection};
+use crate::principal::Principal;
+use crate::proposal::PublishDeploy;
+use crate::publish_request::Terms;
+use crate::state::StateView;
+use crate::text::{is_invisible, truncate};
+use crate::webhook::WebhookEvent;
+
+const ID_DIGITS: usize = 12;
+/// The name of the `ConfigMap` and that of the user both fit into a principal's.
+const MAX_AUTHOR_PART_BYTES: usize = 108;
+
+pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &PublishDeploy) -> ApplyResult<StateUpdate, V> {
+    let PublishDeploy { namespace, id, .. } = command;
+    if !context.is_dry_run {
+        if id.len() != ID_DIGITS || !id.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            Err(invalid_field("id", format!("it must be {ID_DIGITS} hex digits")))?;
+        }
+        if DeployRecord::find(context.view, namespace, id)
+            .map_err(ApplyError::Storage)?
+            .is_some()
+        {
+            return Ok(StateUpdate::unchanged(Outcome::DeployRecorded));
+        }
+    }
+    let lineage = context.existing_lineage(namespace)?;
+    check_scope(&lineage, command)?;
+    let mut journal = Journal::new(context);
+    if !command.changes.is_empty() {
+        check_bases(context, &lineage, command)?;
+        let effect = check_rules(context, &lineage, command)?;
+        write_versions(context, &mut journal, &lineage, command)?;
+        journal.index_for_descendants(effect.as_ref());
+    }
+    let index = context.position.index;
+    journal.put_all(DeployRecord { namespace, index }.published_rows(id, command.is_applied));
+    Ok(journal.finish(Outcome::DeployRecorded))
+}
+
+fn check_scope(lineage: &Lineage, command: &PublishDeploy) -> Result<(), Rejection> {
+    let scopes = lineage
+        .first()
+        .map(|own| DeployScopes::from_labels(&own.settings.labels))
+        .unwrap_or_default();
+    let cause = match scopes.0.get(&command.config_map) {
+        None => Some("acceptDeploys is not in effect for this ConfigMap".to_owned()),
+        Some(scope) => {
+            let outside = command.changes.keys().find(|key| !scope.covers(key));
+            outside.map(|key| format!("{key} is not among the files of the projection that accepts deploys"))
+        }
+    };
+    let namespace = command.namespace.clone();
+    cause.map_or(Ok(()), |cause| Err(Rejection::ApprovalRequired { namespace, cause }))
+}
+
+/// Rejects replacing a secret, an unfinished change, or another file than the one that the deploy was merged into.
+fn check_bases<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    command: &PublishDeploy,
+) -> ApplyResult<(), V> {
+    let withheld = withheld_from_config_maps(lineage);
+    for (key, change) in &command.changes {
+        let base = DeployBase::load(context.view, &withheld, &command.namespace, key).map_err(ApplyError::Storage)?;
+        let is_protected = change.value.as_ref().is_some_and(|value| value.protection().is_some());
+        if base.is_secret || is_protected || rules_for_key(command.verdict.as_ref(), key).is_masked() {
+            Err(refuse_secret(key))?;
+        }
+        if context.is_dry_run {
+            continue;
+        }
+        if let Some(obstacle) = base.find_obstacle(key, change.before) {
+            Err(obstacle)?;
+        }
+        check_reveals_settled_values(context, lineage, &Edit::single_value(key, change.value.as_ref()))?;
+        if base.value.is_none() && change.value.is_some() {
+            check_overrides_no_activation(context, lineage, key)?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks freezes last, so that nobody waits for the end of one only to be refused.
+fn check_rules<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    command: &PublishDeploy,
+) -> ApplyResult<Option<Effect>, V> {
+    let (namespace, verdict, operator) = (&command.namespace, command.verdict.as_ref(), Caller::operator());
+    for (key, _) in command.values().filter(|(_, value)| value.is_some()) {
+        check_key_is_not_namespace(context, namespace, key)?;
+        check_not_final(context, lineage, key)?;
+    }
+    let effect = effect_of_write(context, lineage, &Edit::Values(command.values().collect()), verdict)?;
+    check_effect_needs_no_approval(context, effect.as_ref(), &operator)?;
+    let target = ValidationTarget {
+        namespace,
+        lineage,
+        live_version: 0,
+        effect: effect.as_ref(),
+    };
+    check_verdict(context, &target, verdict)?;
+    check_folder_owners(context, namespace, command.values(), Terms::default())?;
+    reject_hold(context.find_hold(|now| Hold::find(None, lineage, now)))?;
+    check_not_frozen(context, None, effect.as_ref(), &operator)?;
+    Ok(effect)
+}
+
+fn write_versions<V: StateView>(
+    context: &Context<'_, V>,
+    journal: &mut Journal,
+    lineage: &Lineage,
+    command: &PublishDeploy,
+) -> ApplyResult<(), V> {
+    let namespace = &command.namespace;
+    let (author, comment) = describe(command);
+    for (key, value) in command.values() {
+        let live = context.live_head(namespace, key)?;
+        let new = NewVersion {
+            namespace,
+            key,
+            live_version: live.map_or(0, |live| live.number),
+            value: value.cloned(),
+            published_by: &author,
+            request_id: None,
+            approvers: Vec::new(),
+            is_sensitive: false,
+            lifetime: Lifetime::Permanent,
+        };
+        let version = publish_version(context, journal, lineage, new)?;
+        let change = AuditChange::from_versions(live.as_ref(), &version);
+        let event = AuditEventBuilder::new(AuditAction::ConfigUnreviewed, &author, namespace);
+        journal.record_event(event.key(key).change(change).comment(Some(&comment)));
+        journal.enqueue_webhooks(context, lineage, WebhookEvent::Published)?;
+    }
+    Ok(())
+}
+
+/// Returns the author and the audit comment. A history or webhook shows only the author, so that has the `ConfigMap` and
+/// the user too. It is never the user's own principal, since nothing proves the name.
+fn describe(command: &PublishDeploy) -> (Principal, String) {
+    let PublishDeploy { config_map, id, .. } = command;
+    let author = format!("system:confman-deploy:{}", truncate(config_map, MAX_AUTHOR_PART_BYTES));
+    let comment = format!("unreviewed deploy {id} of ConfigMap {config_map}");
+    let Some(user) = &command.user else {
+        return (Principal::user(&author), comment);
+    };
+    let is_unsafe = |character: char| character.is_control() || is_invisible(character);
+    let user = truncate(user, Principal::MAX_NAME_BYTES).replace(is_unsafe, "_");
+    // A slash would end the name of a realm.
+    let short = truncate(&user, MAX_AUTHOR_PART_BYTES).replace('/', "_");
+    (
+        Principal::user(&format!("{author}:reported:{short}")),
+        format!("{comment}, reported user {user}"),
+    )
+}

@@ -1,0 +1,90 @@
+//! Deploys: edits of an adopted `ConfigMap` that the operator publishes without review, as one direct write of several
+//! keys. [`DeployScopes`] is the setting that allows them, and `record` what the nodes remember of each.
+
+mod record;
+
+use std::sync::Arc;
+
+pub use self::record::{DeployProgress, DeployRecord, written_together};
+pub use crate::deploy_scope::{DEPLOYS_LABEL, DeployScope, DeployScopes};
+use crate::digest::Digest;
+use crate::entry::Version;
+use crate::ids::{ConfigKey, NamespacePath};
+use crate::namespace::ConfigNamespace;
+use crate::outcome::Rejection;
+use crate::state::StateView;
+use crate::unsettled::{History, Stack, Unsettled, Withheld};
+use crate::value::{ConfigValue, ValueType};
+
+/// Returns the digest of the bytes that `value` has as a file of a `ConfigMap`.
+pub fn file_digest(value: &ConfigValue) -> Digest {
+    if value.value_type() == ValueType::Binary {
+        return Digest::of(value.canonical_bytes());
+    }
+    let text = value.json_string().unwrap_or_else(|| value.to_json_text().into());
+    Digest::of(text.as_bytes())
+}
+
+pub fn refuse_secret(key: &ConfigKey) -> Rejection {
+    Rejection::InvalidField {
+        field: key.to_string(),
+        detail: "it is a secret, which a deploy cannot change; remove it from the manifest".to_owned(),
+    }
+}
+
+/// The changes that rollouts keep out of the `ConfigMap`s of the first namespace of `lineage`. Its own rollout keeps none
+/// out if that is only for HTTP readers.
+pub fn withheld_from_config_maps(lineage: &[Arc<ConfigNamespace>]) -> Withheld {
+    let own = lineage.first().and_then(|own| own.rollout_plan());
+    let is_for_readers = own.is_some_and(|plan| !plan.restarts_pods());
+    Withheld::by(lineage.iter().skip(usize::from(is_for_readers)).rev())
+}
+
+/// The state of a key that a deploy builds on.
+pub struct DeployBase {
+    /// The last good permanent value.
+    pub value: Option<ConfigValue>,
+    /// True if that value, or an unsettled one above it, was stored as a secret.
+    pub is_secret: bool,
+    /// The newest change that is temporary, or that a rollout is still delivering.
+    pub unfinished: Option<Arc<Unsettled>>,
+}
+
+impl DeployBase {
+    pub fn load<V: StateView>(
+        view: &V,
+        withheld: &Withheld,
+        namespace: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Self, V::Error> {
+        let mut history = History::new(view);
+        let (mut value, mut is_secret) = (None, false);
+        for layer in history.layers(namespace, key, withheld)? {
+            let version = view.version(namespace, key, layer.number)?;
+            is_secret |= layer.digest.is_some() && version.as_ref().is_some_and(Version::is_secret);
+            value = version.and_then(|version| version.value);
+        }
+        let stack = history.stack(namespace, key, withheld)?;
+        // An activation stays with its readers even if it fails.
+        let unfinished = stack
+            .iter()
+            .flat_map(Stack::changes)
+            .find(|unsettled| !unsettled.change.has_failed() || unsettled.change.is_activation())
+            .cloned();
+        Ok(Self {
+            value,
+            is_secret,
+            unfinished,
+        })
+    }
+
+    /// Tells why a deploy that was merged into the file with the digest `before` must wait.
+    pub fn find_obstacle(&self, key: &ConfigKey, before: Option<Digest>) -> Option<Rejection> {
+        if let Some(change) = &self.unfinished {
+            return Some(change.refuse(format!("{key} has an earlier change")));
+        }
+        (self.value.as_ref().map(file_digest) != before).then(|| Rejection::RolloutRefused {
+            detail: format!("{key} has changed meanwhile; the operator merges the deploy again"),
+        })
+    }
+}

@@ -1,0 +1,161 @@
+//! Tests who can turn accepted deploys on, and which rules a deploy still meets.
+
+use confman_core::deploy::DEPLOYS_LABEL;
+use confman_core::digest::Digest;
+use confman_core::entry::EntryMeta;
+use confman_core::namespace::{Governance, NamespaceSettings, governance_digest};
+use confman_core::outcome::{Outcome, Rejection};
+use confman_core::proposal::{Command, DeployedValue, Precondition, PublishDeploy, UpdateEntryMetadata};
+use confman_core::verdict::Verdict;
+use confman_testing::builders::{caller, key, path, result_label, settings, value, workflow};
+use confman_testing::world::World;
+use serde_json::json;
+
+use crate::governance::payments;
+
+const FOLDER: &str = r#"{"web":{"folder":"web"}}"#;
+const ONE_FILE: &str = r#"{"web":{"folder":"web","files":["port"]}}"#;
+
+fn accepting(label: &str, governance: Governance) -> NamespaceSettings {
+    NamespaceSettings {
+        labels: [(DEPLOYS_LABEL.to_owned(), label.to_owned())].into(),
+        ..settings(governance)
+    }
+}
+
+fn declare(world: &mut World, at: &str, settings: NamespaceSettings) -> Result<Outcome, Rejection> {
+    let (_, object) = at.rsplit_once('/').expect("a path");
+    world.apply_declaration(&world.declaration_with_settings("ann", at, object, settings))
+}
+
+fn loosen(world: &mut World, at: &str, settings: NamespaceSettings) {
+    let outcome = declare(world, at, settings);
+    let Ok(Outcome::GovernancePending { request_id, .. }) = outcome else {
+        unreachable!("it needs a second admin: {outcome:?}")
+    };
+    world.approve("root", request_id.as_str()).expect("it counts");
+}
+
+fn world_with(label: &str, governance: Governance) -> World {
+    let mut world = World::new();
+    world.add_namespace("/payments", payments(None));
+    loosen(&mut world, "/payments", accepting(label, governance));
+    world
+}
+
+fn deploy(at: &str, name: &str) -> PublishDeploy {
+    let change = DeployedValue {
+        before: None,
+        value: Some(value("80")),
+    };
+    PublishDeploy {
+        namespace: path(at),
+        config_map: "web".to_owned(),
+        id: "0123456789ab".to_owned(),
+        user: Some("ci/ada\n".to_owned()),
+        changes: [(key(name), change)].into(),
+        is_applied: false,
+        verdict: None,
+    }
+}
+
+fn publish(world: &mut World, deploy: PublishDeploy) -> String {
+    result_label(&world.apply(Command::PublishDeploy(deploy)))
+}
+
+#[test]
+fn only_approved_keys_can_be_deployed_and_narrowing_is_immediate() {
+    let mut world = world_with(ONE_FILE, payments(None));
+    for name in ["web¦other", "port", "web2¦port"] {
+        assert_eq!(publish(&mut world, deploy("/payments", name)), "ApprovalRequired");
+    }
+    loosen(&mut world, "/payments", accepting(FOLDER, payments(None)));
+    assert_eq!(publish(&mut world, deploy("/payments", "web¦other")), "ok");
+    let narrowed = declare(&mut world, "/payments", accepting(ONE_FILE, payments(None)));
+    assert!(
+        matches!(narrowed, Ok(Outcome::NamespaceDeclared { .. })),
+        "{narrowed:?}"
+    );
+}
+
+#[test]
+fn setting_is_stamped_and_needs_version_seven() {
+    let [narrow, wide] = [ONE_FILE, FOLDER].map(|label| accepting(label, payments(None)));
+    assert_ne!(governance_digest(&narrow), governance_digest(&wide));
+    assert_eq!(wide.min_cluster_version(), 7);
+    assert_eq!(
+        Command::PublishDeploy(deploy("/payments", "a")).min_cluster_version(),
+        7
+    );
+    let mut world = World::created_at(6, workflow(1));
+    world.add_namespace("/payments", payments(None));
+    assert!(declare(&mut world, "/payments", wide).is_err());
+}
+
+#[test]
+fn deploy_is_written_once_and_only_onto_its_base() {
+    let mut world = world_with(FOLDER, payments(None));
+    let mut command = deploy("/payments", "web¦port");
+    for _ in 0..2 {
+        assert_eq!(publish(&mut world, command.clone()), "ok");
+    }
+    let version = world.live_version("/payments", "web¦port").expect("it is live");
+    assert_eq!(version.number, 1);
+    assert_eq!(version.published_by.name, "system:confman-deploy:web:reported:ci_ada_");
+    assert!(version.is_direct_write() && version.published_by.round_trips());
+    command.id = "f".repeat(12);
+    assert_eq!(publish(&mut world, command.clone()), "RolloutRefused");
+    for change in command.changes.values_mut() {
+        change.before = Some(Digest::of(b"80"));
+    }
+    assert_eq!(publish(&mut world, command), "ok");
+}
+
+#[test]
+fn child_neither_inherits_the_setting_nor_an_unreviewed_value() {
+    let mut world = world_with(FOLDER, payments(None));
+    world.add_namespace("/payments/eu", Governance::inherited());
+    for at in ["/payments/eu", "/payments"] {
+        assert_eq!(publish(&mut world, deploy(at, "web¦port")), "ApprovalRequired", "{at}");
+    }
+}
+
+#[test]
+fn new_namespace_needs_approval_and_cannot_override_a_final_key() {
+    let mut world = world_with(FOLDER, payments(None));
+    assert_eq!(publish(&mut world, deploy("/payments", "web¦port")), "ok");
+    let make_final = Command::DescribeEntry(UpdateEntryMetadata {
+        actor: caller("ann"),
+        namespace: path("/payments"),
+        key: key("web¦port"),
+        meta: EntryMeta {
+            is_final: true,
+            ..EntryMeta::default()
+        },
+        expected: Precondition::Any,
+        verdict: None,
+    });
+    if let Outcome::GovernancePending { request_id, .. } = world
+        .propose_validated(make_final, None)
+        .result
+        .expect("ann is an admin")
+    {
+        world.approve("root", request_id.as_str()).expect("it counts");
+    }
+    loosen(&mut world, "/payments/eu", accepting(FOLDER, Governance::inherited()));
+    assert_eq!(publish(&mut world, deploy("/payments/eu", "web¦port")), "FinalKey");
+}
+
+#[test]
+fn approver_rules_and_secrets_are_reported_before_a_freeze() {
+    let mut governance = payments(Some(workflow(1)));
+    let rules = json!([{"keys": ["*pool"], "subjects": ["user:bob", "user:carol"]}]);
+    governance.review_rules.approvers = serde_json::from_value(rules).expect("rules");
+    governance.freeze = serde_json::from_value(json!({})).expect("a freeze");
+    let mut world = world_with(FOLDER, governance);
+    assert_eq!(publish(&mut world, deploy("/payments", "web¦pool")), "ApprovalRequired");
+    let mut command = deploy("/payments", "web¦port");
+    assert_eq!(publish(&mut world, command.clone()), "Frozen");
+    command.verdict.insert(Verdict::default()).rules.sensitive = true;
+    assert_eq!(publish(&mut world, command), "InvalidField");
+}

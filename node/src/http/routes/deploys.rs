@@ -1,0 +1,131 @@
+//! Checks a deploy for admission, and publishes, follows and withdraws it for the operator.
+
+mod files;
+mod stamp;
+mod verdict;
+
+use axum::body::Body;
+use confman_api::deploy::{DeployProgress, DeployRequest, DeployVerdict, DeployWithdrawal};
+use confman_api::problem::Problem;
+use confman_core::deploy::DeployRecord;
+use confman_core::outcome::Rejection;
+use confman_core::proposal::{Command, WithdrawDeploy};
+use confman_store::SnapshotView;
+use http::Response;
+
+use self::files::Plan;
+use self::verdict::to_verdict;
+use super::internal;
+use super::projection::namespace_parameter;
+use crate::http::App;
+use crate::http::extract::body;
+use crate::http::extract::context::{RequestContext, propose_problem, storage_problem};
+use crate::http::response::reply;
+use crate::validate::{ValidationError, Validator};
+
+pub(in crate::http) async fn admit(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    // The route takes no login, so the body is read only once the stamp has been verified.
+    let statement = stamp::verify(app, ctx)?;
+    let request: DeployRequest = body::read_json(ctx, body).await?;
+    stamp::check_is_for(&statement, &request)?;
+    reply::json(&check(app, request).await?)
+}
+
+/// Tells whether the rules allow a deploy, whatever it would have to wait for. Fails without a quorum.
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the other rejections mean the same as in a publish"
+)]
+pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVerdict, Problem> {
+    app.read_barrier().await?;
+    let validator = app.validator().clone();
+    let checked = app.read_blocking(move |view| {
+        Ok(Plan::new(&validator, view, &request).and_then(|plan| rehearse(&validator, view, plan)))
+    });
+    match checked.await? {
+        Ok(_) => Ok(DeployVerdict::Accepted),
+        Err(error) => match into_rejection(error)? {
+            outdated @ Rejection::VerdictOutdated => Err(Problem::from_rejection(outdated)),
+            // A dry run waits for nothing, so this is a rule that holds until the change has settled.
+            Rejection::RolloutRefused { detail } => Ok(verdict::refused(detail)),
+            rejection => Ok(to_verdict(&rejection)),
+        },
+    }
+}
+
+/// Rehearses first, because the operator retries, and a rejected command would put its files into the log each time.
+pub(in crate::http) async fn publish(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.write_origin()?;
+    let request: DeployRequest = body::read_json(ctx, body).await?;
+    app.read_barrier().await?;
+    let validator = app.validator().clone();
+    let prepared = app.read_blocking(move |view| Ok(prepare(&validator, view, &request)));
+    let rejection = match prepared.await? {
+        Ok(Some(command)) => {
+            let result = app.proposer.propose(*command, origin).await;
+            result.map_err(|error| propose_problem(&error))?.verdict.err()
+        }
+        Ok(None) => None,
+        Err(error) => Some(into_rejection(error)?),
+    };
+    reply::json(&rejection.as_ref().map_or(DeployVerdict::Accepted, to_verdict))
+}
+
+pub(in crate::http) async fn read(app: &App, ctx: &RequestContext) -> Result<Response<Body>, Problem> {
+    let namespace = namespace_parameter(ctx)?;
+    let id = ctx.parameter("id").unwrap_or_default().to_owned();
+    let applied = app.read_barrier().await?.index;
+    let progress = app.read_blocking(move |view| match DeployRecord::find(view, &namespace, &id)? {
+        // A view's rows can be newer than its ledgers.
+        Some(deploy) if deploy.index > applied => Ok(DeployProgress::RollingOut),
+        Some(deploy) => deploy.progress(view),
+        None => Ok(DeployProgress::Unknown),
+    });
+    reply::json(&progress.await?)
+}
+
+pub(in crate::http) async fn withdraw(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
+    let origin = ctx.write_origin()?;
+    let DeployWithdrawal { namespace, id, cause } = body::read_json(ctx, body).await?;
+    let command = WithdrawDeploy {
+        namespace,
+        id,
+        cause,
+        verdict: None,
+        batch: None,
+    };
+    internal::propose(app, Command::WithdrawDeploy(command), origin).await
+}
+
+/// Returns the command to propose, or `None` if the deploy was accepted earlier.
+fn prepare(
+    validator: &Validator,
+    view: &SnapshotView<'_>,
+    request: &DeployRequest,
+) -> Result<Option<Box<Command>>, ValidationError> {
+    if DeployRecord::find(view, &request.namespace, &request.id)?.is_some() {
+        return Ok(None);
+    }
+    let plan = Plan::new(validator, view, request)?;
+    if let Some(obstacle) = plan.obstacle {
+        return Err(ValidationError::Refused(obstacle));
+    }
+    rehearse(validator, view, plan).map(Some)
+}
+
+fn rehearse(validator: &Validator, view: &SnapshotView<'_>, plan: Plan) -> Result<Box<Command>, ValidationError> {
+    let mut command = Command::PublishDeploy(plan.command);
+    validator.check_cluster_version(&command)?;
+    validator.prepare_in(view, &mut command)?;
+    validator.dry_run(view, command.clone())??;
+    Ok(Box::new(command))
+}
+
+fn into_rejection(error: ValidationError) -> Result<Rejection, Problem> {
+    match error {
+        ValidationError::Refused(rejection) => Ok(rejection),
+        fault @ (ValidationError::State(_) | ValidationError::Secret(_) | ValidationError::TakesLong) => {
+            Err(storage_problem(&fault))
+        }
+    }
+}

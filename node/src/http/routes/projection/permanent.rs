@@ -1,0 +1,131 @@
+//! Finds what the files of a projection would be without temporary changes. A deploy is merged into those.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use confman_api::deploy::FileContent;
+use confman_core::deploy::withheld_from_config_maps;
+use confman_core::entry::Version;
+use confman_core::ids::{ConfigKey, NamespacePath};
+use confman_core::rollout::{HeldChange, HeldValues};
+use confman_core::snapshot::lineage;
+use confman_core::state::StateView;
+use confman_core::unsettled::{History, Withheld};
+use confman_core::value::{ConfigValue, ValueType};
+use confman_formats::write::{Layout, to_flat_text};
+use confman_schema::SchemaSet;
+use confman_store::{PageBudget, ReadError, SnapshotView};
+
+use super::folder::Folder;
+use crate::validate::is_withheld_from_projection;
+
+type PermanentVersions = BTreeMap<ConfigKey, Option<Version>>;
+
+/// The view that a projection renders.
+pub(super) struct ServedView<'a> {
+    pub(super) layers: &'a [NamespacePath],
+    pub(super) folder: &'a Folder,
+    pub(super) held: Option<&'a HeldValues>,
+    /// The changes that its stage gets beyond the last good view.
+    pub(super) changes: &'a BTreeSet<u64>,
+    pub(super) versions: &'a [Version],
+}
+
+impl ServedView<'_> {
+    /// Returns the version that each key has once the temporary changes end, if that is another one.
+    pub(super) fn permanent_versions(
+        &self,
+        view: &SnapshotView<'_>,
+        budget: PageBudget,
+    ) -> Result<PermanentVersions, ReadError> {
+        let mut held = self.held.cloned().unwrap_or_default();
+        let mut permanent = PermanentVersions::new();
+        let own = self.layers.iter().max_by_key(|path| path.as_str().len());
+        let ancestry = own.map(|own| lineage(view.namespaces(), own)).unwrap_or_default();
+        let withheld = withheld_from_config_maps(&ancestry);
+        // A deleted key has no version in the view, but its entry is not plain.
+        let expiring = self.versions.iter().filter(|version| version.expiry.is_some());
+        let mut keys: BTreeSet<_> = expiring.map(|version| version.key.clone()).collect();
+        for path in self.layers {
+            keys.extend(StateView::described_keys(view, path)?);
+            keys.extend(held.keys(path).cloned());
+        }
+        for key in keys.iter().filter(|key| self.folder.inner_key(key).is_some()) {
+            for path in self.layers {
+                if let Some(number) = self.beneath_temporary(view, &withheld, path, key)? {
+                    held.set_version(path, key.clone(), number);
+                    permanent.insert(key.clone(), None);
+                }
+            }
+        }
+        if permanent.is_empty() {
+            return Ok(permanent);
+        }
+        let read = || view.effective_versions_below(self.layers, self.folder.prefix.as_ref(), budget);
+        for version in view.with_held_values(Some(held), read)?.unwrap_or_default() {
+            if let Some(slot) = permanent.get_mut(&version.key) {
+                *slot = Some(version);
+            }
+        }
+        // An override can hide an ancestor's temporary value.
+        permanent.retain(|_, version| version.as_ref().is_none_or(|version| !self.versions.contains(version)));
+        Ok(permanent)
+    }
+
+    /// If this view has a temporary layer of the key, returns its permanent version; 0 for no value.
+    fn beneath_temporary(
+        &self,
+        view: &SnapshotView<'_>,
+        withheld: &Withheld,
+        path: &NamespacePath,
+        key: &ConfigKey,
+    ) -> Result<Option<u64>, ReadError> {
+        let mut history = History::new(view);
+        let Some(stack) = history.stack(path, key, withheld)? else {
+            return Ok(None);
+        };
+        let served = match self.held.and_then(|held| held.version(path, key)) {
+            None => history.top(path, key)?,
+            // The top layer is withheld, and a ledger does not say which deletion is beneath it.
+            Some(0) => stack
+                .layers()
+                .skip(1)
+                .find(|layer| layer.digest.is_none())
+                .cloned()
+                .unwrap_or_default(),
+            Some(number) => history.at(path, key, number)?,
+        };
+        if served.temporary.is_none() {
+            return Ok(None);
+        }
+        let is_included = |change: &HeldChange| change.is_paused() || self.changes.contains(&change.index);
+        let included = stack.unsettled.iter().find(|(layer, unsettled)| {
+            layer.original < served.original && layer.temporary.is_none() && is_included(&unsettled.change)
+        });
+        let layer = included.map_or(&stack.settled, |(layer, _)| layer);
+        Ok(Some(layer.digest.map_or(0, |_| layer.number)))
+    }
+}
+
+pub(super) fn to_files(
+    versions: PermanentVersions,
+    schemas: &SchemaSet,
+    folder: &Folder,
+) -> BTreeMap<String, Option<FileContent>> {
+    let files = versions.into_iter().filter_map(|(key, version)| {
+        let name = Layout::Files.name_for_key(&folder.inner_key(&key)?).ok()?;
+        let public = version.filter(|version| !is_withheld_from_projection(version, schemas));
+        Some((
+            name,
+            public.and_then(|version| version.value).as_ref().map(file_content),
+        ))
+    });
+    files.collect()
+}
+
+pub(in crate::http::routes) fn file_content(value: &ConfigValue) -> FileContent {
+    if value.value_type() == ValueType::Binary {
+        FileContent::Binary(to_flat_text(value))
+    } else {
+        FileContent::Text(to_flat_text(value))
+    }
+}

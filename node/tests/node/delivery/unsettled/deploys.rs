@@ -1,0 +1,218 @@
+//! A deploy is a direct write of several keys, which waits for unfinished changes and ends as a whole.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use confman_api::client::{Client, ClientOptions, Credential};
+use confman_api::deploy::{DEPLOYS_LABEL, DeployProgress, DeployRequest, DeployVerdict, DeployedFile, FileContent};
+use confman_api::projection::{FailedRollout, Projection, ProjectionFormat, ProjectionQuery};
+use confman_core::digest::Digest;
+use confman_core::ids::{RequestId, Timestamp};
+use confman_node::time::now;
+use serde_json::{Value, json};
+
+use super::site::{REGION, Site, auto_undo};
+use crate::delivery::rollouts::parse;
+use crate::inheritance::tree::{merged, users};
+
+/// The folder `web` of the region accepts deploys, and has the file `a` with the text `old`.
+async fn accepting(governance: Value, has_rollout: bool) -> Site {
+    let site = Site::new(json!({}), json!({})).await;
+    site.publish(REGION, json!({"web¦a": "old"})).await;
+    let mut labels = json!({DEPLOYS_LABEL: r#"{"web":{"folder":"web"}}"#});
+    if has_rollout {
+        let health = json!({"workloads": ["Deployment web"]});
+        let stage = json!({"name": "one", "pods": {"number": 1}, "restart": true, "health": health});
+        labels["confman.io/safeguards"] = json!({"rollout": {"stages": [stage]}}).to_string().into();
+    }
+    let governance = merged(
+        json!({"roles": {"viewer": ["user:system:confman-courier"]}}),
+        governance,
+    );
+    site.put_settings(REGION, json!({"labels": labels, "governance": governance}))
+        .await
+        .expect("it is approved");
+    site
+}
+
+/// Each file has its name, and its text before and after.
+fn deploy(site: &Site, id: u8, files: &[(&str, Option<&str>, &str)]) -> DeployRequest {
+    let files = files.iter().map(|&(name, before, after)| {
+        let before = before.map(|text| Digest::of(text.as_bytes()));
+        let content = Some(FileContent::Text(after.to_owned()));
+        (name.to_owned(), DeployedFile { before, content })
+    });
+    DeployRequest {
+        namespace: parse(&site.paths[REGION]),
+        config_map: "web".to_owned(),
+        id: format!("{id:012x}"),
+        user: Some("ada".to_owned()),
+        files: files.collect(),
+        is_applied: false,
+    }
+}
+
+async fn publish(site: &Site, deploy: &DeployRequest) -> DeployVerdict {
+    site.operator.publish_deploy(deploy).await.expect("a verdict")
+}
+
+async fn progress(site: &Site, deploy: &DeployRequest) -> DeployProgress {
+    site.operator
+        .get_deploy(&deploy.namespace, &deploy.id)
+        .await
+        .expect("an answer")
+}
+
+fn query(site: &Site) -> ProjectionQuery {
+    ProjectionQuery {
+        namespace: parse(&site.paths[REGION]),
+        format: ProjectionFormat::Keys,
+        effective: false,
+        folder: Some("web".to_owned()),
+    }
+}
+
+async fn projected(site: &Site) -> Projection {
+    site.operator
+        .get_projection(&query(site))
+        .await
+        .expect("it is projected")
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn projection_has_the_deployed_bytes_if_the_schema_allows_them() {
+    let schema = json!({"properties": {"web/port": {"type": "integer"}, "web/token": {"x-confman-sensitive": true}}});
+    let site = accepting(json!({"schema": {"inline": schema.to_string()}}), false).await;
+    for name in ["port", "token", "..data"] {
+        let verdict = publish(&site, &deploy(&site, 1, &[(name, None, "text")])).await;
+        assert!(matches!(verdict, DeployVerdict::Refused { .. }), "{name}: {verdict:?}");
+    }
+    // The second deploy changes nothing.
+    for id in [1, 2] {
+        let mut request = deploy(
+            &site,
+            id,
+            &[("port", None, "8080"), (".env", None, ""), ("a", Some("old"), "1.0\n")],
+        );
+        let content = Some(FileContent::Binary("AP8=".to_owned()));
+        request
+            .files
+            .insert("logo".to_owned(), DeployedFile { before: None, content });
+        assert_eq!(progress(&site, &request).await, DeployProgress::Unknown);
+        assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+        assert_eq!(progress(&site, &request).await, DeployProgress::Delivered);
+    }
+    let files = projected(&site).await;
+    assert_eq!(json!(files.data), json!({"port": "8080", ".env": "", "a": "1.0\n"}));
+    assert_eq!(files.binary_data["logo"], "AP8=");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn withdrawal_and_automatic_undo_take_back_every_file() {
+    for is_automatic in [false, true] {
+        let site = accepting(if is_automatic { auto_undo() } else { json!({}) }, true).await;
+        let first = deploy(&site, 1, &[("a", Some("old"), "new"), ("b", None, "new")]);
+        let second = deploy(&site, 2, &[("a", Some("old"), "newer")]);
+        assert_eq!(publish(&site, &first).await, DeployVerdict::Accepted);
+        assert_eq!(progress(&site, &first).await, DeployProgress::RollingOut);
+        assert!(matches!(publish(&site, &second).await, DeployVerdict::Waiting { .. }));
+        let cause = "it is not wanted".to_owned();
+        if is_automatic {
+            let index = site.unfinished(REGION).await[0]["index"].clone();
+            let id = RequestId::parse(&format!("write-{index}")).expect("an ID");
+            let failed = FailedRollout {
+                namespace: first.namespace.clone(),
+                digest: Digest::ZERO,
+                cause: cause.clone(),
+            };
+            site.operator
+                .undo_after_failed_rollout(&id, failed)
+                .await
+                .expect("it is undone");
+        }
+        site.operator
+            .withdraw_deploy(&first.namespace, &first.id, &cause)
+            .await
+            .expect("it is idempotent");
+        assert_eq!(progress(&site, &first).await, DeployProgress::Failed { cause });
+        assert_eq!(json!(projected(&site).await.data), json!({"a": "old"}));
+        assert!(site.unfinished(REGION).await.is_empty());
+        assert_eq!(publish(&site, &second).await, DeployVerdict::Accepted);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn covered_deploy_fails_and_an_applied_one_is_good_at_once() {
+    let site = accepting(json!({}), true).await;
+    let first = deploy(&site, 1, &[("a", Some("old"), "new"), ("b", None, "new")]);
+    assert_eq!(publish(&site, &first).await, DeployVerdict::Accepted);
+    site.publish(REGION, json!({"web¦b": "reviewed"})).await;
+    site.operator
+        .withdraw_deploy(&first.namespace, &first.id, "replaced")
+        .await
+        .expect("it fails");
+    assert!(matches!(progress(&site, &first).await, DeployProgress::Failed { .. }));
+
+    let fix = DeployRequest {
+        is_applied: true,
+        ..deploy(&site, 2, &[("a", Some("old"), "fixed")])
+    };
+    assert_eq!(publish(&site, &fix).await, DeployVerdict::Accepted);
+    assert_eq!(progress(&site, &fix).await, DeployProgress::Delivered);
+    let revision = site.operator_state(REGION).await.view.revision;
+    let last_good = site
+        .operator
+        .get_stage_projection(&query(&site), revision, &BTreeSet::new())
+        .await;
+    assert_eq!(
+        json!(last_good.expect("an answer").expect("it has not moved").data),
+        json!({"a": "fixed"})
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn deploy_waits_for_a_kill_switch_and_then_disarms_it() {
+    let site = accepting(json!({}), false).await;
+    let standby = site.standby(REGION, json!({"web¦a": "off", "web¦b": "off"})).await;
+    let activation = site.activate(&standby).await;
+    assert_eq!(
+        json!(projected(&site).await.permanent),
+        json!({"a": {"text": "old"}, "b": null})
+    );
+    let request = deploy(&site, 1, &[("a", Some("old"), "new")]);
+    assert!(matches!(publish(&site, &request).await, DeployVerdict::Waiting { .. }));
+    site.undo(&activation).await;
+    assert!(projected(&site).await.permanent.is_empty());
+    assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+    let refusal = site.try_activate(&standby).await.expect_err("it rests on the old file");
+    assert!(refusal.to_string().contains("submit it again"), "{refusal}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dry_run_needs_a_recent_stamp_and_sees_rules_inside_files() {
+    let rules = json!([{"keys": ["db.*"], "subjects": users(&["pia"])}]);
+    let site = accepting(json!({"workflow": {"approvers": rules}}), false).await;
+    let cluster = site.tree.cluster();
+    let options = ClientOptions {
+        endpoints: vec![format!("http://{}", cluster.http_address(0))],
+        credential: Credential::Anonymous,
+        ca_pem: None,
+        timeout: Duration::from_secs(15),
+    };
+    let client = Client::new(&options).expect("a client");
+    let allowed = deploy(&site, 1, &[("a", Some("outdated"), "new")]);
+    let guarded = deploy(&site, 2, &[("application.yaml", None, "db:\n  pool: 1\n")]);
+    let stamp = cluster.stamper.deploy_check(&allowed, now());
+    assert_eq!(
+        client.admit_deploy(&allowed, &stamp).await.expect("a verdict"),
+        DeployVerdict::Accepted
+    );
+    assert_eq!(projected(&site).await.data["a"], "old");
+    assert!(client.admit_deploy(&guarded, &stamp).await.is_err());
+    let old = cluster.stamper.deploy_check(&allowed, Timestamp::from_millis(1));
+    assert!(client.admit_deploy(&allowed, &old).await.is_err());
+    let verdict = client
+        .admit_deploy(&guarded, &cluster.stamper.deploy_check(&guarded, now()))
+        .await;
+    assert!(matches!(verdict, Ok(DeployVerdict::Refused { .. })), "{verdict:?}");
+}
