@@ -418,6 +418,7 @@ routes! {
         NAMESPACE_STATUS_PARAMS;
     MoveRollout: Internal Post "/internal/v1/rollout", Courier, "Takes the next step of a rollout", NONE;
     LeaveService: Internal Post "/internal/v1/leave-service", Courier, "Makes a cut-off node unready for a while", NONE;
+    ReportFailedDeploys: Internal Put "/internal/v1/failed-deploys", Courier, "Reports the failed deploys", NONE;
     ObserveRollout: Internal Put "/internal/v1/rollout-observation", Courier, "Reports a rollout's pods and checks",
         NAMESPACE_STATUS_PARAMS;
     PublishDeploy: Internal Post "/internal/v1/deploys", Courier, "Publishes a deploy without review", NONE;

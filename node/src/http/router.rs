@@ -286,6 +286,7 @@ fn dispatch<'a>(app: &'a App, ctx: &'a RequestContext, body: Body) -> BoxFuture<
         RouteId::AdmitDeploy => deploys::admit(app, ctx, body).boxed(),
         RouteId::MoveRollout => internal::move_rollout(app, ctx, body).boxed(),
         RouteId::ActivityRoot | RouteId::Activity => activity::list(app, ctx).boxed(),
+        RouteId::ReportFailedDeploys => now::report_deploys(app, ctx, body).boxed(),
         RouteId::Now => now::read(app, ctx).boxed(),
         RouteId::SearchRoot | RouteId::Search => search::list(app, ctx).boxed(),
         RouteId::ActivateStandby => publish_requests::decide::activate(app, ctx, body).boxed(),

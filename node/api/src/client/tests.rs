@@ -330,7 +330,7 @@ async fn every_route_has_matching_client_method() {
         assert_eq!(has_key, is_public && is_write, "{:?}", route.id);
         assert_eq!(sent.header("x-api-key").is_some(), is_public, "{:?}", route.id);
         let has_trace = sent.header("traceparent").is_some();
-        let is_command = is_write && route.id != RouteId::ObserveRollout;
+        let is_command = is_write && !matches!(route.id, RouteId::ObserveRollout | RouteId::ReportFailedDeploys);
         assert_eq!(has_trace, !is_public && is_command, "{:?}", route.id);
     }
 }

@@ -260,6 +260,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::RolloutState
         | RouteId::MoveRollout
         | RouteId::ObserveRollout
+        | RouteId::ReportFailedDeploys
         | RouteId::Follow
         | RouteId::ReleaseNamespace
         | RouteId::SubmitRequest

@@ -68,6 +68,7 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
             let command = serde_json::from_value(command).expect("a command");
             drop(client.move_rollout(&command).await);
         }
+        RouteId::ReportFailedDeploys => drop(client.report_failed_deploys(&[]).await),
         RouteId::ObserveRollout => {
             let seen =
                 serde_json::json!({"at": "2026-01-01T00:00:00.000Z", "revision": 1, "workloads": [], "checks": []});
