@@ -190,11 +190,14 @@ rollouts: prepare build ## Test rollouts, metric checks and automatic undo on re
 	@$(STEP) "rollouts on real pods" env CONFMAN_ROLLOUT_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- rollouts:: --ignored --nocapture
 
-.PHONY: gitops
-gitops: prepare build ## Test Argo CD, Flux, adoption under each deployer, and approval through Gitea's pull requests (CASES=Adoption selects; as root)
-	@$(STEP) "health for Argo CD and Flux" e2e/scripts/go -C e2e/gitops test -gcflags 'all=-N -l -dwarf=false' -count=1 .
+.PHONY: deployers
+deployers: prepare
 	@$(STEP) "Argo CD's controller and repository server" e2e/scripts/go -C e2e/gitops $(BUILD_CONTROLLER) ./argocd
 	@$(STEP) "Flux's controllers" e2e/scripts/go -C e2e/gitops/flux $(BUILD_CONTROLLER) tool
+
+.PHONY: gitops
+gitops: prepare build deployers ## Test Argo CD, Flux, adoption under each deployer, and approval through Gitea's pull requests (CASES=Adoption selects; as root)
+	@$(STEP) "health for Argo CD and Flux" e2e/scripts/go -C e2e/gitops test -gcflags 'all=-N -l -dwarf=false' -count=1 .
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "GitOps sync and approval on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- gitops:: --ignored --nocapture
@@ -205,6 +208,13 @@ canaries: prepare build ## Test canaries for mounted files with nginx, Traefik, 
 	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
 	@$(STEP) "canaries on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" \
 	cargo test --workspace --locked --test e2e -- canaries:: --ignored --nocapture
+
+.PHONY: twins
+twins: prepare build deployers ## Compare deploys with and without Confman (CASES=Twins/helm4/port selects; KEEP=1 reuses a cluster; CONFMAN_BINARIES=DIR tests a release; as root)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@$(STEP) "twins on real pods" env CONFMAN_GITOPS_PROGRAMS="$(CONTROLLERS)" CONFMAN_GITOPS_CASES="$(CASES)" CONFMAN_GITOPS_KEEP="$(KEEP)" \
+	$(if $(CONFMAN_BINARIES),CONFMAN_RELEASED="$(abspath $(CONFMAN_BINARIES))") \
+	cargo test --workspace --locked --test e2e -- twins:: --ignored --nocapture
 
 .PHONY: disasters
 disasters: prepare build ## Run the recovery runbooks on real pods (CASES=NoBackup selects; KEEP=1 reuses a cluster; CONFMAN_BINARIES=DIR tests a release; as root)

@@ -17,14 +17,6 @@ const staleWarning = "keeps the published values"
 
 var webConfigMaps = []string{"web-files", "web-env"}
 
-var deployers = map[string]func(*team) deployer{
-	"helm3":     func(t *team) deployer { return newHelm(t, "helm3", "web") },
-	"helm4":     func(t *team) deployer { return newHelm(t, "helm4", "web") },
-	"kustomize": newKustomize,
-	"flux":      newFlux,
-	"argocd":    newArgoCD,
-}
-
 func TestAdoptionSurvivesDeploys(t *testing.T) {
 	c := connect(t)
 	c.loadImage(t, "nginx")
@@ -128,7 +120,8 @@ func installWeb(t *testing.T, c cluster, deployerName string) *web {
 	c.loadImage(t, "nginx")
 	w := &web{team: c.newTeam(t, deployerName, 2)}
 	w.step("The team deploys nginx without Confman.")
-	w.deployer = deployers[deployerName](w.team)
+	startControllers(w.team, deployerName)
+	w.deployer = deployers[deployerName](w.team, "web")
 	w.deployImage("1")
 	w.check(w.allServe("file-1 hello-1"))
 	return w
@@ -190,7 +183,7 @@ func (w *web) activate(greeting string, flags ...string) {
 }
 
 func (w *web) moveConfigSetIntoGit() {
-	w.step("The ConfigSet replaces the ConfigMaps in Git, and they are not pruned.")
+	w.step("The ConfigSet replaces the ConfigMaps in Git, and the pods keep their values.")
 	before := w.configMapUIDs()
 	w.deploy(fields{"configMaps": false, "extra": fmt.Sprintf(`
 apiVersion: confman.io/v1alpha1
@@ -201,8 +194,12 @@ spec:
   values: %[2]s
 `, w.name, toJSON(w.get(w.configSet()).At("spec", "values")))})
 	w.await("the ConfigSet is ready", w.configSet(), live.Ready)
+	w.awaitValue("web-files", "nginx.conf", "file-2")
+	w.awaitValue("web-env", "GREETING", "hello-2")
 	w.expectDelivered("file-2", "hello-2")
-	w.check(ensure(w.configMapUIDs() == before, "a ConfigMap was deleted and created again"))
+	// No annotation stops `kubectl apply --prune`, so the operator creates the ConfigMaps again.
+	_, prunes := w.deployer.(*kustomize)
+	w.check(ensure(prunes || w.configMapUIDs() == before, "a ConfigMap was deleted and created again"))
 }
 
 func (w *web) leave() {

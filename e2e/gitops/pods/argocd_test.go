@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,11 +24,9 @@ type argoCD struct {
 	lastSync string
 }
 
-func newArgoCD(t *team) deployer {
+func newArgoCD(t *team, chart string) deployer {
 	a := &argoCD{application: "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/" + t.name}
-	a.repository = newRepository(t, func() { a.lastSync = syncStart(a.refresh()) })
-	configureArgoCD(t)
-	startArgoCD(t)
+	a.repository = newRepository(t, chart, func() { a.lastSync = syncStart(a.refresh()) })
 	t.Apply(t.T, fmt.Sprintf(`
 apiVersion: argoproj.io/v1alpha1
 kind: Application
@@ -126,6 +126,12 @@ func (a *argoCD) refresh() live.Object {
 	})
 }
 
+// syncs counts the syncs that have started, including those that self-healing leaves out of the history.
+func (a *argoCD) syncs() int {
+	selector := url.QueryEscape("reason=OperationStarted,involvedObject.name=" + a.team.name)
+	return len(objectsAt(a.team.get("/api/v1/namespaces/argocd/events?fieldSelector="+selector), "items"))
+}
+
 func (a *argoCD) expectWarning(string) {}
 
 func (a *argoCD) expectInSync() {
@@ -141,6 +147,11 @@ func (a *argoCD) expectInSync() {
 }
 
 func (a *argoCD) followAdvice(printed string) {
+	const options = "ServerSideDiff=true,IncludeMutationWebhook=true"
+	if strings.Contains(printed, options) {
+		a.team.check(a.team.write(http.MethodPatch, a.application, annotation("argocd.argoproj.io/compare-options", options)))
+		return
+	}
 	a.team.check(contains(printed, "ignoreDifferences"))
 	var ignored []fields
 	for _, name := range webConfigMaps {

@@ -5,8 +5,6 @@ package pods
 import (
 	"errors"
 	"fmt"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -49,8 +47,7 @@ func (c cluster) newApplication(t *testing.T, p program) *application {
 	if !p.scripted {
 		var sidecars []string
 		if p.image == "redis" {
-			sidecars = []string{filepath.Join(t.TempDir(), "redis-gateway")}
-			live.Output(t, exec.Command("../../scripts/go", "build", "-ldflags=-s -w", "-o", sidecars[0], "./redis-gateway"))
+			sidecars = []string{build(t, "redis-gateway")}
 		}
 		c.loadImage(t, p.image, sidecars...)
 	}
@@ -190,17 +187,5 @@ func (a *application) awaitNoCopies() {
 	a.await("the canary's ConfigMap is removed", a.corePath("configmaps"), func(list live.Object) error {
 		isCopy := func(object live.Object) bool { return strings.HasPrefix(nameOf(object), copyPrefix) }
 		return ensure(!slices.ContainsFunc(objectsAt(list, "items"), isCopy), "it is still there")
-	})
-}
-
-func (a *application) setDeadline(deadline string) {
-	a.Helper()
-	patch := []fields{{"op": "add", "path": "/spec/rollout/stages/0/deadline", "value": deadline}}
-	a.kubectl("patch", "confignamespace", a.name, "--type=json", "--patch", toJSON(patch))
-	a.await("the deadline is in force", a.configNamespace(), func(namespace live.Object) error {
-		if namespace.Condition("GovernancePending")["status"] == "True" {
-			a.asSecondAdmin("confman", "approve", "namespace/"+a.name)
-		}
-		return contains(toJSON(namespace.At("status", "rollout")), `"deadline":"`+deadline+`"`)
 	})
 }

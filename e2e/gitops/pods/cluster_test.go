@@ -98,19 +98,46 @@ func (c cluster) list(path, selector string) ([]live.Object, error) {
 	return objectsAt(list, "items"), err
 }
 
-// stopAdmission scales the admission server to zero until `resume` or the test's end. That test must not be parallel.
 func (c cluster) stopAdmission(t *testing.T) (resume func()) {
+	return c.stop(t, "confman-system", "deployments/confman-admission")
+}
+
+func (c cluster) stopOperator(t *testing.T) (resume func()) {
+	return c.stop(t, "confman-system", "deployments/confman-operator")
+}
+
+// stopNodes pauses the ConfmanCluster, or the operator would start them again.
+func (c cluster) stopNodes(t *testing.T) (resume func()) {
+	const path = "/apis/confman.io/v1alpha1/namespaces/" + live.Home + "/confmanclusters/demo"
+	pause := func(isPaused any) {
+		live.Check(t, c.write(http.MethodPatch, path, fields{"spec": fields{"paused": isPaused}}))
+	}
+	pause(true)
+	t.Cleanup(func() { pause(nil) })
+	eventually(t, "the operator has seen the pause", func() error {
+		object, err := c.read(path)
+		return errors.Join(err, contains(toJSON(object.At("status", "conditions")), "Paused"))
+	})
+	start := c.stop(t, live.Home, "statefulsets/demo")
+	return func() {
+		start()
+		pause(nil)
+	}
+}
+
+// stop scales a part of Confman to zero until `resume` or the test's end. That test must not be parallel.
+func (c cluster) stop(t *testing.T, namespace, workload string) (resume func()) {
 	t.Helper()
-	const deployment = "/apis/apps/v1/namespaces/confman-system/deployments/confman-admission"
+	path := "/apis/apps/v1/namespaces/" + namespace + "/" + workload + "/scale"
+	before, err := c.read(path)
+	live.Check(t, err)
 	scale := func(replicas int) {
-		live.Check(t, c.write(http.MethodPatch, deployment+"/scale", fields{"spec": fields{"replicas": replicas}}))
-		eventually(t, fmt.Sprintf("admission has %d pods", replicas), func() error {
-			pods, err := c.list("/api/v1/namespaces/confman-system/pods", "app.kubernetes.io/name=confman-admission")
+		live.Check(t, c.write(http.MethodPatch, path, fields{"spec": fields{"replicas": replicas}}))
+		eventually(t, fmt.Sprintf("%s has %d pods", workload, replicas), func() error {
+			pods, err := c.list("/api/v1/namespaces/"+namespace+"/pods", textAt(before, "status", "selector"))
 			return errors.Join(err, allReady(pods, replicas))
 		})
 	}
-	before, err := c.read(deployment)
-	live.Check(t, err)
 	resume = sync.OnceFunc(func() { scale(max(1, numberAt(before, "spec", "replicas"))) })
 	t.Cleanup(resume)
 	scale(0)
@@ -120,7 +147,12 @@ func (c cluster) stopAdmission(t *testing.T) (resume func()) {
 // eventually checks once a second until nothing is wrong, and says every half minute what still is.
 func eventually(t *testing.T, what string, check func() error) {
 	t.Helper()
-	for try, end := 1, time.Now().Add(patience); ; try++ {
+	within(t, patience, what, check)
+}
+
+func within(t *testing.T, limit time.Duration, what string, check func() error) {
+	t.Helper()
+	for try, end := 1, time.Now().Add(limit); ; try++ {
 		switch err := check(); {
 		case err == nil:
 			return

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -26,6 +27,25 @@ type deployer interface {
 	// followAdvice makes the settings that `onboard` has printed, and dropAdvice removes them.
 	followAdvice(printed string)
 	dropAdvice()
+}
+
+var deployers = map[string]func(t *team, chart string) deployer{
+	"helm3":     func(t *team, chart string) deployer { return newHelm(t, "helm3", chart) },
+	"helm4":     func(t *team, chart string) deployer { return newHelm(t, "helm4", chart) },
+	"kustomize": newKustomize,
+	"flux":      newFlux,
+	"argocd":    newArgoCD,
+}
+
+// startControllers runs those of a deployer, if it has any, until the test's end. They serve all teams.
+func startControllers(t *team, deployerName string) {
+	switch deployerName {
+	case "flux":
+		live.StartFluxControllers(t.T, t.Kubernetes)
+	case "argocd":
+		configureArgoCD(t)
+		startArgoCD(t)
+	}
 }
 
 type needsNoAdvice struct{}
@@ -52,31 +72,35 @@ func newHelm(t *team, version, chart string) deployer {
 	return &helm{commandLine{t: t}, tool(t.T, version), "testdata/" + chart}
 }
 
-func (h *helm) deploy(values fields) {
-	command := h.t.command(h.program, "upgrade", "--install", "web", h.chart, "-n", h.t.name, "--values=-")
+func (h *helm) deploy(values fields) { h.printed = h.t.run(h.upgradeCommand(values)) }
+
+func (h *helm) upgradeCommand(values fields) *exec.Cmd {
+	command := h.command("upgrade", h.chart, "--install", "--values=-")
 	// `onboard` has created the ConfigSet, and Helm refuses an object that it did not create.
 	if strings.Contains(textAt(values, "extra"), "kind: ConfigSet") {
 		command.Args = append(command.Args, "--take-ownership")
 	}
 	command.Stdin = strings.NewReader(toJSON(values))
-	h.printed = h.t.run(command)
+	return command
 }
 
-func (h *helm) rollBack() {
-	h.printed = h.t.run(h.t.command(h.program, "rollback", "web", "-n", h.t.name))
+func (h *helm) rollBack() { h.printed = h.t.run(h.command("rollback")) }
+
+func (h *helm) command(verb string, arguments ...string) *exec.Cmd {
+	return h.t.command(h.program, append([]string{verb, "web", "-n", h.t.name}, arguments...)...)
 }
 
 // repository keeps the rendered manifests in Git, and calls `apply` after each commit.
 type repository struct {
-	team   *team
-	folder string
-	apply  func()
+	team          *team
+	chart, folder string
+	apply         func()
 }
 
-func newRepository(t *team, apply func()) repository {
+func newRepository(t *team, chart string, apply func()) repository {
 	folder := t.TempDir()
 	live.Git(t.T, folder, "init", "--quiet", "--initial-branch=main")
-	return repository{t, folder, apply}
+	return repository{t, "testdata/" + chart, folder, apply}
 }
 
 func (r repository) git(arguments ...string) string {
@@ -91,7 +115,7 @@ func (r repository) add(name, content string) {
 }
 
 func (r repository) deploy(values fields) {
-	render := r.team.command(tool(r.team.T, "helm4"), "template", "web", "testdata/web", "--values=-")
+	render := r.team.command(tool(r.team.T, "helm4"), "template", "web", r.chart, "--values=-")
 	render.Stdin = strings.NewReader(toJSON(values))
 	r.add("web.yaml", live.Output(r.team.T, render))
 	r.git("commit", "--quiet", "--message=Deploy")
@@ -108,9 +132,9 @@ type kustomize struct {
 	repository
 }
 
-func newKustomize(t *team) deployer {
+func newKustomize(t *team, chart string) deployer {
 	k := &kustomize{commandLine: commandLine{t: t}}
-	k.repository = newRepository(t, func() {
+	k.repository = newRepository(t, chart, func() {
 		k.printed = t.kubectl("apply", "-k", k.folder, "--prune", "--selector=release=web",
 			"--prune-allowlist=core/v1/ConfigMap", "--prune-allowlist=confman.io/v1alpha1/ConfigSet")
 	})
@@ -123,10 +147,9 @@ type flux struct {
 	repository
 }
 
-func newFlux(t *team) deployer {
+func newFlux(t *team, chart string) deployer {
 	f := &flux{}
-	f.repository = newRepository(t, f.expectInSync)
-	live.StartFluxControllers(t.T, t.Kubernetes)
+	f.repository = newRepository(t, chart, f.expectInSync)
 	t.Apply(t.T, fmt.Sprintf(`
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository

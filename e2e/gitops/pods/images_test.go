@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"sync"
 	"testing"
 
 	"confman.io/e2e/gitops/live"
@@ -16,6 +17,7 @@ var (
 	// A line of ldd: a library's name and path, or only the path of the loader.
 	linkedFile   = regexp.MustCompile(`(?m)^\s*(?:(\S+) => )?(/\S+) \(0x`)
 	loadedImages = map[string]bool{}
+	loading      sync.Mutex
 )
 
 func tool(t *testing.T, name string) string {
@@ -23,10 +25,24 @@ func tool(t *testing.T, name string) string {
 	return live.Output(t, exec.Command("../../scripts/tool", "--path", name))
 }
 
-// loadImage loads localhost/NAME with the tags 1 and 2. It has that tool, a shell and `others` in its root directory. Call it
-// before parallel tests start.
+// loadImage loads localhost/NAME with the tags 1 and 2. It has that tool, a shell and `others` in its root directory.
 func (c cluster) loadImage(t *testing.T, name string, others ...string) {
 	t.Helper()
+	c.loadPrograms(t, name, append(others, tool(t, name), "/bin/sh")...)
+}
+
+// build compiles the Go program in the folder `name`, and returns its path.
+func build(t *testing.T, name string) string {
+	t.Helper()
+	program := filepath.Join(t.TempDir(), name)
+	live.Output(t, exec.Command("../../scripts/go", "build", "-ldflags=-s -w", "-o", program, "./"+name))
+	return program
+}
+
+func (c cluster) loadPrograms(t *testing.T, name string, programs ...string) {
+	t.Helper()
+	loading.Lock()
+	defer loading.Unlock()
 	if loadedImages[name] {
 		return
 	}
@@ -38,7 +54,7 @@ func (c cluster) loadImage(t *testing.T, name string, others ...string) {
 			live.Check(t, err)
 		}
 	}
-	for _, program := range append(others, tool(t, name), "/bin/sh") {
+	for _, program := range programs {
 		add(program, filepath.Base(program))
 		// ldd fails for a static program, which needs nothing more.
 		linked, _ := exec.Command("ldd", program).Output()

@@ -112,9 +112,11 @@ func (t *team) awaitDelivery(request string) {
 }
 
 // prepareStandby has a standby change approved. It has the team's name.
-func (t *team) prepareStandby(key, value string) {
+func (t *team) prepareStandby(key, value string) { t.prepareNamedStandby(t.name, key, value) }
+
+func (t *team) prepareNamedStandby(name, key, value string) {
 	t.Helper()
-	t.as(editor, "confman", "submit", "/"+t.name, "--key", key, value, "--standby", t.name, "--reason=A kill switch")
+	t.as(editor, "confman", "submit", "/"+t.name, "--key", key, value, "--standby", name, "--reason=A kill switch")
 	t.await("the change is on standby", t.approve(), live.Ready)
 }
 
@@ -126,5 +128,17 @@ func (t *team) awaitIdle() {
 			return live.Ready(namespace)
 		}
 		return cmp.Or(isDelivered(namespace), live.Ready(namespace))
+	})
+}
+
+func (t *team) setDeadline(deadline string) {
+	t.Helper()
+	patch := []fields{{"op": "add", "path": "/spec/rollout/stages/0/deadline", "value": deadline}}
+	t.kubectl("patch", "confignamespace", t.name, "--type=json", "--patch", toJSON(patch))
+	t.await("the deadline is in force", t.configNamespace(), func(namespace live.Object) error {
+		if namespace.Condition("GovernancePending")["status"] == "True" {
+			t.asSecondAdmin("confman", "approve", "namespace/"+t.name)
+		}
+		return contains(toJSON(namespace.At("status", "rollout")), `"deadline":"`+deadline+`"`)
 	})
 }

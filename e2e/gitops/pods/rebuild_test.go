@@ -74,7 +74,7 @@ func (w *web) rebuildPrintout(old *web, flags ...string) string {
 }
 
 func (w *web) rebuildRepository(printout string) (folder string) {
-	git := newRepository(w.team, func() {})
+	git := newRepository(w.team, "web", func() {})
 	git.add("confman.yaml", printout)
 	git.deploy(fields{"configMaps": false})
 	extract := w.command("sh", "-ec", rebuildCommands)

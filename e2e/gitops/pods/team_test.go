@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"os"
@@ -27,10 +28,11 @@ type team struct {
 	// What the team has last deployed.
 	replicas int
 	tag      string
+	port     int
 }
 
 func (c cluster) newTeam(test *testing.T, prefix string, replicas int) *team {
-	t := &team{test, c, prefix + "-" + strings.ToLower(rand.Text()[:5]), time.Now(), replicas, "1"}
+	t := &team{test, c, prefix + "-" + strings.ToLower(rand.Text()[:5]), time.Now(), replicas, "1", 8080}
 	t.check(t.write(http.MethodPost, "/api/v1/namespaces", fields{"metadata": fields{"name": t.name}}))
 	t.onCleanup(func() { t.check(t.write(http.MethodDelete, "/api/v1/namespaces/"+t.name, nil)) })
 	t.kubectl("create", "rolebinding", "view", "--clusterrole=view", "--group=devs", "--group=leads")
@@ -156,7 +158,7 @@ func (t *team) awaitPods() {
 
 // ask returns a pod's answer: the body, or the header X-Answer of a program that cannot set a body.
 func (t *team) ask(pod, path string) (string, error) {
-	header, body, err := t.send(http.MethodGet, t.corePath("pods/"+pod+":8080/proxy/"+path), nil)
+	header, body, err := t.send(http.MethodGet, t.corePath(fmt.Sprintf("pods/%s:%d/proxy/%s", pod, t.port, path)), nil)
 	return cmp.Or(header.Get("X-Answer"), string(body)), err
 }
 

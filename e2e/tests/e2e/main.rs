@@ -19,3 +19,4 @@ mod released;
 mod rollouts;
 mod service_accounts;
 mod story;
+mod twins;

@@ -41,8 +41,9 @@ fn run_demo_and_checks(console: &Console, kubernetes: &Kubernetes) -> anyhow::Re
                 ));
             }
         }
-        // `make gitops` runs the same scenario under the other deployers.
-        go_tests::run(kubernetes, &["./pods"], "AdoptionSurvivesDeploys/helm4")?;
+        // `make gitops` and `make twins` run the same scenarios under the other deployers.
+        let cases = "AdoptionSurvivesDeploys/helm4|Twins$/helm4-template/^port$";
+        go_tests::run(kubernetes, &["./pods"], cases)?;
     }
     Ok(())
 }

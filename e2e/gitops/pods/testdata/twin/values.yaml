@@ -1,0 +1,17 @@
+program: nginx
+replicas: 2
+# The readiness probe: `route` asks what clients ask, `health` asks a port that never changes, and `none` omits it.
+probe: health
+tag: "1"
+port: 8080
+# Three separate lines of the file, which make up the answer.
+value: value-0
+fix: unfixed
+switch: open
+typo: false
+# The test computes this annotation, so that one installation can change its file with and without it.
+checksum: none
+# Whether the ConfigMap has a second key, which adds to the answer.
+extra: false
+# Whether a Job reads the file after an upgrade.
+hook: false
