@@ -52,6 +52,9 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Delivered")].reason
       name: Delivery
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Drifted")].reason
+      name: Drift
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -183,6 +186,12 @@ spec:
                 items:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
+                    acceptDeploys:
+                      description: |-
+                        Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                      nullable: true
+                      type: boolean
                     configMapName:
                       description: |-
                         Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
@@ -1036,7 +1045,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-                  `Delivered`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Delivered`, `Drifted`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1100,6 +1109,35 @@ spec:
                 - Delete
                 nullable: true
                 type: string
+              deploys:
+                description: The last deploy of each adopted `ConfigMap`, unless it is both in effect and recorded.
+                items:
+                  description: The last deploy of an adopted `ConfigMap`, until it is both in effect and recorded.
+                  properties:
+                    configMapName:
+                      description: Name of the `ConfigMap`.
+                      type: string
+                    message:
+                      description: What the deploy waits for, or what went wrong and how to go on.
+                      type: string
+                    state:
+                      description: How far the deploy has come. The CRD shows the text of [`DeployState`].
+                      enum:
+                      - Pending
+                      - RollingOut
+                      - Updating
+                      - Undone
+                      - Refused
+                      - Unrecorded
+                      - Ignored
+                      type: string
+                  required:
+                  - configMapName
+                  - message
+                  - state
+                  type: object
+                maxItems: 16
+                type: array
               governance:
                 description: A change that loosens governance and awaits approval. The previous settings stay in effect.
                 nullable: true
@@ -1183,6 +1221,12 @@ spec:
                 items:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
+                    acceptDeploys:
+                      description: |-
+                        Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                      nullable: true
+                      type: boolean
                     configMapName:
                       description: |-
                         Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
@@ -2002,6 +2046,11 @@ spec:
                                   - DaemonSet
                                   - Rollout
                                   type: string
+                                marks:
+                                  additionalProperties:
+                                    type: string
+                                  description: The annotations with which it last opted in. Admission gives them back if the workload is created again.
+                                  type: object
                                 message:
                                   description: Which pod is stuck and why, or what blocks the workload.
                                   nullable: true
@@ -2050,6 +2099,10 @@ spec:
                                       type: array
                                     confirmedAt:
                                       description: Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+                                      nullable: true
+                                      type: string
+                                    deployed:
+                                      description: Identifies the last deploys that reached the pods without a restart by the operator.
                                       nullable: true
                                       type: string
                                     evicting:
@@ -2542,6 +2595,9 @@ spec:
                         description: Time since which the stage has waited for readers to fetch.
                         nullable: true
                         type: string
+                      hadPodAdmission:
+                        description: Whether the Kubernetes namespace has had pod admission.
+                        type: boolean
                       latest:
                         description: Log indexes of the changes that ran last.
                         items:
@@ -2696,6 +2752,11 @@ spec:
                           - DaemonSet
                           - Rollout
                           type: string
+                        marks:
+                          additionalProperties:
+                            type: string
+                          description: The annotations with which it last opted in. Admission gives them back if the workload is created again.
+                          type: object
                         message:
                           description: Which pod is stuck and why, or what blocks the workload.
                           nullable: true
@@ -2744,6 +2805,10 @@ spec:
                               type: array
                             confirmedAt:
                               description: Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+                              nullable: true
+                              type: string
+                            deployed:
+                              description: Identifies the last deploys that reached the pods without a restart by the operator.
                               nullable: true
                               type: string
                             evicting:
@@ -6868,6 +6933,11 @@ rules:
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-workloads]
     verbs: [get, patch]
+  # The CA of the nodes, which it asks whether a deploy is allowed.
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [confman.io-server-ca]
+    verbs: [get]
   # It signs nothing while these are not as installed.
   - apiGroups: [admissionregistration.k8s.io]
     resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]
@@ -6893,6 +6963,37 @@ rules:
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames: [confignamespaces.confman.io, configsets.confman.io, publishrequests.confman.io]
+    verbs: [get]
+---
+# Source: confman/templates/admission-rbac.yaml
+# What a team binds to admission where a projection has acceptDeploys, to give new pods a copy of the deployed ConfigMap.
+#   kubectl -n NAMESPACE create rolebinding confman-deploys --clusterrole=confman-deploys \
+#     --serviceaccount=confman-system:confman-admission
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: confman-deploys
+  labels:
+    app.kubernetes.io/part-of: confman
+rules:
+  - apiGroups: [""]
+    resources: [configmaps]
+    verbs: [get, create, update]
+  - apiGroups: [apps]
+    resources: [deployments, statefulsets, daemonsets]
+    verbs: [get, list]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [get, list]
+  - apiGroups: [batch]
+    resources: [jobs, cronjobs]
+    verbs: [get, list]
+  - apiGroups: [""]
+    resources: [pods]
+    verbs: [get, list]
+  # Whether this Kubernetes namespace has opted in to pod admission.
+  - apiGroups: [""]
+    resources: [namespaces]
     verbs: [get]
 ---
 # Source: confman/templates/operator-rbac.yaml
@@ -6999,6 +7100,9 @@ rules:
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [list]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
+    verbs: [list]
   - apiGroups: [batch]
     resources: [jobs, cronjobs]
     verbs: [list]
@@ -7053,6 +7157,9 @@ rules:
   # A ConfigMap that a workload uses is not deleted with its projection.
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
+    verbs: [list]
+  - apiGroups: [argoproj.io]
+    resources: [rollouts]
     verbs: [list]
   - apiGroups: [batch]
     resources: [jobs, cronjobs]
@@ -7356,8 +7463,13 @@ rules:
     verbs: [get, patch]
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [confman-canary-claims]
+    resourceNames: [confman-canary-claims, confman-refused-deploys]
     verbs: [get, update]
+  # It holds a deploy back only while the operator runs.
+  - apiGroups: [coordination.k8s.io]
+    resources: [leases]
+    resourceNames: [confman-operator]
+    verbs: [get]
 ---
 # Source: confman/templates/operator-rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -7743,7 +7855,8 @@ webhooks:
 
 ---
 # Source: confman/templates/workload-webhooks.yaml
-# The webhooks for the objects of teams. They deny nothing, and a failure is ignored. Admission writes caBundle itself.
+# The webhooks for the objects of teams. They deny only a deploy that breaks a rule, and a failure is ignored.
+# Admission writes caBundle itself.
 apiVersion: admissionregistration.k8s.io/v1
 kind: MutatingWebhookConfiguration
 metadata:
@@ -7754,7 +7867,7 @@ metadata:
     # AKS adds a selector to every webhook that does not refuse it, with which a server-side apply would conflict.
     admissions.enforcer/disabled: "true"
 webhooks:
-  # Keeps the published values in an adopted ConfigMap when a deployer applies its manifest.
+  # Merges a deployer's manifest into an adopted ConfigMap, or keeps the published values.
   - name: config-map.confman.io
     admissionReviewVersions: [v1]
     clientConfig: &service
@@ -7773,13 +7886,14 @@ webhooks:
       matchLabels:
         confman.io/adopted: "true"
     matchConditions:
-      - name: not-by-the-operator
+      - &notByTheOperator
+        name: not-by-the-operator
         expression: "request.userInfo.username != 'system:serviceaccount:confman-system:confman-operator'"
     failurePolicy: Ignore
     matchPolicy: Equivalent
-    sideEffects: None
+    sideEffects: NoneOnDryRun
     reinvocationPolicy: Never
-    timeoutSeconds: 2
+    timeoutSeconds: 10
   # Points a canary pod at copies of its ConfigMaps, in the Kubernetes namespaces that have opted in.
   - name: pod.confman.io
     admissionReviewVersions: [v1]
@@ -7801,6 +7915,95 @@ webhooks:
     failurePolicy: Ignore
     matchPolicy: Equivalent
     sideEffects: NoneOnDryRun
+    reinvocationPolicy: Never
+    timeoutSeconds: 5
+  # Keeps the annotations that a deploy or a reinstall drops, and denies a new pod template whose ConfigMap was just refused.
+  - name: workload.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig: &deploys
+      service:
+        name: confman-admission
+        namespace: confman-system
+        path: /deploys
+        port: 443
+    rules:
+      - apiGroups: [apps]
+        apiVersions: [v1]
+        resources: [deployments, statefulsets, daemonsets]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+      - apiGroups: [argoproj.io]
+        apiVersions: [v1alpha1]
+        resources: [rollouts]
+        operations: [CREATE, UPDATE]
+        scope: Namespaced
+    namespaceSelector: &otherNamespaces
+      matchExpressions:
+        - {key: kubernetes.io/metadata.name, operator: NotIn, values: ["confman-system"]}
+    matchConditions:
+      - *notByTheOperator
+      # The two RBAC checks find the Kubernetes namespaces that bind confman-rollout and confman-deploys.
+      - name: may-lose-marks-or-split-a-release
+        expression: >-
+          request.operation == 'CREATE'
+          ? authorizer.serviceAccount('confman-system', 'confman-operator')
+          .group('apps').resource('deployments').namespace(request.namespace).check('patch').allowed()
+          : ['confman.io/rollout', 'confman.io/reload'].exists(mark,
+          mark in oldObject.metadata.?annotations.orValue({}) && !(mark in object.metadata.?annotations.orValue({})))
+          || (object.spec.?template.orValue({}) != oldObject.spec.?template.orValue({})
+          && ('confman.io/rollout' in oldObject.metadata.?annotations.orValue({})
+          || authorizer.serviceAccount('confman-system', 'confman-admission')
+          .group('apps').resource('deployments').namespace(request.namespace).check('list').allowed()))
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
+    reinvocationPolicy: Never
+    timeoutSeconds: 2
+  # Denies pointing a Service away from pods whose ConfigMap was just refused, where confman-deploys is bound.
+  - name: service.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig: *deploys
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        resources: [services]
+        operations: [UPDATE]
+        scope: Namespaced
+    namespaceSelector: *otherNamespaces
+    matchConditions:
+      - *notByTheOperator
+      - name: may-split-a-release
+        expression: >-
+          (object.spec.?ports.orValue([]) != oldObject.spec.?ports.orValue([])
+          || object.spec.?selector.orValue({}) != oldObject.spec.?selector.orValue({}))
+          && authorizer.serviceAccount('confman-system', 'confman-admission')
+          .group('apps').resource('deployments').namespace(request.namespace).check('list').allowed()
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
+    reinvocationPolicy: Never
+    timeoutSeconds: 2
+  # Keeps the label that turns on pod admission. An objectSelector also matches the object before the update.
+  - name: namespace-label.confman.io
+    admissionReviewVersions: [v1]
+    clientConfig: *deploys
+    rules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        resources: [namespaces]
+        operations: [UPDATE]
+        scope: Cluster
+    namespaceSelector: *otherNamespaces
+    objectSelector:
+      matchLabels:
+        confman.io/canary: "true"
+    matchConditions:
+      - *notByTheOperator
+      - name: drops-the-label
+        expression: "!('confman.io/canary' in object.metadata.?labels.orValue({}))"
+    failurePolicy: Ignore
+    matchPolicy: Equivalent
+    sideEffects: None
     reinvocationPolicy: Never
     timeoutSeconds: 2
   # Warns whoever deletes a ConfigNamespace during a rollout.

@@ -273,6 +273,9 @@ pub struct WorkloadStatus {
     /// Time since which the operator has looked for such a read in vain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_since: Option<String>,
+    /// The annotations with which it last opted in. Admission gives them back if the workload is created again.
+    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
+    pub marks: std::collections::BTreeMap<String, String>,
 }
 
 /// Which values the pods of a workload have started with, and which pods must still be replaced.

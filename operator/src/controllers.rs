@@ -6,6 +6,7 @@ pub mod cluster;
 mod config_map;
 pub mod config_set;
 mod delivery;
+mod deploy;
 pub mod governance;
 pub mod namespace;
 pub mod request;

@@ -17,6 +17,7 @@ pub mod cli;
 #[doc(hidden)]
 mod compat;
 pub mod controllers;
+mod deploy;
 pub mod error;
 pub mod names;
 pub mod node_client;
@@ -29,6 +30,7 @@ pub mod signing_api;
 pub mod stamp_keys;
 pub mod tasks;
 pub mod telemetry;
+mod template_digest;
 pub mod uid_map;
 
 pub use self::compat::in_root::*;

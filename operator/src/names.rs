@@ -173,6 +173,14 @@ pub(crate) fn cluster_version(cluster: &ConfmanCluster) -> u16 {
     version.and_then(|version| u16::try_from(version).ok()).unwrap_or(1)
 }
 
+pub(crate) const SHORT_DIGEST_LEN: usize = 12;
+
+/// Returns the first hex digits of `digest`, without the `sha256:` prefix.
+pub(crate) fn short_digest(digest: &str) -> String {
+    let hex = digest.trim_start_matches("sha256:");
+    hex.chars().take(SHORT_DIGEST_LEN).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

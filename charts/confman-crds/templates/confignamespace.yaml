@@ -39,6 +39,9 @@ spec:
     - jsonPath: .status.conditions[?(@.type=="Delivered")].reason
       name: Delivery
       type: string
+    - jsonPath: .status.conditions[?(@.type=="Drifted")].reason
+      name: Drift
+      type: string
     - jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
@@ -170,6 +173,12 @@ spec:
                 items:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
+                    acceptDeploys:
+                      description: |-
+                        Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                      nullable: true
+                      type: boolean
                     configMapName:
                       description: |-
                         Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
@@ -1023,7 +1032,7 @@ spec:
               conditions:
                 description: |-
                   Conditions: `Ready`, `Reconciling`, `Stalled` and, where they apply, `Frozen`, `GovernancePending`, `Projected`,
-                  `Delivered`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
+                  `Delivered`, `Drifted`, `CaPublished`, `SchemaValid`, `RotationDue` and `WebhooksReady`.
                 items:
                   properties:
                     lastTransitionTime:
@@ -1087,6 +1096,35 @@ spec:
                 - Delete
                 nullable: true
                 type: string
+              deploys:
+                description: The last deploy of each adopted `ConfigMap`, unless it is both in effect and recorded.
+                items:
+                  description: The last deploy of an adopted `ConfigMap`, until it is both in effect and recorded.
+                  properties:
+                    configMapName:
+                      description: Name of the `ConfigMap`.
+                      type: string
+                    message:
+                      description: What the deploy waits for, or what went wrong and how to go on.
+                      type: string
+                    state:
+                      description: How far the deploy has come. The CRD shows the text of [`DeployState`].
+                      enum:
+                      - Pending
+                      - RollingOut
+                      - Updating
+                      - Undone
+                      - Refused
+                      - Unrecorded
+                      - Ignored
+                      type: string
+                  required:
+                  - configMapName
+                  - message
+                  - state
+                  type: object
+                maxItems: 16
+                type: array
               governance:
                 description: A change that loosens governance and awaits approval. The previous settings stay in effect.
                 nullable: true
@@ -1170,6 +1208,12 @@ spec:
                 items:
                   description: A `ConfigMap` in the same Kubernetes namespace that holds the published values; see `docs/guides/projections.md`.
                   properties:
+                    acceptDeploys:
+                      description: |-
+                        Whether a deploy's new content in the adopted `ConfigMap` is published without a review; see
+                        `docs/reference/deploys.md`. Turning it on loosens governance. Needs cluster version 7. Default: false.
+                      nullable: true
+                      type: boolean
                     configMapName:
                       description: |-
                         Name of the `ConfigMap`. The operator adopts an existing one only if its annotation `confman.io/adopt` names this
@@ -1989,6 +2033,11 @@ spec:
                                   - DaemonSet
                                   - Rollout
                                   type: string
+                                marks:
+                                  additionalProperties:
+                                    type: string
+                                  description: The annotations with which it last opted in. Admission gives them back if the workload is created again.
+                                  type: object
                                 message:
                                   description: Which pod is stuck and why, or what blocks the workload.
                                   nullable: true
@@ -2037,6 +2086,10 @@ spec:
                                       type: array
                                     confirmedAt:
                                       description: Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+                                      nullable: true
+                                      type: string
+                                    deployed:
+                                      description: Identifies the last deploys that reached the pods without a restart by the operator.
                                       nullable: true
                                       type: string
                                     evicting:
@@ -2529,6 +2582,9 @@ spec:
                         description: Time since which the stage has waited for readers to fetch.
                         nullable: true
                         type: string
+                      hadPodAdmission:
+                        description: Whether the Kubernetes namespace has had pod admission.
+                        type: boolean
                       latest:
                         description: Log indexes of the changes that ran last.
                         items:
@@ -2683,6 +2739,11 @@ spec:
                           - DaemonSet
                           - Rollout
                           type: string
+                        marks:
+                          additionalProperties:
+                            type: string
+                          description: The annotations with which it last opted in. Admission gives them back if the workload is created again.
+                          type: object
                         message:
                           description: Which pod is stuck and why, or what blocks the workload.
                           nullable: true
@@ -2731,6 +2792,10 @@ spec:
                               type: array
                             confirmedAt:
                               description: Time since which every starting container is certain to get `canaryValues` from its `ConfigMap`.
+                              nullable: true
+                              type: string
+                            deployed:
+                              description: Identifies the last deploys that reached the pods without a restart by the operator.
                               nullable: true
                               type: string
                             evicting:

@@ -36,7 +36,7 @@ webhooks:
     matchPolicy: Equivalent
     sideEffects: NoneOnDryRun
     reinvocationPolicy: Never
-    timeoutSeconds: 5
+    timeoutSeconds: 10
   {{- /* `helm upgrade --reuse-values` leaves a new value unset. */}}
   {{- if ne (toString .Values.admission.pods) "false" }}
   # Points a canary pod at copies of its ConfigMaps, in the Kubernetes namespaces that have opted in.

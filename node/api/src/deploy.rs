@@ -51,6 +51,11 @@ pub enum FileContent {
 pub enum DeployVerdict {
     /// It is published, or in a dry run, the rules allow it.
     Accepted,
+    /// Only in a dry run: the rules allow it, but it disarms a standby change.
+    AcceptedWithWarning {
+        /// The standby change and the way out.
+        warning: String,
+    },
     /// Another change of its files is in the way. Merge again and retry.
     Waiting {
         /// The change that is in the way.

@@ -2,12 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use confman_core::deploy::{DeployRecord, refuse_secret};
+use confman_core::deploy::{DeployBase, DeployRecord, file_digest, refuse_secret, withheld_from_config_maps};
 use confman_core::effect::Edit;
+use confman_core::ids::ConfigKey;
 use confman_core::proposal::{PublishDeploy, WithdrawDeploy};
-use confman_core::snapshot::{RolloutSnapshot, Snapshot};
+use confman_core::snapshot::{RolloutSnapshot, Snapshot, lineage};
+use confman_core::value::ConfigValue;
 use confman_core::verdict::Verdict;
 
+use super::relations::Intent;
 use super::{ValidationError, Validator};
 
 impl Validator {
@@ -19,7 +22,13 @@ impl Validator {
         if deploy.changes.is_empty() {
             return Ok(None);
         }
-        let verdict = self.validate_write(view, &deploy.namespace, &Edit::Values(deploy.values().collect()), None)?;
+        let bases = load_covered_bases(view, deploy)?;
+        let intent = Intent {
+            bases: &bases,
+            ..Intent::default()
+        };
+        let edit = Edit::Values(deploy.values().collect());
+        let verdict = self.validate_edit(view, &deploy.namespace, &edit, intent, None)?;
         // Apply would refuse it too, but the plain text would be in the log by then.
         if let Some(verdict) = &verdict
             && let Some(secret) = deploy.changes.keys().find(|key| verdict.rules_for(key).is_masked())
@@ -43,4 +52,24 @@ impl Validator {
         }
         Ok(())
     }
+}
+
+/// Loads the files that `deploy` was merged into, where an unfinished change covers them. Apply publishes the deploy only
+/// once that change has ended, and only over these files.
+fn load_covered_bases<'a, V: Snapshot>(
+    view: &V,
+    deploy: &'a PublishDeploy,
+) -> Result<Vec<(&'a ConfigKey, ConfigValue)>, V::Error> {
+    let withheld = withheld_from_config_maps(&lineage(view.namespaces(), &deploy.namespace));
+    let mut bases = Vec::new();
+    for (key, change) in &deploy.changes {
+        let base = DeployBase::load(view, &withheld, &deploy.namespace, key)?;
+        if base.unfinished.is_some()
+            && let Some(value) = base.value
+            && change.before == Some(file_digest(&value))
+        {
+            bases.push((key, value));
+        }
+    }
+    Ok(bases)
 }

@@ -76,8 +76,8 @@ use self::temporary::ExpiringRequests;
 use self::verdict::validates_effective_views;
 use self::violations::ValidationPurpose;
 pub use self::warnings::{
-    may_warn_about_write, projection_layout, shared_folder_warnings, standby_warnings_for_final,
-    standby_warnings_for_settings,
+    may_warn_about_write, projection_layout, shared_folder_warnings, standby_warnings_for_deploy,
+    standby_warnings_for_final, standby_warnings_for_settings,
 };
 use crate::large_work::{InputMeter, json_bytes};
 

@@ -10,6 +10,7 @@ use confman_core::rollout::{HeldChange, Rollout, governing_rollout};
 use confman_core::schema::{MAX_VIOLATIONS, Violation};
 use confman_core::snapshot::Snapshot;
 use confman_core::unsettled::{Unsettled, View, Withheld};
+use confman_core::value::ConfigValue;
 use confman_schema::SchemaSet;
 
 use super::ValidationError;
@@ -38,6 +39,8 @@ pub(super) struct Intent<'a> {
     pub(super) delivery: Delivery<'a>,
     /// The keys that a request lists, and does not write.
     pub(super) unchanged: &'a [&'a ConfigKey],
+    /// For an edit that waits for unfinished changes, the values beneath them. Approver rules compare with these.
+    pub(super) bases: &'a [(&'a ConfigKey, ConfigValue)],
 }
 
 impl<'a> Intent<'a> {
@@ -45,6 +48,7 @@ impl<'a> Intent<'a> {
         Self {
             delivery: Delivery::Ending(change),
             unchanged: &[],
+            bases: &[],
         }
     }
 

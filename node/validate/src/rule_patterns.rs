@@ -15,6 +15,7 @@ use confman_formats::spring::changed_property_names;
 use confman_schema::Stopwatch;
 
 use super::deadline::check_deadline;
+use super::relations::Intent;
 use super::{MAX_INLINE_KEYS, ValidationError, Validator};
 use crate::large_work;
 
@@ -56,6 +57,7 @@ impl Validator {
         state: &V,
         effect: &Effect,
         edit: &Edit<'_>,
+        intent: Intent<'_>,
         started: Stopwatch,
     ) -> Result<Option<BTreeSet<String>>, ValidationError<V::Error>> {
         if !effect.may_match_rules_inside(state, cluster_version(state)?)? {
@@ -76,6 +78,10 @@ impl Validator {
             let load = |origin: &Origin| {
                 let value = if origin.is_new() {
                     new_values.get(key).copied().cloned()
+                } else if old_source == new_source
+                    && let Some((_, base)) = intent.bases.iter().find(|(listed, _)| *listed == key)
+                {
+                    Some(base.clone())
                 } else {
                     state
                         .version(&origin.namespace, key, origin.version)?

@@ -45,6 +45,7 @@ impl Validator {
         let intent = Intent {
             delivery: delivery_of(spec.terms),
             unchanged: &keys_beneath_temporary_values(view, namespace, listed)?,
+            bases: &[],
         };
         self.validate_edit(view, namespace, &Edit::Values(values), intent, actor)
     }
@@ -73,6 +74,7 @@ impl Validator {
                 delivery_of(request.terms)
             },
             unchanged: &unchanged,
+            bases: &[],
         };
         match namespace.and_then(|namespace| request.to_edit(&namespace)) {
             Some(edit) => self.validate_edit(view, &request.namespace, &edit, intent, actor),

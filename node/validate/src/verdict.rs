@@ -93,7 +93,7 @@ impl Validator {
         verdict.violations = report.violations;
         if is_effective {
             let overridden = self.overridden_descendants(state, &effect, edit, started)?;
-            let patterns = self.patterns_matched_inside(state, &effect, edit, started)?;
+            let patterns = self.patterns_matched_inside(state, &effect, edit, intent, started)?;
             let read_set = ReadSet {
                 cross_key_schemas: schemas.cross_key_owners.iter().copied().cloned().collect(),
                 all_descendants: overridden.is_some(),

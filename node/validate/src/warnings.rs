@@ -31,7 +31,7 @@ use confman_core::warning::Warning;
 pub use self::advisory::may_warn_about_write;
 pub use self::folders::shared_folder_warnings;
 pub use self::rendering::projection_layout;
-pub use self::standby::{standby_warnings_for_final, standby_warnings_for_settings};
+pub use self::standby::{standby_warnings_for_deploy, standby_warnings_for_final, standby_warnings_for_settings};
 use super::baseline::Baseline;
 use super::relations::Intent;
 use super::verdict::validates_effective_views;

@@ -1,4 +1,7 @@
-//! Admission for a new pod: makes it a canary if a rollout offers that, by pointing it at copies of its `ConfigMap`s.
+//! Admission for a new pod: points it at copies of its `ConfigMap`s if it is new with a deploy, or a rollout offers it the
+//! place of a canary.
+
+use std::collections::BTreeSet;
 
 use confman_crds::{CANARY_LABEL, CanaryOffer, ConfigNamespace, WorkloadRef, WorkloadStatus};
 use confman_translate::pod_template::{self, Reference};
@@ -8,15 +11,17 @@ use kube::{Api, ResourceExt as _};
 use serde_json::json;
 
 use super::claims;
+use super::deploy::pods::provide_copy;
 use super::lookup::is_valid_object_name;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use crate::canary::{copy_name, owns};
+use crate::deploy::is_accepted;
 
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
     let pod: DynamicObject = parse(require_object(request.object)?)?;
-    let references = pod_template::config_maps(&pod.data);
-    if request.dry_run || references.is_empty() || pod.owner_references().is_empty() {
+    let mut references = pod_template::config_maps(&pod.data);
+    if request.dry_run || references.is_empty() {
         return Ok(Mutation::default());
     }
     if !is_valid_object_name(&request.namespace) {
@@ -25,24 +30,59 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
     let to_denial = |error: kube::Error| Denial::internal(error.to_string());
     // A cache could miss an offer that the operator has stored just before it evicted a pod.
     let api = Api::<ConfigNamespace>::namespaced(admission.lookup.client.clone(), &request.namespace);
-    for owner in api.list(&ListParams::default()).await.map_err(to_denial)? {
+    let owners = api.list(&ListParams::default()).await.map_err(to_denial)?.items;
+    let mut deploy_patch = Vec::new();
+    for name in accepting_config_maps(&owners, &references) {
+        match Box::pin(provide_copy(
+            &admission.lookup.client,
+            &request.namespace,
+            &name,
+            &pod.metadata,
+        ))
+        .await
+        {
+            Ok(Some(copy)) => {
+                let redirected = references.extract_if(.., |reference| reference.name == name);
+                deploy_patch.extend(redirected.map(|reference| point_at(&reference, &copy)));
+            }
+            Ok(None) => {}
+            Err(error) => tracing::warn!(%error, config_map = name, "cannot look for the deploy of a pod"),
+        }
+    }
+    for owner in &owners {
         let progress = owner.status.iter().flat_map(|status| &status.watch_progress);
         for workload in progress.flat_map(|progress| &progress.workloads) {
             let Some((offer, values)) = find_offer(workload, &pod) else {
                 continue;
             };
-            let patch = redirect(&pod, &references, offer, values);
+            let mut patch = redirect(&pod, &references, offer, values);
             let subject = format!("{} {:?} {}", request.namespace, workload.kind, workload.name);
             if !patch.is_empty()
                 && claims::take(&admission.lookup, &subject, offer)
                     .await
                     .map_err(to_denial)?
             {
+                patch.append(&mut deploy_patch);
                 return Ok(Mutation { patch, warning: None });
             }
         }
     }
-    Ok(Mutation::default())
+    Ok(Mutation {
+        patch: deploy_patch,
+        warning: None,
+    })
+}
+
+fn accepting_config_maps(owners: &[ConfigNamespace], references: &[Reference]) -> BTreeSet<String> {
+    let statuses = owners.iter().flat_map(|owner| &owner.status);
+    let names = references.iter().map(|reference| reference.name.clone());
+    names
+        .filter(|name| statuses.clone().any(|status| is_accepted(&status.projections, name)))
+        .collect()
+}
+
+fn point_at(reference: &Reference, config_map: &str) -> PatchOp {
+    PatchOp::set(format!("{}/name", reference.pointer), json!(config_map))
 }
 
 /// Returns the open offer of `workload` and the ID of its values, if `pod` may take it.
@@ -65,8 +105,7 @@ fn redirect(pod: &DynamicObject, references: &[Reference], offer: &CanaryOffer, 
         .iter()
         .filter(|reference| offer.config_maps.contains(&reference.name))
     {
-        let copy = copy_name(&reference.name, values);
-        patch.push(PatchOp::set(format!("{}/name", reference.pointer), json!(copy)));
+        patch.push(point_at(reference, &copy_name(&reference.name, values)));
     }
     if !patch.is_empty() {
         let mut annotations = pod.annotations().clone();

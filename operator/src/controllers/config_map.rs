@@ -1,7 +1,8 @@
 //! Reads, writes and names projected `ConfigMap`s, for the namespace and rollout controllers.
 
 pub(super) mod adopted;
-mod content;
+pub(super) mod backup;
+pub(super) mod content;
 pub(super) mod first_values;
 pub(super) mod hold;
 pub(super) mod plan;
@@ -15,22 +16,17 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DeleteParams, ListParams, PostParams, Preconditions};
 use kube::{Api, ResourceExt as _};
 
+use self::backup::Backup;
 use self::plan::ConfigMapWrite;
 use crate::error::{Error, is_rbac_denial};
-use crate::names::FIELD_MANAGER;
+pub(super) use crate::names::short_digest;
+use crate::names::{FIELD_MANAGER, SHORT_DIGEST_LEN};
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
 
-const SHORT_DIGEST_LEN: usize = 12;
 /// Longest projection name within a snapshot's name. Object names are limited to 253 characters, of which the suffix
 /// takes 17.
 const MAX_SNAPSHOT_PREFIX_LEN: usize = 236;
-
-/// Returns the first hex digits of `digest`, without the `sha256:` prefix.
-pub(super) fn short_digest(digest: &str) -> String {
-    let hex = digest.trim_start_matches("sha256:");
-    hex.chars().take(SHORT_DIGEST_LEN).collect()
-}
 
 /// Returns the name of a snapshot: the `ConfigMap` that keeps a copy of the content with `digest`. Rollouts need
 /// snapshots because the nodes render only the currently published values.
@@ -66,7 +62,7 @@ pub(super) fn classify_denial(error: Error, object: &ConfigNamespace, context: &
 }
 
 /// Reads the `ConfigMap` `name` from the Kubernetes namespace of `object`. An orphaned projection is returned without
-/// its ownership annotations.
+/// its ownership annotations, and an adopted one with those that a deployer has removed.
 pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context) -> Result<Option<ConfigMap>, Error> {
     let api = context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let mut existing = api.get_opt(name).await.map_err(Error::kubernetes("read a ConfigMap"))?;
@@ -78,7 +74,26 @@ pub(super) async fn read(object: &ConfigNamespace, name: &str, context: &Context
         let annotations = existing.annotations_mut();
         annotations.retain(|name, _| name != PROJECTION_OWNER_ANNOTATION && name != PROJECTION_DIGEST_ANNOTATION);
     }
+    if let Some(existing) = &mut existing
+        && adopted::is_listed(object, name)
+        && !adoption::is_adopted(&existing.metadata)
+        && let Some(original) = Backup::read(object, name, context).await?.original(name)
+    {
+        adoption::restore_annotations(&mut existing.metadata, &original.metadata);
+    }
     Ok(existing)
+}
+
+/// Returns the deleted `ConfigMap` `name` as it was, if it was adopted. Deleting one that is held discards its content.
+pub(super) async fn read_deleted(
+    object: &ConfigNamespace,
+    name: &str,
+    context: &Context,
+) -> Result<Option<ConfigMap>, Error> {
+    if !adopted::is_listed(object, name) || hold::listed(object, name).is_some() {
+        return Ok(None);
+    }
+    Ok(Backup::read(object, name, context).await?.original(name))
 }
 
 /// Whether `existing` is the projection of another `ConfigNamespace` that has been deleted.
@@ -102,12 +117,14 @@ pub(super) async fn write(
 ) -> Result<Option<ConfigMap>, Error> {
     let api = &context.namespaced_api::<ConfigMap>(&object.namespace().unwrap_or_default());
     let params = write_params();
+    let mut managers = Vec::new();
     let (stored, was_edited) = match write {
         ConfigMapWrite::UpToDate => return Ok(None),
         ConfigMapWrite::Create(map) => (api.create(&params, &map).await, false),
         // Replace rather than apply, which would keep entries that others have added.
         ConfigMapWrite::Replace(mut map, was_edited) => {
             adopted::date_repair(&mut map, jiff::Timestamp::now());
+            managers = map.managed_fields().to_vec();
             (api.replace(&map.name_any(), &params, &map).await, was_edited)
         }
         ConfigMapWrite::Recreate(mut map) => {
@@ -118,7 +135,7 @@ pub(super) async fn write(
     };
     let mut stored = stored.map_err(Error::kubernetes("write a ConfigMap"))?;
     // The API server makes a writer the manager of what it has changed, so giving that up takes a second write.
-    if adoption::is_adopted(&stored.metadata) && adoption::disown_content(&mut stored.metadata) {
+    if adoption::is_adopted(&stored.metadata) && adopted::return_fields(&mut stored.metadata, &managers) {
         let replaced = api.replace(&stored.name_any(), &params, &stored).await;
         stored = replaced.map_err(Error::kubernetes("write a ConfigMap"))?;
     }
@@ -194,6 +211,7 @@ async fn keep(api: &Api<ConfigMap>, name: &str) -> kube::Result<()> {
     let mut map = api.get(name).await?;
     if adoption::is_adopted(&map.metadata) {
         adoption::release_keeping_consent(&mut map.metadata);
+        backup::delete(api, name).await?;
     } else if map.metadata.owner_references.take().is_none() {
         return Ok(());
     }

@@ -22,6 +22,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use confman_api::cluster_version::Feature;
+use confman_api::ids::NamespacePath;
 use confman_api::internal::ConfigNamespace as Declared;
 use confman_api::rollout::RolloutState;
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus};
@@ -35,6 +36,8 @@ use self::model::facts::STALLED_POLL_INTERVAL;
 use self::observe::RolloutOwner;
 use self::status::RolloutProgress;
 use crate::controllers::config_map::source;
+use crate::controllers::deploy::{self, DeployOwner};
+use crate::deploy::has_deployer;
 use crate::error::{Error, with_causes};
 use crate::names::{ClusterNames, cluster_version};
 use crate::rollout_phase::{has_rollouts, saturating_i64};
@@ -76,7 +79,7 @@ pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Co
 }
 
 fn has_rollout_work(status: &ConfigNamespaceStatus) -> bool {
-    has_rollouts(status) || status.watch_progress.is_some()
+    has_rollouts(status) || status.watch_progress.is_some() || has_deployer(status)
 }
 
 async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
@@ -101,7 +104,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         return Ok(IDLE_POLL_INTERVAL);
     };
     let status = object.status.take().unwrap_or_default();
-    let mut progress = RolloutProgress::from_status(&status);
+    let progress = RolloutProgress::from_status(&status);
     (object.spec.projections, object.spec.watch) = (status.projections, status.watch);
     (object.spec.rollout, object.spec.deletion_policy) = (status.rollout, status.deletion_policy);
     object.status = Some(ConfigNamespaceStatus {
@@ -112,24 +115,42 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
         ..ConfigNamespaceStatus::default()
     });
 
-    let names = ClusterNames::referred_to_by(&object);
-    let Ok(connected) = connect::to_cluster(context, &names).await? else {
-        return Ok(RETRY_DELAY);
-    };
-    let owner = RolloutOwner {
-        path: translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?,
+    let path = translate::namespace_path(&object.spec).map_err(|_| Error::Incomplete("valid path"))?;
+    let claimed = read_claimed_namespace(&object, &path, context).await;
+    let deploy_owner = DeployOwner {
         object: &object,
-        cluster: &connected.cluster,
-        cluster_id: &connected.cluster_id,
-        node_client: &connected.client,
+        path: &path,
+        nodes: claimed.iter().flatten().next().map(|(connected, _)| &connected.client),
         context,
     };
-    let Some(declared) = read_claimed_namespace(&owner).await? else {
-        return Ok(STALLED_POLL_INTERVAL);
+    // A deploy that cannot go on must not hold up an undo, so its error is returned last.
+    let deploy_delay = Box::pin(deploy::reconcile(&deploy_owner)).await;
+    let delay = match claimed? {
+        Err(delay) => delay,
+        Ok((connected, declared)) => {
+            let owner = RolloutOwner {
+                path,
+                object: &object,
+                cluster: &connected.cluster,
+                cluster_id: &connected.cluster_id,
+                node_client: &connected.client,
+                context,
+            };
+            Box::pin(advance_all(&owner, &declared, progress)).await?
+        }
     };
+    Ok(deploy_delay?.map_or(delay, |other| other.min(delay)))
+}
+
+/// Advances the ledger and the legacy rollouts, and deletes the `ConfigMap`s that they no longer use.
+async fn advance_all(
+    owner: &RolloutOwner<'_>,
+    declared: &Declared,
+    mut progress: RolloutProgress,
+) -> Result<Duration, Error> {
     let before = progress.clone();
-    progress.prune(&owner).await?;
-    let cluster_id = &connected.cluster_id;
+    progress.prune(owner).await?;
+    let cluster_id = owner.cluster_id;
     let has_older_nodes = cluster_version(owner.cluster) < Feature::OneRollout.version();
     let state = match owner.node_client.get_rollout(&owner.path).await {
         Err(error) if has_older_nodes && !error.is_transient() => None,
@@ -138,7 +159,7 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     let scope = state.as_ref().map(|state| state.scope);
     let mut results = Vec::new();
     if let Some(state) = state {
-        results.push(match Box::pin(advance(&owner, &declared, state, &mut progress)).await {
+        results.push(match Box::pin(advance(owner, declared, state, &mut progress)).await {
             Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
             result => result,
         });
@@ -146,10 +167,10 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     // The oldest nodes do not even store the settings.
     if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
         let declared_at = saturating_i64(declared.revision);
-        results.extend(Box::pin(legacy::advance(&owner, cluster_id, declared_at, &mut progress)).await);
+        results.extend(Box::pin(legacy::advance(owner, cluster_id, declared_at, &mut progress)).await);
     }
     execute::delete_unused(
-        &owner,
+        owner,
         &before.rollouts,
         &used_config_maps(&before),
         used_config_maps(&progress),
@@ -159,12 +180,22 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
     Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
 }
 
-/// Reads the config namespace from the cluster. Returns `None` unless this object claims its path; in a recreated
-/// cluster, another object may have claimed it.
-async fn read_claimed_namespace(owner: &RolloutOwner<'_>) -> Result<Option<Declared>, Error> {
-    let found = source::fetch_namespace(owner.object, &owner.path, owner.node_client).await?;
-    let uid = owner.object.uid();
-    Ok(found.filter(|it| it.claim.as_ref().map(|claim| &claim.uid) == uid.as_ref()))
+/// Reads the config namespace from its cluster. The inner error is the delay until the next try: the cluster is unavailable,
+/// or it was recreated and `object` does not claim its path.
+async fn read_claimed_namespace(
+    object: &ConfigNamespace,
+    path: &NamespacePath,
+    context: &Context,
+) -> Result<Result<(connect::ClusterClient, Declared), Duration>, Error> {
+    let Ok(connected) = connect::to_cluster(context, &ClusterNames::referred_to_by(object)).await? else {
+        return Ok(Err(RETRY_DELAY));
+    };
+    let found = source::fetch_namespace(object, path, &connected.client).await?;
+    let uid = object.uid();
+    let claimed = found.filter(|it| it.claim.as_ref().map(|claim| &claim.uid) == uid.as_ref());
+    Ok(claimed
+        .map(|declared| (connected, declared))
+        .ok_or(STALLED_POLL_INTERVAL))
 }
 
 /// Advances the namespace's ledger, and returns the requeue delay.

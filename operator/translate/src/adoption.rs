@@ -1,14 +1,18 @@
 //! The marks of an adopted `ConfigMap`, which a deployer has created and the operator now writes.
 //!
-//! Admission keeps deployers from changing its content, the operator repairs what admission has missed, and the plugin
+//! Admission merges or ignores what deployers change, the operator repairs what admission has missed, and the plugin
 //! submits what was ignored. All that they need to know is kept in the metadata of the `ConfigMap`.
 
+mod baseline;
+#[doc(hidden)]
+pub mod deploys;
 mod edits;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeMap;
 
+use confman_api::digest::Digest;
 use confman_crds::{
     ADOPT_ANNOTATION, PAUSED_ANNOTATION, PROJECTION_CLUSTER_ANNOTATION, PROJECTION_DIGEST_ANNOTATION, PROJECTION_LABEL,
     PROJECTION_OWNER_ANNOTATION, PROJECTION_PATH_ANNOTATION, PROJECTION_REVISION_ANNOTATION,
@@ -17,8 +21,9 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde_json::Value;
 
+pub use self::deploys::report::{DeployPreview, deploy_status, preview_deploy};
 pub use self::edits::{
-    IGNORED_ANNOTATION, IgnoredChange, entries, forget_published_changes, ignored_changes, record_ignored_changes,
+    IGNORED_ANNOTATION, IgnoredChange, forget_published_changes, ignored_changes, last_deployed, record_ignored_changes,
 };
 
 /// Selects the `ConfigMap`s whose updates admission sees.
@@ -27,8 +32,10 @@ const ADOPTED_LABEL: &str = "confman.io/adopted";
 const ADDED_ANNOTATION: &str = "confman.io/added-options";
 /// The period in which the `ConfigMap` last had content that was not published, as `FROM/UNTIL`.
 pub const REPAIRED_ANNOTATION: &str = "confman.io/repaired";
-/// `kubectl apply --prune` deletes only objects that have this annotation.
-const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// The manifest of a client-side apply. `kubectl apply --prune` deletes only objects that have it.
+pub const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
+/// Object names are limited to 253 characters, of which the suffix of a copy takes 20.
+const MAX_NAME_PREFIX_CHARS: usize = 233;
 const ARGO_CD_PREFIX: &str = "argocd.argoproj.io/";
 
 /// The annotations that keep each deployer from deleting an object. Those of Argo CD are comma-separated lists.
@@ -40,13 +47,14 @@ const PRUNE_PROTECTION: [(&str, &str); 4] = [
 ];
 
 /// The annotations that a deploy must neither change nor remove.
-const OWN_ANNOTATIONS: [&str; 9] = [
+const OWN_ANNOTATIONS: [&str; 10] = [
+    deploys::DEPLOYS_ANNOTATION,
     PROJECTION_PATH_ANNOTATION,
     PROJECTION_CLUSTER_ANNOTATION,
     ADOPT_ANNOTATION,
     ADDED_ANNOTATION,
     REPAIRED_ANNOTATION,
-    edits::BASELINE_ANNOTATION,
+    baseline::BASELINE_ANNOTATION,
     PROJECTION_OWNER_ANNOTATION,
     PROJECTION_DIGEST_ANNOTATION,
     PROJECTION_REVISION_ANNOTATION,
@@ -62,7 +70,7 @@ pub fn consents_to(metadata: &ObjectMeta) -> Option<&str> {
 }
 
 pub fn is_adopted(metadata: &ObjectMeta) -> bool {
-    consents_to(metadata).is_some() && annotation(metadata, edits::BASELINE_ANNOTATION).is_some()
+    consents_to(metadata).is_some() && annotation(metadata, baseline::BASELINE_ANNOTATION).is_some()
 }
 
 pub fn is_paused(metadata: &ObjectMeta) -> bool {
@@ -74,15 +82,54 @@ pub fn import_command(namespace: &str, owner: &str, config_map: &str) -> String 
     format!("kubectl confman -n {namespace} import {owner} --from-configmap {config_map}")
 }
 
+/// Returns the bytes of each key, whether text or binary.
+pub fn entries(map: &ConfigMap) -> BTreeMap<&str, &[u8]> {
+    let texts = map
+        .data
+        .iter()
+        .flatten()
+        .map(|(key, text)| (key.as_str(), text.as_bytes()));
+    let binaries = map.binary_data.iter().flatten();
+    texts
+        .chain(binaries.map(|(key, bytes)| (key.as_str(), bytes.0.as_slice())))
+        .collect()
+}
+
+/// Identifies the content of `map`, as the annotation `confman.io/digest` does.
+pub fn content_digest(map: &ConfigMap) -> String {
+    let (no_texts, no_binaries) = (BTreeMap::new(), BTreeMap::new());
+    let texts = map.data.as_ref().unwrap_or(&no_texts);
+    Digest::of_canonical(&(texts, map.binary_data.as_ref().unwrap_or(&no_binaries))).to_string()
+}
+
+fn with_suffix(config_map: &str, suffix: &str) -> String {
+    let prefix: String = config_map.chars().take(MAX_NAME_PREFIX_CHARS).collect();
+    format!("{}-{suffix}", prefix.trim_end_matches('.'))
+}
+
+/// Names the `ConfigMap` from which the operator restores `config_map` after a deployer has deleted or replaced it.
+pub fn backup_name(config_map: &str) -> String {
+    with_suffix(config_map, "adoption")
+}
+
+/// Names the copy of `config_map` that the pods of a deploy's new template get.
+pub fn deploy_copy_name(config_map: &str, id: &str) -> String {
+    with_suffix(config_map, &format!("deploy-{id}"))
+}
+
+pub fn is_deploy_copy(config_map: &str, name: &str) -> bool {
+    let id = name.strip_prefix(&deploy_copy_name(config_map, ""));
+    id.is_some_and(|id| id.len() == deploys::ID_CHARS && id.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}
+
 /// Marks `map` as adopted by the `ConfigNamespace` `owner`. The first call takes its content for that of the deployer's
 /// manifest, and later calls only restore missing marks.
 pub fn adopt(map: &mut ConfigMap, owner: &str) {
-    edits::record_baseline(map);
+    baseline::record(map);
     let labels = map.metadata.labels.get_or_insert_default();
     labels.extend([PROJECTION_LABEL, ADOPTED_LABEL].map(|name| (name.to_owned(), "true".to_owned())));
     let annotations = map.metadata.annotations.get_or_insert_default();
     annotations.extend([ADOPT_ANNOTATION, PROJECTION_OWNER_ANNOTATION].map(|name| (name.to_owned(), owner.to_owned())));
-    annotations.remove(LAST_APPLIED_ANNOTATION);
     for (name, option) in PRUNE_PROTECTION {
         if !has_option(annotations, name, option) {
             if !name.starts_with(ARGO_CD_PREFIX) {
@@ -99,17 +146,23 @@ pub fn restore(updated: &mut ConfigMap, stored: &ConfigMap) {
     updated.data.clone_from(&stored.data);
     updated.binary_data.clone_from(&stored.binary_data);
     updated.immutable = stored.immutable;
-    let annotations = updated.metadata.annotations.get_or_insert_default();
+    restore_annotations(&mut updated.metadata, &stored.metadata);
+    adopt(updated, consents_to(&stored.metadata).unwrap_or_default());
+}
+
+/// Gives `updated` exactly those of Confman's annotations that `stored` has.
+pub fn restore_annotations(updated: &mut ObjectMeta, stored: &ObjectMeta) {
+    let annotations = updated.annotations.get_or_insert_default();
     for name in OWN_ANNOTATIONS {
         annotations.remove(name);
-        annotations.extend(annotation(&stored.metadata, name).map(|value| (name.to_owned(), value.to_owned())));
+        annotations.extend(annotation(stored, name).map(|value| (name.to_owned(), value.to_owned())));
     }
-    adopt(updated, consents_to(&stored.metadata).unwrap_or_default());
 }
 
 /// Removes all marks of a projection, and leaves the content. If Argo CD has applied the `ConfigMap`, its prune protection
 /// stays: unlike Helm and Flux, it would at once delete an object that has left Git in the meantime.
 pub fn release(metadata: &mut ObjectMeta) {
+    deploys::restore_helm_annotation(metadata);
     let mut managers = metadata
         .managed_fields
         .iter()

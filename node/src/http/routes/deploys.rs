@@ -10,7 +10,9 @@ use confman_api::problem::Problem;
 use confman_core::deploy::DeployRecord;
 use confman_core::outcome::Rejection;
 use confman_core::proposal::{Command, WithdrawDeploy};
+use confman_core::warning::Warning;
 use confman_store::SnapshotView;
+use confman_validate::{Gate, standby_warnings_for_deploy};
 use http::Response;
 
 use self::files::Plan;
@@ -39,11 +41,9 @@ pub(in crate::http) async fn admit(app: &App, ctx: &RequestContext, body: Body) 
 pub(crate) async fn check(app: &App, request: DeployRequest) -> Result<DeployVerdict, Problem> {
     app.read_barrier().await?;
     let validator = app.validator().clone();
-    let checked = app.read_blocking(move |view| {
-        Ok(Plan::new(&validator, view, &request).and_then(|plan| rehearse(&validator, view, plan)))
-    });
+    let checked = app.read_blocking(move |view| Ok(dry_run(&validator, view, &request)));
     match checked.await? {
-        Ok(_) => Ok(DeployVerdict::Accepted),
+        Ok(warnings) => Ok(verdict::accepted(&warnings)),
         Err(error) => match into_rejection(error)? {
             outdated @ Rejection::VerdictOutdated => Err(Problem::from_rejection(outdated)),
             // A dry run waits for nothing, so this is a rule that holds until the change has settled.
@@ -111,6 +111,17 @@ fn prepare(
         return Err(ValidationError::Refused(obstacle));
     }
     rehearse(validator, view, plan).map(Some)
+}
+
+fn dry_run(
+    validator: &Validator,
+    view: &SnapshotView<'_>,
+    request: &DeployRequest,
+) -> Result<Vec<Warning>, ValidationError> {
+    let plan = Plan::new(validator, view, request)?;
+    let warnings = standby_warnings_for_deploy(&Gate::new(view, validator), &plan.command)?;
+    rehearse(validator, view, plan)?;
+    Ok(warnings)
 }
 
 fn rehearse(validator: &Validator, view: &SnapshotView<'_>, plan: Plan) -> Result<Box<Command>, ValidationError> {

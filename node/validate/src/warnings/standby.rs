@@ -6,6 +6,7 @@ use std::sync::Arc;
 use confman_core::effect::{inheriting_descendants, spring_may_merge};
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::namespace::{ConfigNamespace, NamespaceSettings};
+use confman_core::proposal::PublishDeploy;
 use confman_core::publish_request::{GovernanceChange, PublishRequest, RequestState, Subject};
 use confman_core::reviewers::count_approvals;
 use confman_core::snapshot::{Snapshot, descendant_namespaces, inheritance_layers, iter_ancestry, lineage};
@@ -95,6 +96,15 @@ pub(super) fn value_warnings<V: Snapshot>(
         }
     }
     Ok(warnings)
+}
+
+/// Warns about the standby changes that `deploy` disarms. Names only those of its own namespace.
+pub fn standby_warnings_for_deploy<V: Snapshot>(
+    gate: &Gate<'_, V>,
+    deploy: &PublishDeploy,
+) -> Result<Vec<Warning>, V::Error> {
+    let is_own = |path: &NamespacePath| *path == deploy.namespace;
+    value_warnings(gate, &deploy.namespace, &deploy.values().collect(), &is_own)
 }
 
 /// Warns about the standby changes below `path` that cannot be activated once `key` is final there.

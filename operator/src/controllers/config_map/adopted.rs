@@ -1,21 +1,30 @@
 //! Decides whether a projection may take an existing `ConfigMap` over, and plans what an adopted one needs beyond its files.
 
-use confman_crds::{ConfigNamespace, PROJECTION_DIGEST_ANNOTATION, PROJECTION_OWNER_ANNOTATION};
+use confman_api::projection::Projection;
+use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::adoption::deploys::Deploys;
 use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
 
-use super::content::{content_digest, to_projection};
+use super::content::permanent_files;
+use crate::deploy::{self, is_overwritten};
 use crate::names::FIELD_MANAGER;
 use crate::reason::{Cause, Reason};
 
 /// Whether `owner` has adopted the `ConfigMap`. Its status remembers that, since a deploy can remove all marks while
 /// admission is down.
 pub(in crate::controllers) fn is_adopted_by(owner: &ConfigNamespace, map: &ObjectMeta) -> bool {
+    is_listed(owner, map.name.as_deref().unwrap_or_default())
+        || (has_consented(owner, map) && adoption::is_adopted(map))
+}
+
+pub(in crate::controllers) fn is_listed(owner: &ConfigNamespace, name: &str) -> bool {
     let mut listed = owner.status.iter().flat_map(|status| &status.adopted_config_maps);
-    listed.any(|name| Some(name) == map.name.as_ref()) || (has_consented(owner, map) && adoption::is_adopted(map))
+    listed.any(|found| found == name)
 }
 
 pub(super) fn has_consented(owner: &ConfigNamespace, map: &ObjectMeta) -> bool {
@@ -52,14 +61,15 @@ pub(super) fn check_writable(owner: &ConfigNamespace, existing: &ConfigMap, desi
     }
 }
 
-/// Completes `desired`, which is to replace `existing`.
-pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap) {
-    if is_overwritten(existing) && adoption::entries(existing) != adoption::entries(desired) {
-        adoption::record_ignored_changes(desired, existing);
-        let period = format!("{}/", overwritten_at(existing));
-        desired.annotations_mut().insert(REPAIRED_ANNOTATION.to_owned(), period);
-    }
-    adoption::forget_published_changes(desired);
+/// Whether `existing` has the content of a deploy that is yet to be merged.
+pub(super) fn has_unmerged_deploy(owner: &ConfigNamespace, existing: &ConfigMap) -> bool {
+    deploy::is_accepted(&owner.spec.projections, &existing.name_any())
+        && is_adopted_by(owner, &existing.metadata)
+        && is_overwritten(existing)
+}
+
+/// Completes `desired`, which has `files` and is to replace `existing`.
+pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap, files: &Projection) {
     desired
         .metadata
         .owner_references
@@ -68,19 +78,37 @@ pub(super) fn complete(desired: &mut ConfigMap, existing: &ConfigMap) {
         .metadata
         .managed_fields
         .clone_from(&existing.metadata.managed_fields);
-    if !adoption::disown_content(&mut desired.metadata) {
-        desired.metadata.managed_fields = None;
+    let mut deploys = Deploys::read(&ConfigMap {
+        metadata: desired.metadata.clone(),
+        ..existing.clone()
+    });
+    deploys.follow(desired, permanent_files(files));
+    deploys.write(desired);
+    if is_overwritten(existing) && adoption::entries(existing) != adoption::entries(desired) {
+        adoption::record_ignored_changes(desired, existing);
+        let period = format!("{}/", overwritten_at(existing));
+        desired.annotations_mut().insert(REPAIRED_ANNOTATION.to_owned(), period);
     }
+    adoption::forget_published_changes(desired);
+    adoption::disown_content(&mut desired.metadata);
 }
 
-/// Whether `map` has other content than the operator last gave it.
-fn is_overwritten(map: &ConfigMap) -> bool {
-    let files = to_projection(map);
-    map.annotations().get(PROJECTION_DIGEST_ANNOTATION) != Some(&content_digest(&files))
+/// Gives up the fields that a write has taken from the managers `before` it, and returns whether there were any. A server-side
+/// apply removes only the keys that its manager still has.
+pub(super) fn return_fields(written: &mut ObjectMeta, before: &[ManagedFieldsEntry]) -> bool {
+    let is_apply = |entry: &ManagedFieldsEntry| entry.operation.as_deref() == Some("Apply");
+    let appliers: Vec<_> = before.iter().filter(|entry| is_apply(entry)).cloned().collect();
+    let entries = written.managed_fields.get_or_insert_default();
+    let has_taken = appliers.iter().any(|applier| !entries.contains(applier));
+    if has_taken {
+        entries.retain(|entry| !is_apply(entry));
+        entries.extend(appliers);
+    }
+    adoption::disown_content(written) || has_taken
 }
 
 /// Returns the time of the first write by someone else after the operator's last one, or else an earlier time.
-fn overwritten_at(map: &ConfigMap) -> Timestamp {
+pub(in crate::controllers) fn overwritten_at(map: &ConfigMap) -> Timestamp {
     let times = |is_own: bool| {
         let entries = map.managed_fields().iter();
         let entries = entries.filter(move |entry| (entry.manager.as_deref() == Some(FIELD_MANAGER)) == is_own);

@@ -1,9 +1,12 @@
-//! Identifies the content of a `ConfigMap`.
+//! Identifies and converts the content of a `ConfigMap`.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use confman_api::deploy::FileContent;
 use confman_api::digest::Digest;
 use confman_api::projection::Projection;
+use confman_translate::adoption;
+use confman_translate::adoption::deploys::{Content, Deploys};
 use k8s_openapi::api::core::v1::ConfigMap;
 
 pub(in crate::controllers) fn content_digest(files: &Projection) -> String {
@@ -19,4 +22,55 @@ pub(in crate::controllers) fn to_projection(map: &ConfigMap) -> Projection {
             .collect(),
         ..Projection::default()
     }
+}
+
+fn all_files(files: &Projection) -> Content {
+    let texts = files
+        .data
+        .iter()
+        .map(|(name, text)| (name.clone(), FileContent::Text(text.clone())));
+    let binaries = files
+        .binary_data
+        .iter()
+        .map(|(name, encoded)| (name.clone(), FileContent::Binary(encoded.clone())));
+    texts.chain(binaries).collect()
+}
+
+/// Returns what `files` would be without temporary values.
+pub(in crate::controllers) fn permanent_files(files: &Projection) -> Content {
+    let mut content = all_files(files);
+    for (name, file) in &files.permanent {
+        content.remove(name);
+        content.extend(file.clone().map(|file| (name.clone(), file)));
+    }
+    content
+}
+
+/// Merges the deploys that `map` has, and the nodes lack, into the published `files`, so that no write reverts them.
+pub(in crate::controllers) fn with_unrecorded_deploys(mut files: Projection, map: Option<&ConfigMap>) -> Projection {
+    let deploys = map.filter(|map| adoption::is_adopted(&map.metadata)).map(Deploys::read);
+    let Some(mut deploys) = deploys.filter(Deploys::has_unrecorded) else {
+        return files;
+    };
+    let permanent = deploys.with_unrecorded(permanent_files(&files));
+    let published = all_files(&files);
+    let mut merged = deploys.with_unrecorded(published.clone());
+    for (name, file) in &mut files.permanent {
+        // A kill switch that sets a flag to its published value changes no line, and must win all the same.
+        if let Some(flag @ FileContent::Text(text)) = published.get(name)
+            && text.lines().count() == 1
+        {
+            merged.insert(name.clone(), flag.clone());
+        }
+        *file = permanent.get(name).cloned();
+    }
+    files.data.clear();
+    files.binary_data.clear();
+    for (name, file) in merged {
+        match file {
+            FileContent::Text(text) => files.data.insert(name, text),
+            FileContent::Binary(encoded) => files.binary_data.insert(name, encoded),
+        };
+    }
+    files
 }

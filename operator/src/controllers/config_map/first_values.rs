@@ -54,6 +54,17 @@ pub(in crate::controllers) fn has_no_keys(projection: &Projection, files: &Files
     files.data.values().all(is_empty_document) && files.binary_data.is_empty()
 }
 
+/// Names an open request for `owner` that no `ConfigSet` has made.
+pub(in crate::controllers) fn find_open_request(owner: &ConfigNamespace, context: &Context) -> Option<String> {
+    let open_request = context.stores().requests.find(|request| {
+        request.metadata.namespace == owner.metadata.namespace
+            && request.spec.namespace_ref.name == owner.name_any()
+            && request.spec.config_set_ref.is_none()
+            && !request.is_final()
+    })?;
+    Some(open_request.name_any())
+}
+
 impl FirstValues<'_> {
     /// Returns why the missing `ConfigMap` must not be created yet, if so.
     pub(in crate::controllers) async fn find_awaited(
@@ -62,6 +73,11 @@ impl FirstValues<'_> {
         context: &Context,
     ) -> Result<Option<Cause>, Error> {
         let name = &self.projection.config_map_name;
+        if super::read_deleted(self.owner, name, context).await?.is_some() {
+            let message =
+                format!("ConfigMap {name} was deleted. It returns with the next deploy, or once a workload uses it");
+            return Ok(Some(Reason::AwaitingValues.with(message)));
+        }
         let is_empty = has_no_keys(self.projection, self.files);
         // The workloads of a rollout should not start on inherited values alone either.
         if self.is_new && (is_empty || has_restart_stage(&self.owner.spec)) {
@@ -100,16 +116,8 @@ impl FirstValues<'_> {
         if !self.is_new {
             return None;
         }
-        let open_request = context.stores().requests.find(|request| {
-            request.metadata.namespace == self.owner.metadata.namespace
-                && request.spec.namespace_ref.name == self.owner.name_any()
-                && request.spec.config_set_ref.is_none()
-                && !request.is_final()
-        })?;
-        Some(awaiting(
-            name,
-            &format!("approve or withdraw request {}", open_request.name_any()),
-        ))
+        let open_request = find_open_request(self.owner, context)?;
+        Some(awaiting(name, &format!("approve or withdraw request {open_request}")))
     }
 
     /// Finds a `ConfigSet` with keys for this projection, none of which the store has.

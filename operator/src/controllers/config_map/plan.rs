@@ -66,7 +66,10 @@ pub(in crate::controllers) fn plan_write(
     }
     if adoption::is_adopted(&desired.metadata) {
         adopted::check_writable(owner, existing, &desired)?;
-        adopted::complete(&mut desired, existing);
+        if adopted::has_unmerged_deploy(owner, existing) {
+            return Ok(ConfigMapWrite::UpToDate);
+        }
+        adopted::complete(&mut desired, existing, files);
     }
     // Compare before adding the revision annotation. Otherwise every unrelated publish would rewrite the `ConfigMap`
     // and trigger its watchers.
@@ -74,7 +77,7 @@ pub(in crate::controllers) fn plan_write(
     let is_same = desired.metadata.annotations == existing.metadata.annotations
         && desired.metadata.labels == existing.metadata.labels
         && desired.metadata.owner_references == existing.metadata.owner_references
-        && desired.metadata.managed_fields.is_none()
+        && (desired.metadata.managed_fields.is_none() || desired.managed_fields() == existing.managed_fields())
         && has_same_files
         && !hold::is_foreign_to(owner, &existing.metadata, files)
         && existing.immutable != Some(true);

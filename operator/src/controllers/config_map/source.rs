@@ -151,10 +151,12 @@ fn to_files(
             {
                 files.data.remove(name);
                 files.binary_data.remove(name);
+                files.permanent.remove(name);
             }
             if !projection.files.is_empty() {
                 files.data.retain(|name, _| projection.files.contains(name));
                 files.binary_data.retain(|name, _| projection.files.contains(name));
+                files.permanent.retain(|name, _| projection.files.contains(name));
             }
             Ok(Ok(files))
         }

@@ -11,6 +11,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 use kube::runtime::reflector::ObjectRef;
 
+use super::content::with_unrecorded_deploys;
 use super::first_values::{FirstValues, was_written};
 use super::plan::{ConfigMapWrite, content_digest, plan_write};
 use super::{hold, source};
@@ -119,7 +120,8 @@ pub(in crate::controllers) async fn sync_config_map(
     {
         return Ok(Some(cause));
     }
-    write_and_cache(owner, name, files, existing, synced, context).await
+    let files = with_unrecorded_deploys(files.clone(), existing.as_ref());
+    write_and_cache(owner, name, &files, existing, synced, context).await
 }
 
 async fn write_and_cache(

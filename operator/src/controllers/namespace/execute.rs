@@ -116,7 +116,11 @@ fn required_cluster_version(spec: &ConfigNamespaceSpec) -> Option<(u16, &'static
     let has_values_path = pull_requests.as_ref().is_some_and(|it| it.values_path.is_some());
     let has_all_copies = history_retention.as_ref().is_some_and(|it| it.all_copies);
     let stage_has = |is_set: fn(&ReaderStage) -> bool| rollout.iter().flat_map(|rollout| &rollout.stages).any(is_set);
+    let accepts_deploys = projections
+        .iter()
+        .any(|projection| projection.accept_deploys == Some(true));
     let newest_first = [
+        (7, "spec.projections[].acceptDeploys", accepts_deploys),
         (5, "spec.workflow.approvers[].machines", has_machines),
         (5, "spec.rollout.stages[].restart", stage_has(|stage| stage.restart)),
         (

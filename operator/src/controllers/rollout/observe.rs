@@ -24,7 +24,8 @@ use kube::{Api, ResourceExt as _};
 
 use super::model::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::model::groups;
-use super::model::observed::{Canary, Content, Observed, StagedProjection, is_running, unfailed_changes};
+use super::model::observed::{Canary, Observed, PodAdmission, StagedProjection, is_running, unfailed_changes};
+use crate::controllers::config_map::content::with_unrecorded_deploys;
 use crate::controllers::config_map::first_values::{FirstValues, awaiting};
 use crate::controllers::config_map::{self, source};
 use crate::controllers::delivery;
@@ -67,7 +68,7 @@ impl<'a> RolloutOwner<'a> {
             canaries: self.observe_canaries(&state.view).await?,
             publications: Vec::new(),
             projections: Vec::new(),
-            has_pod_admission: Box::pin(self.has_pod_admission()).await?,
+            pod_admission: Box::pin(self.read_pod_admission()).await?,
             copies: Box::pin(self.read_copies(&stored_progress)).await?,
             plan,
             state,
@@ -114,27 +115,34 @@ impl<'a> RolloutOwner<'a> {
         Ok(Some(observed))
     }
 
-    async fn has_pod_admission(&self) -> Result<bool, Error> {
+    async fn read_pod_admission(&self) -> Result<PodAdmission, Error> {
         if self.object.spec.projections.is_empty() || !has_restart_stage(&self.object.spec) {
-            return Ok(false);
+            return Ok(PodAdmission::Off);
         }
         let client = &self.context.client;
         let read = async {
             let namespace = Api::<Namespace>::all(client.clone())
                 .get_metadata(&self.namespace())
                 .await?;
-            if namespace.labels().get(CANARY_LABEL).is_none_or(|value| value != "true") {
-                return Ok(false);
+            match namespace.labels().get(CANARY_LABEL).map(String::as_str) {
+                None => return Ok(PodAdmission::Unlabelled),
+                Some("true") => {}
+                Some(_) => return Ok(PodAdmission::Off),
             }
             let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
             let webhooks = api
                 .get_opt(WORKLOAD_WEBHOOK_CONFIGURATION)
                 .await?
                 .and_then(|found| found.webhooks);
-            Ok(webhooks.iter().flatten().any(|webhook| webhook.name == POD_WEBHOOK))
+            let has_webhook = webhooks.iter().flatten().any(|webhook| webhook.name == POD_WEBHOOK);
+            Ok(if has_webhook {
+                PodAdmission::On
+            } else {
+                PodAdmission::Off
+            })
         };
         match read.await {
-            Err(error) if is_forbidden(&error) => Ok(false),
+            Err(error) if is_forbidden(&error) => Ok(PodAdmission::Off),
             result => result.map_err(Error::kubernetes("check whether pod admission is on")),
         }
     }
@@ -168,11 +176,12 @@ impl<'a> RolloutOwner<'a> {
             };
             found.config_maps.push((name, existing));
         }
+        found.read_deploys();
         for view in &state.stage_views {
             self.render(projection, state, view.changes.clone(), &mut found).await?;
         }
         let is_new = found.is_new(self.object);
-        if is_new || found.has_foreign_config_map(self.object, state) {
+        if is_new || found.is_updating || found.has_foreign_config_map(self.object, state) {
             self.render(projection, state, unfailed_changes(state), &mut found)
                 .await?;
         }
@@ -217,7 +226,11 @@ impl<'a> RolloutOwner<'a> {
                 self.context,
             )
             .await?;
-            entry.insert(files.map(Content::from));
+            let shared = found
+                .config_maps
+                .last()
+                .and_then(|(_, map)| map.as_ref().ok()?.as_ref());
+            entry.insert(files.map(|files| with_unrecorded_deploys(files, shared).into()));
         }
         Ok(())
     }

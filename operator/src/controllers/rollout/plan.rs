@@ -14,6 +14,7 @@ mod evidence;
 mod failure;
 pub(super) mod health;
 mod holds;
+mod isolation;
 mod members;
 mod mirror;
 mod monitor;
@@ -72,6 +73,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     let mut members = members::describe(observed, facts, &maps, &mut own);
     connection::update(observed, &mut members, &mut own, facts.now);
     let copy_blocker = copies::plan(observed, &maps, &members, &mut own, &mut actions);
+    let obstacle = isolation::find_obstacle(observed, &mut own);
     let mut pass = Pass {
         observed,
         facts,
@@ -93,9 +95,10 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     let is_written = has_copies && !is_change_hidden && maps.iter().all(|map| map.is_written || map.is_deferred);
     let soak = pass.deliver(is_written, write_blocker.is_some());
     // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
-    let may_start = (is_written || write_blocker.is_some()) && !is_held;
+    let may_start = (is_written || write_blocker.is_some()) && !is_held && obstacle.is_none();
     pass.plan_moves(may_start, write_blocker.is_some());
     pass.plan_undos();
+    pass.progress.blocked = pass.progress.blocked.take().or(obstacle);
     pass.report(&soak, write_blocker);
     for (status, projection) in mirrors.iter_mut().zip(&observed.projections) {
         mirror::fill_projection(&pass, projection, status);
@@ -168,6 +171,9 @@ impl Pass<'_> {
         let attempt = self.observed.attempt().filter(|attempt| !attempt.is_urgent)?;
         if self.members.iter().any(restarts::would_spread_canary) {
             return Some("all pods must first restart without a change that has ended");
+        }
+        if isolation::is_overtaken_by_deploy(self.observed) {
+            return Some("a deploy is replacing the pods");
         }
         let is_shared = !attempt.is_for_everyone && !self.own.uses_copies && !self.observed.projections.is_empty();
         let is_unusable = |member: &Member<'_>| member.group.has_restart() && member.workload.is_err();

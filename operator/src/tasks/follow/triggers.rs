@@ -4,6 +4,7 @@ use confman_crds::ConfigNamespace;
 use futures::channel::mpsc::UnboundedSender;
 use kube::runtime::reflector::ObjectRef;
 
+use crate::deploy::has_deployer;
 use crate::rollout_phase::has_rollouts;
 use crate::runtime::caches::config_set_summary::ConfigSetSummary;
 use crate::runtime::caches::request_summary::RequestSummary;
@@ -26,7 +27,10 @@ impl Triggers {
     /// Triggers the rollout controller if `object` has a rollout or a watch. The spec counts too, because that
     /// controller's cache may have a newer status.
     pub(crate) fn trigger_rollouts(&self, object: &ConfigNamespace) {
-        if object.status.as_ref().is_some_and(has_rollouts)
+        if object
+            .status
+            .as_ref()
+            .is_some_and(|status| has_rollouts(status) || has_deployer(status))
             || object.spec.watch.is_some()
             || object.spec.rollout.is_some()
             || object.spec.projections.iter().any(|it| it.rollout.is_some())

@@ -1,27 +1,23 @@
 //! Tells a deploy of the unchanged manifest from one with new content, and keeps that content until it is published.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use confman_api::digest::Digest;
 use k8s_openapi::api::core::v1::ConfigMap;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::annotation;
+use super::baseline::short_digest;
+use super::deploys::Deploys;
+use super::deploys::files::{Edit, Winner, edit_between, set_file};
+use super::{annotation, entries};
 
-/// What the deployer's manifest is known to contain, as `KEY:VALUE` with a short digest of each, separated by spaces.
-pub(super) const BASELINE_ANNOTATION: &str = "confman.io/adopted-content";
-/// The baseline of a `ConfigMap` that the operator has had to create again. The next deploy supplies one.
-const UNKNOWN_BASELINE: &str = "unknown";
 /// The changes that were ignored, as JSON.
 pub const IGNORED_ANNOTATION: &str = "confman.io/ignored-edit";
 
 // Kubernetes limits all annotations together to 256 KiB, and a deploy must not fail for ours.
-const MAX_BASELINE_KEYS: usize = 4000;
 const MAX_IGNORED_KEYS: usize = 100;
 const MAX_TEXT_BYTES: usize = 64 * 1024;
-const SHORT_DIGEST_CHARS: usize = 8;
 
 /// What an ignored update would have done to one key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,19 +28,6 @@ pub struct IgnoredChange {
     /// The new value, unless it is binary or too large to keep.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<String>,
-}
-
-/// Returns the bytes of each key, whether text or binary.
-pub fn entries(map: &ConfigMap) -> BTreeMap<&str, &[u8]> {
-    let texts = map
-        .data
-        .iter()
-        .flatten()
-        .map(|(key, text)| (key.as_str(), text.as_bytes()));
-    let binaries = map.binary_data.iter().flatten();
-    texts
-        .chain(binaries.map(|(key, bytes)| (key.as_str(), bytes.0.as_slice())))
-        .collect()
 }
 
 /// Returns the ignored changes that are not published yet, by key.
@@ -58,91 +41,78 @@ pub fn ignored_changes(metadata: &ObjectMeta) -> BTreeMap<String, IgnoredChange>
 /// Records in `map` what `attempted` has that is neither published nor known from the manifest. This replaces the record
 /// of an earlier attempt.
 pub fn record_ignored_changes(map: &mut ConfigMap, attempted: &ConfigMap) {
-    if annotation(&map.metadata, BASELINE_ANNOTATION) == Some(UNKNOWN_BASELINE) {
-        write_baseline(&mut map.metadata, &digests(attempted));
-    }
-    let baseline = read_baseline(&map.metadata);
-    let published = entries(map);
-    let wanted = entries(attempted);
+    let mut deploys = Deploys::read(map);
+    let wanted = deploys.learn(attempted);
+    let manifest = deploys.manifest.get_or_insert_with(|| wanted.clone());
+    deploys.ignored = edit_between(manifest, &wanted);
+    // A file that is as published may just have been left alone, and says nothing of the manifest.
+    let content = &deploys.content;
+    deploys
+        .ignored
+        .retain(|key, change| change.after.as_ref() != content.get(key));
+    accept_published(&mut deploys);
+    let bytes = entries(attempted);
     let mut changes = BTreeMap::new();
     let mut text_budget = MAX_TEXT_BYTES;
-    for key in published.keys().chain(wanted.keys()).copied().collect::<BTreeSet<_>>() {
-        let digest = wanted.get(key).copied().map(short_digest);
-        let is_known =
-            wanted.get(key) == published.get(key) || digest.as_ref() == baseline.get(&short_digest(key.as_bytes()));
-        if is_known || changes.len() == MAX_IGNORED_KEYS {
-            continue;
-        }
+    for key in deploys.ignored.keys().take(MAX_IGNORED_KEYS) {
+        let digest = bytes.get(key.as_str()).copied().map(short_digest);
         let mut text = attempted.data.as_ref().and_then(|data| data.get(key)).cloned();
         match text_budget.checked_sub(json!(text).to_string().len()) {
             Some(remaining) => text_budget = remaining,
             None => text = None,
         }
-        changes.insert(key.to_owned(), IgnoredChange { digest, text });
+        changes.insert(key.clone(), IgnoredChange { digest, text });
     }
     write_ignored_changes(&mut map.metadata, &changes);
+    deploys.write(map);
 }
 
-/// Moves the ignored changes that `map` now has to the baseline, so that the same manifest is not reported again.
+/// Forgets the ignored changes that `map` now has, so that the same manifest is not reported again.
 pub fn forget_published_changes(map: &mut ConfigMap) {
     let mut changes = ignored_changes(&map.metadata);
-    if changes.is_empty() {
+    let mut deploys = Deploys::read(map);
+    if changes.is_empty() && deploys.ignored.is_empty() {
         return;
     }
-    let mut baseline = read_baseline(&map.metadata);
+    // The others were dismissed.
+    deploys.ignored.retain(|key, _| changes.contains_key(key));
+    let merged = accept_published(&mut deploys);
     let published = entries(map);
-    for (key, change) in changes.clone() {
-        if published.get(key.as_str()).copied().map(short_digest) == change.digest {
-            changes.remove(&key);
-            let key = short_digest(key.as_bytes());
-            baseline.remove(&key);
-            baseline.extend(change.digest.map(|digest| (key, digest)));
-        }
-    }
-    write_baseline(&mut map.metadata, &baseline);
+    changes.retain(|key, change| {
+        !merged.contains(key) && published.get(key.as_str()).copied().map(short_digest) != change.digest
+    });
     write_ignored_changes(&mut map.metadata, &changes);
+    deploys.write(map);
 }
 
-pub(super) fn record_baseline(map: &mut ConfigMap) {
-    if annotation(&map.metadata, BASELINE_ANNOTATION).is_some() {
-        return;
+/// Moves the ignored changes whose lines the content has into the manifest, and returns their keys.
+fn accept_published(deploys: &mut Deploys) -> Vec<String> {
+    let merged = deploys
+        .known
+        .merge(&deploys.ignored, &deploys.content, Winner::Edit)
+        .files;
+    let (published, ignored): (Edit, Edit) =
+        std::mem::take(&mut deploys.ignored)
+            .into_iter()
+            .partition(|(key, change)| {
+                let file = deploys.content.get(key);
+                let is_mergeable = deploys.known.text(change.after.as_ref()).is_some();
+                file == change.after.as_ref() || (is_mergeable && file == merged.get(key))
+            });
+    deploys.ignored = ignored;
+    for (key, change) in &published {
+        set_file(deploys.manifest.get_or_insert_default(), key, change.after.as_ref());
     }
-    let baseline = digests(map);
-    if baseline.is_empty() && map.metadata.uid.is_none() {
-        let annotations = map.metadata.annotations.get_or_insert_default();
-        annotations.insert(BASELINE_ANNOTATION.to_owned(), UNKNOWN_BASELINE.to_owned());
-    } else {
-        write_baseline(&mut map.metadata, &baseline);
-    }
+    published.into_keys().collect()
 }
 
-fn digests(map: &ConfigMap) -> BTreeMap<String, String> {
-    let entries = entries(map).into_iter();
-    entries
-        .map(|(key, value)| (short_digest(key.as_bytes()), short_digest(value)))
-        .collect()
-}
-
-fn short_digest(bytes: &[u8]) -> String {
-    let digest = Digest::of(bytes).to_string();
-    digest
-        .trim_start_matches("sha256:")
-        .chars()
-        .take(SHORT_DIGEST_CHARS)
-        .collect()
-}
-
-fn read_baseline(metadata: &ObjectMeta) -> BTreeMap<String, String> {
-    let pairs = annotation(metadata, BASELINE_ANNOTATION).unwrap_or_default().split(' ');
-    let pairs = pairs.filter_map(|pair| pair.split_once(':'));
-    pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
-}
-
-fn write_baseline(metadata: &mut ObjectMeta, baseline: &BTreeMap<String, String>) {
-    let pairs = baseline.iter().take(MAX_BASELINE_KEYS);
-    let pairs: Vec<_> = pairs.map(|(key, value)| format!("{key}:{value}")).collect();
-    let annotations = metadata.annotations.get_or_insert_default();
-    annotations.insert(BASELINE_ANNOTATION.to_owned(), pairs.join(" "));
+/// Returns the text that the manifest had for `key` before its ignored change, if that is known.
+pub fn last_deployed(map: &ConfigMap, key: &str) -> Option<String> {
+    let deploys = Deploys::read(map);
+    deploys
+        .known
+        .text(deploys.manifest.as_ref()?.get(key))
+        .map(str::to_owned)
 }
 
 fn write_ignored_changes(metadata: &mut ObjectMeta, changes: &BTreeMap<String, IgnoredChange>) {

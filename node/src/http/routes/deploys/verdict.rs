@@ -1,9 +1,10 @@
-//! Words a rejection for whoever deploys. They may have no role in the namespace, so it quotes no stored value.
+//! Words a verdict for whoever deploys. They may have no role in the namespace, so it quotes no stored value.
 
 use confman_api::deploy::DeployVerdict;
 use confman_core::outcome::Rejection;
 use confman_core::schema::Violation;
 use confman_core::setting_name::show_keys;
+use confman_core::warning::Warning;
 
 const MAX_LISTED: usize = 5;
 
@@ -24,6 +25,15 @@ pub(super) fn to_verdict(rejection: &Rejection) -> DeployVerdict {
             refuse_listing("workflow.warnings is deny", listed)
         }
         _ => refused(cause),
+    }
+}
+
+pub(super) fn accepted(warnings: &[Warning]) -> DeployVerdict {
+    if warnings.is_empty() {
+        return DeployVerdict::Accepted;
+    }
+    DeployVerdict::AcceptedWithWarning {
+        warning: show_keys(Warning::summarize(warnings)),
     }
 }
 

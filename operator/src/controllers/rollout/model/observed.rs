@@ -7,6 +7,8 @@ use confman_api::projection::{Projection as Files, Publication};
 use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView, RolloutReaderView, RolloutState};
 use confman_api::safeguards::{DEFAULT_HEALTH_DEADLINE, DEFAULT_SOAK, RolloutPlan};
 use confman_crds::{ConfigNamespace, RolloutStatus, WatchProgress, WorkloadRef};
+use confman_translate::adoption;
+use confman_translate::adoption::deploys::{Deploys, Phase};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 
@@ -29,10 +31,18 @@ pub(crate) struct Observed<'a> {
     /// More about the ledger's changes, if [`Self::needs_publications`]. Those that wait for an ancestor are left out.
     pub(crate) publications: Vec<Publication>,
     pub(crate) projections: Vec<StagedProjection>,
-    /// Whether admission is set up to see the new pods of this Kubernetes namespace.
-    pub(crate) has_pod_admission: bool,
+    pub(crate) pod_admission: PodAdmission,
     /// Those of the canaries' copies in the status that exist, by name.
     pub(crate) copies: BTreeMap<String, ConfigMap>,
+}
+
+/// Whether admission is set up to see the new pods of a Kubernetes namespace.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PodAdmission {
+    On,
+    Off,
+    /// It is off, but nobody has said so.
+    Unlabelled,
 }
 
 /// A descendant that a running stage selects.
@@ -53,9 +63,20 @@ pub(crate) struct StagedProjection {
     pub(crate) contents: BTreeMap<BTreeSet<u64>, Result<Content, Cause>>,
     /// Why its `ConfigMap`s are not to be created yet.
     pub(crate) awaited: Option<Cause>,
+    /// Whether Kubernetes is giving a deploy to the pods of a new template, none of which can be a canary.
+    pub(crate) is_updating: bool,
+    /// The ID of the last deploy that must restart nothing.
+    pub(crate) applied_deploy: Option<String>,
 }
 
 impl StagedProjection {
+    pub(crate) fn read_deploys(&mut self) {
+        let adopted = self.existing().find(|map| adoption::is_adopted(&map.metadata));
+        let deploys = adopted.map(Deploys::read).unwrap_or_default();
+        self.is_updating = deploys.pending.is_some_and(|pending| pending.phase == Phase::Updating);
+        self.applied_deploy = deploys.applied.map(|applied| applied.id);
+    }
+
     pub(crate) fn is_missing(&self) -> bool {
         self.config_maps.iter().all(|(_, map)| matches!(map, Ok(None)))
     }
@@ -75,7 +96,7 @@ impl StagedProjection {
         self.contents.get(&state.stage_views.last()?.changes)?.as_ref().ok()
     }
 
-    /// Its files once the queued and running changes are delivered. They are read only for a new or held projection.
+    /// Its files once the queued and running changes are delivered. They are read only for a new, held or updating projection.
     pub(crate) fn upcoming(&self, state: &RolloutState) -> Option<&Content> {
         self.contents.get(&unfailed_changes(state))?.as_ref().ok()
     }
@@ -146,8 +167,8 @@ impl Observed<'_> {
             {
                 own.uses_copies
             }
-            Some(own) => own.uses_copies && self.has_pod_admission,
-            None => self.has_pod_admission,
+            Some(own) => own.uses_copies && self.pod_admission == PodAdmission::On,
+            None => self.pod_admission == PodAdmission::On,
         };
         // An urgent change does not wait for admission to return.
         let mut restarts = stored.workloads.iter().flat_map(|workload| &workload.restart);

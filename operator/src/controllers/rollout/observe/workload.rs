@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use confman_api::digest::Digest;
 use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
 use confman_translate::pod_template::Reference;
 use k8s_openapi::api::apps::v1::{DaemonSet, Deployment, StatefulSet};
@@ -13,23 +12,14 @@ use serde::Deserialize as _;
 use serde_json::Value;
 
 use super::pod::{references, with_detail};
-use crate::controllers::config_map::short_digest;
 use crate::controllers::rollout::model::facts::Workload;
+use crate::template_digest::without_restarts;
 
 const PAUSED_MESSAGE: &str = "it is paused, so its pods keep the old values. Resume it with kubectl rollout resume";
 const ON_DELETE_MESSAGE: &str =
     "its updateStrategy is OnDelete. Delete its pods to give them the change, or use RollingUpdate";
 const PARTITIONED_MESSAGE: &str =
     "updateStrategy.rollingUpdate.partition keeps some pods on the old values. Lower it to 0";
-/// Prefixes of pod template annotations that only force a restart or describe the platform; the digest ignores them.
-const IGNORED_ANNOTATIONS: [&str; 4] = [
-    ROLLOUT_RESTART_ANNOTATION,
-    "kubectl.kubernetes.io/restartedAt",
-    "reloader.stakater.com/",
-    "autopilot.gke.io/",
-];
-/// Prefix of the environment variables that Stakater Reloader sets to restart pods.
-const RELOADER_VARIABLE_PREFIX: &str = "STAKATER_";
 /// Allowance for the kubelet's first backoff and a container's start.
 const CONTAINER_RESTART_SECONDS: u32 = 10;
 
@@ -126,7 +116,7 @@ fn common_fields(
             .metadata
             .as_ref()
             .and_then(|template_metadata| annotation(template_metadata, ROLLOUT_RESTART_ANNOTATION)),
-        template_digest: template_digest(template),
+        template_digest: without_restarts(template),
         min_default_soak_seconds: template.spec.as_ref().map_or(0, seconds_for_two_liveness_kills),
         is_generation_observed: observed_generation >= metadata.generation,
         // The conversion cannot fail for a selector that the API server has validated. Even if the default matched too
@@ -134,23 +124,6 @@ fn common_fields(
         selector: Selector::try_from(selector).unwrap_or_default().to_string(),
         ..Workload::default()
     }
-}
-
-fn template_digest(template: &PodTemplateSpec) -> String {
-    let mut metadata = template.metadata.clone().unwrap_or_default();
-    let is_ignored = |name: &str| IGNORED_ANNOTATIONS.iter().any(|prefix| name.starts_with(prefix));
-    let annotations = metadata.annotations.get_or_insert_default();
-    annotations.retain(|name, _| !is_ignored(name));
-    let mut spec = template.spec.clone();
-    if let Some(spec) = &mut spec {
-        let init_containers = spec.init_containers.iter_mut().flatten();
-        for container in spec.containers.iter_mut().chain(init_containers) {
-            let mut env = container.env.take().unwrap_or_default();
-            env.retain(|variable| !variable.name.starts_with(RELOADER_VARIABLE_PREFIX));
-            container.env = Some(env).filter(|env| !env.is_empty());
-        }
-    }
-    short_digest(&Digest::of_canonical(&(metadata, spec)).to_string())
 }
 
 /// Returns the seconds that the slowest liveness probe needs to kill a hung container twice, using Kubernetes' defaults

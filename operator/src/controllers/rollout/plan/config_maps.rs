@@ -50,7 +50,12 @@ pub(super) fn plan<'a>(
     if let Some(cause) = holds::find_awaited(observed, facts, projection) {
         status.blocked = None;
         status.problem = Some(to_problem(cause.clone()));
-        actions.requeue_within(SOAK_POLL_INTERVAL);
+        let is_new = projection.is_new(observed.owner);
+        actions.requeue_within(if is_new {
+            SOAK_POLL_INTERVAL
+        } else {
+            STALLED_POLL_INTERVAL
+        });
         return status;
     }
     let stored_revision = observed.stored_progress.rollout.as_ref().map(|own| own.revision);

@@ -128,6 +128,7 @@ pub(crate) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         stage: None,
         restart: None,
         reading_template: None,
+        marks: [].into(),
         unread_since: None,
     })
 }

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use confman_crds::{ROLLOUT_OPT_IN_ANNOTATION, ReaderProgress, WorkloadRef, WorkloadStatus};
+use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ReaderProgress, WorkloadRef, WorkloadStatus};
 use kube::ResourceExt as _;
 
 use super::config_maps::StagedMap;
@@ -140,6 +140,7 @@ pub(super) fn describe<'a>(
             .iter()
             .find(|group| group.has_restart() || group.config_map().is_some());
         let mut status = health::stored_or_new_status(&observed.stored_progress.workloads, &name);
+        record_marks(&mut status, facts.workloads.get(&name));
         let mut values = None;
         let workload = match (facts.workloads.get(&name), restarting) {
             (Some(Ok(workload)), _) if awaits_first_values(observed, facts, workload, maps) => {
@@ -195,6 +196,18 @@ pub(super) fn describe<'a>(
         deal_out_pods(observed, group, &mut members);
     }
     members
+}
+
+fn record_marks(status: &mut WorkloadStatus, found: Option<&Result<Workload, String>>) {
+    let Some(Ok(workload)) = found else { return };
+    let opt_in = workload
+        .opted_in_to
+        .clone()
+        .map(|owner| (ROLLOUT_OPT_IN_ANNOTATION.to_owned(), owner));
+    let reload = workload
+        .reloads
+        .then(|| (RELOAD_ANNOTATION.to_owned(), "true".to_owned()));
+    status.marks = opt_in.into_iter().chain(reload).collect();
 }
 
 /// Whether `workload` has yet to get the values that it needs to start. They need no opt-in, and there is nothing to

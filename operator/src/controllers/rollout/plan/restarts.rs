@@ -108,6 +108,7 @@ fn stored_or_new_status<'s>(
         config_maps: values.config_maps.clone(),
         values: values.initial.clone(),
         files: values.files.clone(),
+        deployed: values.deployed.clone(),
         good_annotation: workload.restart_annotation.clone(),
         ..RestartStatus::default()
     });
@@ -120,6 +121,11 @@ fn stored_or_new_status<'s>(
             status.values.clone_from(&values.all);
         }
         status.files.clone_from(&values.files);
+    }
+    if status.deployed != values.deployed {
+        status.deployed.clone_from(&values.deployed);
+        status.values.clone_from(&values.after_deploy);
+        status.spared = None;
     }
     if values.is_newly_held {
         status.values.clone_from(&values.initial);

@@ -58,6 +58,10 @@ pub(super) struct Values {
     pub(super) initial: String,
     /// Whether one of `config_maps` has just been held. Whatever it has is no reason to restart a pod.
     pub(super) is_newly_held: bool,
+    /// Identifies the last deploys that must restart nothing.
+    pub(super) deployed: Option<String>,
+    /// The values that the pods are taken to have after such a deploy.
+    pub(super) after_deploy: String,
     pub(super) exposure: Exposure,
     /// Since when a starting container can get them; `None` while a `ConfigMap` lacks them.
     pub(super) available_since: Option<Timestamp>,
@@ -126,7 +130,14 @@ pub(super) fn identify(
         .iter()
         .filter_map(|map| workload.visible_keys.get_key_value(map.name))
         .collect();
+    let deploys: Vec<_> = maps.iter().flat_map(|map| &map.projection.applied_deploy).collect();
+    let shares_canary = source == Source::Shared && canary.is_some();
     Values {
+        deployed: (!deploys.is_empty()).then(|| to_id(&deploys)),
+        after_deploy: views
+            .current()
+            .filter(|_| !shares_canary)
+            .unwrap_or_else(|| all.clone()),
         config_maps: maps.iter().map(|map| map.name.clone()).collect(),
         copied: copied.iter().map(|map| map.name.clone()).collect(),
         files: (!visible.is_empty()).then(|| to_id(&visible)),

@@ -18,7 +18,7 @@ use crate::controllers::delivery::{self, PublishedChange, ValueOrigin};
 use crate::controllers::rollout::IDLE_POLL_INTERVAL;
 use crate::controllers::rollout::model::facts::{Actions, Facts, Step};
 use crate::controllers::rollout::model::groups;
-use crate::controllers::rollout::model::observed::{Observed, StagedProjection, unfailed_changes};
+use crate::controllers::rollout::model::observed::{Observed, PodAdmission, StagedProjection, unfailed_changes};
 use crate::controllers::rollout::plan::{Planned, plan};
 use crate::controllers::rollout::plan::{blame, health};
 use crate::controllers::rollout::status::in_cluster;
@@ -201,7 +201,11 @@ impl World {
         copies.retain(|name, _| self.progress().rollout.iter().any(|own| own.copies.contains(name)));
         let mut observed = Observed {
             copies,
-            has_pod_admission: self.has_pod_admission,
+            pod_admission: if self.has_pod_admission {
+                PodAdmission::On
+            } else {
+                PodAdmission::Off
+            },
             owner: &self.owner,
             groups: groups::from_plan(&plan, &self.owner.spec),
             stored_progress: self.progress().clone(),

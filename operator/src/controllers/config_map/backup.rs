@@ -1,0 +1,83 @@
+//! Keeps a backup of each adopted `ConfigMap`. A deployer can delete it, or replace it while admission is down, and would take
+//! its marks and the base of the next merge with it.
+
+use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::adoption::{self, LAST_APPLIED_ANNOTATION};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{DeleteParams, ObjectMeta};
+use kube::{Api, Resource as _, ResourceExt as _};
+use serde_json::json;
+
+use crate::error::Error;
+use crate::runtime::context::Context;
+
+/// The metadata of the original, as JSON. On the backup itself, its labels would make deployers and sidecars act on it.
+const METADATA_ANNOTATION: &str = "confman.io/original-metadata";
+
+/// Whatever exists under the name of a backup.
+#[derive(Default)]
+pub(in crate::controllers) struct Backup(Option<ConfigMap>);
+
+impl Backup {
+    pub(in crate::controllers) async fn read(
+        owner: &ConfigNamespace,
+        name: &str,
+        context: &Context,
+    ) -> Result<Self, Error> {
+        let api = context.namespaced_api::<ConfigMap>(&owner.namespace().unwrap_or_default());
+        let found = api.get_opt(&adoption::backup_name(name)).await;
+        found
+            .map(Self)
+            .map_err(Error::kubernetes("read the backup of a ConfigMap"))
+    }
+
+    /// Returns the `ConfigMap` `name` as it was.
+    pub(in crate::controllers) fn original(&self, name: &str) -> Option<ConfigMap> {
+        let backup = self.0.as_ref()?;
+        let metadata: ObjectMeta = serde_json::from_str(backup.annotations().get(METADATA_ANNOTATION)?).ok()?;
+        (metadata.name.as_deref() == Some(name)).then(|| ConfigMap {
+            metadata,
+            ..backup.clone()
+        })
+    }
+
+    /// Brings the backup up to date with `map`, unless someone else's `ConfigMap` has its name.
+    pub(in crate::controllers) async fn write(
+        &self,
+        owner: &ConfigNamespace,
+        map: &ConfigMap,
+        context: &Context,
+    ) -> kube::Result<()> {
+        let name = adoption::backup_name(&map.name_any());
+        let mut annotations = map.annotations().clone();
+        // With it, kubectl would prune the restored `ConfigMap` again.
+        annotations.remove(LAST_APPLIED_ANNOTATION);
+        let metadata = json!({"name": map.name_any(), "labels": map.labels(), "annotations": annotations});
+        let mut backup = self.0.clone().unwrap_or_default();
+        backup.metadata.name = Some(name.clone());
+        backup.metadata.owner_references = owner.owner_ref(&()).map(|owner| vec![owner]);
+        let earlier = backup
+            .annotations_mut()
+            .insert(METADATA_ANNOTATION.to_owned(), metadata.to_string());
+        backup
+            .annotations_mut()
+            .insert(PROJECTION_OWNER_ANNOTATION.to_owned(), owner.name_any());
+        backup.data.clone_from(&map.data);
+        backup.binary_data.clone_from(&map.binary_data);
+        let api = context.namespaced_api::<ConfigMap>(&owner.namespace().unwrap_or_default());
+        match &self.0 {
+            None => api.create(&super::write_params(), &backup).await.map(drop),
+            Some(existing) if *existing == backup || earlier.is_none() => Ok(()),
+            Some(_) => api.replace(&name, &super::write_params(), &backup).await.map(drop),
+        }
+    }
+}
+
+/// Deletes the backup of the `ConfigMap` `name`, if it has one.
+pub(super) async fn delete(api: &Api<ConfigMap>, name: &str) -> kube::Result<()> {
+    let backup_name = adoption::backup_name(name);
+    if Backup(api.get_opt(&backup_name).await?).original(name).is_some() {
+        api.delete(&backup_name, &DeleteParams::default()).await?;
+    }
+    Ok(())
+}

@@ -1,0 +1,241 @@
+//! Writes the `ConfigMap`s of a planned step, and asks the nodes for their part.
+
+use std::time::Duration;
+
+use confman_api::client::OperatorClient;
+use confman_api::deploy::{DeployRequest, DeployVerdict, DeployedFile};
+use confman_crds::Projection;
+use confman_translate::adoption::deploys::{Deploys, Obstacle, Phase, Record};
+use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
+use jiff::{SignedDuration, Timestamp};
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::PostParams;
+use kube::{Api, ResourceExt as _};
+
+use super::DeployOwner;
+use super::observe::{ObservedMap, list_users};
+use super::plan::{NodeRequest, Planned};
+use crate::controllers::config_map::first_values::{find_open_request, has_no_keys};
+use crate::controllers::config_map::plan::ConfigMapWrite;
+use crate::controllers::config_map::{self, content, short_digest, source};
+use crate::deploy::templates::Users;
+use crate::deploy::{self, build_copy, write_copy};
+use crate::error::Error;
+use crate::runtime::context::EventSpec;
+
+/// The time in which a deployer also deletes the workloads of a `ConfigMap`, or creates it again.
+const DELETION_GRACE_PERIOD: Duration = Duration::from_secs(2);
+/// Admission writes a copy before its pod exists, so a younger one is not deleted.
+const MIN_COPY_AGE: SignedDuration = SignedDuration::from_secs(30);
+
+fn config_maps(owner: &DeployOwner<'_>) -> Api<ConfigMap> {
+    owner
+        .context
+        .namespaced_api(&owner.object.namespace().unwrap_or_default())
+}
+
+pub(super) async fn execute(owner: &DeployOwner<'_>, found: &ObservedMap, planned: Planned) -> Result<(), Error> {
+    let (mut map, mut deploys) = (found.map.clone(), planned.deploys);
+    let name = map.name_any();
+    if found.is_left_alone() {
+        return Ok(());
+    }
+    store(owner, &mut map, &mut deploys, planned.wrong_since).await?;
+    if let Some(cause) = planned.skipped_canary {
+        let note = format!("a deploy has changed ConfigMap {name} without a canary: {cause}");
+        let event = EventSpec::warning("CanarySkipped", format!("Deploy {name}"), note);
+        owner.context.publish_event(owner.object, event).await;
+    }
+    Box::pin(sync_copies(owner, &map, &deploys)).await?;
+    if let Err(error) = found.backup.write(owner.object, &map, owner.context).await {
+        let note = format!("ConfigMap {name} has no backup, so a reinstall cannot be merged: {error}");
+        let event = EventSpec::warning("BackupFailed", format!("Back up {name}"), note);
+        owner.context.publish_event(owner.object, event).await;
+    }
+    if let Some((nodes, request)) = owner.nodes.zip(planned.request) {
+        ask_nodes(owner, nodes, name, request, &mut deploys).await?;
+        store(owner, &mut map, &mut deploys, None).await?;
+    }
+    Ok(())
+}
+
+/// Writes `deploys` and their content to `map`, unless it has them.
+async fn store(
+    owner: &DeployOwner<'_>,
+    map: &mut ConfigMap,
+    deploys: &mut Deploys,
+    wrong_since: Option<Timestamp>,
+) -> Result<(), Error> {
+    let mut next = map.clone();
+    adoption::adopt(&mut next, &owner.object.name_any());
+    next.annotations_mut()
+        .extend(wrong_since.map(|since| (REPAIRED_ANNOTATION.to_owned(), format!("{since}/"))));
+    deploy::store(deploys, &mut next);
+    if next == *map {
+        return Ok(());
+    }
+    // Whoever has fetched files from before a deploy was recorded must still find it among the unrecorded ones.
+    let _writing = owner.context.projections.lock(owner.object).await;
+    let write = ConfigMapWrite::Replace(Box::new(next), false);
+    if let Some(stored) = Box::pin(config_map::write(owner.object, write, owner.context)).await? {
+        *map = stored;
+    }
+    Ok(())
+}
+
+async fn ask_nodes(
+    owner: &DeployOwner<'_>,
+    nodes: &OperatorClient,
+    name: String,
+    request: NodeRequest,
+    deploys: &mut Deploys,
+) -> Result<(), Error> {
+    match request {
+        NodeRequest::Withdraw(id) => {
+            let withdrawn = nodes
+                .withdraw_deploy(owner.path, &id, "a newer deploy or pod template replaces its canary")
+                .await;
+            withdrawn.map_err(Error::node("withdraw a deploy"))?;
+            deploys.staged = None;
+        }
+        NodeRequest::Record(unrecorded) => match record(owner, nodes, name, unrecorded).await? {
+            None => deploys.forget_unrecorded(),
+            obstacle => deploys.obstacle = obstacle,
+        },
+        NodeRequest::Stage(mut pending) => {
+            let request = deploy::to_request(owner.path.clone(), name, &pending, deploys.files_of(&pending));
+            pending.phase = match publish(nodes, &request).await? {
+                None => Phase::RollingOut,
+                obstacle => Phase::Waiting(obstacle),
+            };
+            deploys.pending = Some(*pending);
+        }
+    }
+    Ok(())
+}
+
+async fn record(
+    owner: &DeployOwner<'_>,
+    nodes: &OperatorClient,
+    config_map: String,
+    record: Record,
+) -> Result<Option<Obstacle>, Error> {
+    let request = DeployRequest {
+        namespace: owner.path.clone(),
+        config_map,
+        id: record.id,
+        user: record.user,
+        files: record.files,
+        is_applied: true,
+    };
+    publish(nodes, &request).await
+}
+
+async fn publish(nodes: &OperatorClient, request: &DeployRequest) -> Result<Option<Obstacle>, Error> {
+    match nodes.publish_deploy(request).await {
+        Ok(DeployVerdict::Accepted | DeployVerdict::AcceptedWithWarning { .. }) => Ok(None),
+        Ok(DeployVerdict::Waiting { cause } | DeployVerdict::Frozen { cause }) => Ok(Some(Obstacle::Temporary(cause))),
+        Ok(DeployVerdict::Refused { cause }) => Ok(Some(Obstacle::Refusal(cause))),
+        Err(error) => match error.problem().filter(|_| !error.is_transient()) {
+            Some(problem) => Ok(Some(Obstacle::Refusal(problem.detail.clone()))),
+            None => Err(Error::node("publish a deploy")(error)),
+        },
+    }
+}
+
+fn copy_names(owner: &DeployOwner<'_>, config_map: &str) -> Vec<String> {
+    let mut names = owner.context.projections.owned_names(owner.object).unwrap_or_default();
+    names.retain(|name| adoption::is_deploy_copy(config_map, name));
+    names
+}
+
+/// Updates the copies of `shared`, and deletes those that no pod needs. The newest stays for the next deploy to clean up, since
+/// its pods usually run until then.
+async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, deploys: &Deploys) -> Result<(), Error> {
+    let api = config_maps(owner);
+    let mut finished = Vec::new();
+    for name in copy_names(owner, &shared.name_any()) {
+        let Some(existing) = api
+            .get_opt(&name)
+            .await
+            .map_err(Error::kubernetes("read a ConfigMap"))?
+        else {
+            continue;
+        };
+        let created_at = existing.creation_timestamp().map(|time| time.0).unwrap_or_default();
+        let written = write_copy(&api, build_copy(shared, &name), Some(existing), &PostParams::default()).await;
+        written.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
+        finished.push((created_at, name));
+    }
+    finished.sort();
+    finished.pop();
+    finished.retain(|(created_at, _)| {
+        deploys.pending.is_none() && Timestamp::now().duration_since(*created_at) > MIN_COPY_AGE
+    });
+    delete_unused(owner, finished.into_iter().map(|(_, name)| name).collect()).await
+}
+
+async fn delete_unused(owner: &DeployOwner<'_>, names: Vec<String>) -> Result<(), Error> {
+    let namespace = owner.object.namespace().unwrap_or_default();
+    for name in names {
+        Box::pin(config_map::delete_unless_used(&namespace, &name, owner.context)).await?;
+    }
+    Ok(())
+}
+
+/// Creates a deleted `ConfigMap` again, unless its application was uninstalled with it.
+pub(super) async fn recreate_if_used(owner: &DeployOwner<'_>, original: &ConfigMap) -> Result<(), Error> {
+    let name = original.name_any();
+    for delay in [Duration::ZERO, DELETION_GRACE_PERIOD] {
+        tokio::time::sleep(delay).await;
+        if Users::of(&name, &list_users(owner).await?).is_empty() {
+            return delete_unused(owner, copy_names(owner, &name)).await;
+        }
+    }
+    let write = ConfigMapWrite::Create(Box::new(original.clone()));
+    config_map::write(owner.object, write, owner.context).await.map(drop)
+}
+
+/// Publishes the content of `map` if its projection has no values and nobody has requested any, as in a cluster that is
+/// rebuilt from Git. That lets its adoption go on.
+pub(super) async fn record_first_content(
+    owner: &DeployOwner<'_>,
+    projection: &Projection,
+    map: &ConfigMap,
+) -> Result<(), Error> {
+    let Some(nodes) = owner
+        .nodes
+        .filter(|_| find_open_request(owner.object, owner.context).is_none())
+    else {
+        return Ok(());
+    };
+    let published = source::fetch_files(owner.object, projection, nodes, owner.context).await?;
+    if !published.is_ok_and(|files| has_no_keys(projection, &files)) {
+        return Ok(());
+    }
+    let files = content::permanent_files(&content::to_projection(map)).into_iter();
+    let first = Record {
+        id: short_digest(&map.uid().unwrap_or_default().replace('-', "")),
+        user: None,
+        files: files
+            .map(|(key, file)| {
+                (
+                    key,
+                    DeployedFile {
+                        before: None,
+                        content: Some(file),
+                    },
+                )
+            })
+            .collect(),
+    };
+    if let Some(Obstacle::Refusal(cause)) = record(owner, nodes, map.name_any(), first).await? {
+        let note = format!(
+            "the content of ConfigMap {} cannot be published: {cause}",
+            map.name_any()
+        );
+        let event = EventSpec::warning("DeployRefused", format!("Deploy {}", map.name_any()), note);
+        owner.context.publish_event(owner.object, event).await;
+    }
+    Ok(())
+}

@@ -1,0 +1,167 @@
+//! Reads the adopted `ConfigMap`s of a namespace, and as much of their workloads and of the nodes as their deploys need.
+
+use confman_api::client::OperatorClient;
+use confman_api::deploy::DeployProgress;
+use confman_api::rollout::{RolloutChangeState, RolloutState};
+use confman_crds::Projection;
+use confman_translate::adoption::deploys::{Content, Deploys};
+use confman_translate::reader_rollout::has_restart_stage;
+use confman_translate::users::{self, User};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::ResourceExt as _;
+
+use super::DeployOwner;
+use crate::controllers::config_map::backup::Backup;
+use crate::controllers::config_map::{self, adopted, content, hold, source};
+use crate::deploy::is_overwritten;
+use crate::error::{Error, with_causes};
+
+#[derive(Default)]
+pub(super) struct Observed {
+    pub maps: Vec<ObservedMap>,
+    /// The adopted `ConfigMap`s that were deleted, from their backups.
+    pub deleted: Vec<ConfigMap>,
+    /// The `ConfigMap`s that accept deploys, and await their adoption.
+    pub unadopted: Vec<(Projection, ConfigMap)>,
+    /// Listed only while a deploy is pending or staged.
+    pub users: Vec<User>,
+    pub now: Timestamp,
+}
+
+pub(super) struct ObservedMap {
+    pub map: ConfigMap,
+    pub deploys: Deploys,
+    pub backup: Backup,
+    pub accepts_deploys: bool,
+    /// `None` if no deploy needs the nodes, they do not answer, or the `ConfigMap` is held.
+    pub store: Option<Store>,
+}
+
+impl ObservedMap {
+    /// Whether it has content that is not to be taken for a deploy, or cannot be merged yet.
+    pub(super) fn is_left_alone(&self) -> bool {
+        let can_merge = self.store.is_some() || self.backup.original(&self.map.name_any()).is_some();
+        is_overwritten(&self.map) && !(self.accepts_deploys && can_merge)
+    }
+}
+
+/// What the nodes know of one `ConfigMap`.
+pub(super) struct Store {
+    /// The progress of the staged deploy.
+    pub progress: DeployProgress,
+    /// Its permanent files as all pods get them, and then without the changes that are baking.
+    pub permanent: Vec<Content>,
+    /// Whether any change of the namespace is queued, running or baking.
+    pub is_busy: bool,
+    pub is_blocked: bool,
+}
+
+pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> {
+    let (object, context) = (owner.object, owner.context);
+    let mut observed = Observed::default();
+    for projection in &object.spec.projections {
+        let name = &projection.config_map_name;
+        let accepts_deploys = projection.accept_deploys == Some(true);
+        if !accepts_deploys && !adopted::is_listed(object, name) {
+            continue;
+        }
+        match config_map::read(object, name, context).await? {
+            None => observed
+                .deleted
+                .extend(config_map::read_deleted(object, name, context).await?),
+            Some(map) if adopted::awaits_adoption(object, &map) => observed.unadopted.push((projection.clone(), map)),
+            Some(map) if !adopted::is_adopted_by(object, &map.metadata) => {}
+            Some(map) => {
+                let deploys = Deploys::read(&map);
+                observed.maps.push(ObservedMap {
+                    store: Box::pin(read_store_if_needed(owner, projection, &map, &deploys)).await?,
+                    backup: Backup::read(object, name, context).await?,
+                    accepts_deploys,
+                    deploys,
+                    map,
+                });
+            }
+        }
+    }
+    if observed
+        .maps
+        .iter()
+        .any(|found| found.deploys.pending.is_some() || found.deploys.staged.is_some())
+    {
+        observed.users = list_users(owner).await?;
+    }
+    observed.now = Timestamp::now();
+    Ok(observed)
+}
+
+pub(super) async fn list_users(owner: &DeployOwner<'_>) -> Result<Vec<User>, Error> {
+    let namespace = owner.object.namespace().unwrap_or_default();
+    let listed = Box::pin(users::list(&owner.context.client, &namespace)).await;
+    listed.map_err(Error::kubernetes("list the users of a ConfigMap"))
+}
+
+async fn read_store_if_needed(
+    owner: &DeployOwner<'_>,
+    projection: &Projection,
+    map: &ConfigMap,
+    deploys: &Deploys,
+) -> Result<Option<Store>, Error> {
+    let is_needed =
+        deploys.pending.is_some() || deploys.staged.is_some() || deploys.has_unrecorded() || is_overwritten(map);
+    let Some(nodes) = owner.nodes.filter(|_| is_needed) else {
+        return Ok(None);
+    };
+    match read_store(owner, nodes, projection, map, deploys).await {
+        Err(error) if !matches!(error, Error::RolloutMoved) => {
+            tracing::warn!(error = with_causes(&error), "a deploy goes on without the nodes");
+            Ok(None)
+        }
+        result => result,
+    }
+}
+
+async fn read_store(
+    owner: &DeployOwner<'_>,
+    nodes: &OperatorClient,
+    projection: &Projection,
+    map: &ConfigMap,
+    deploys: &Deploys,
+) -> Result<Option<Store>, Error> {
+    let (object, context) = (owner.object, owner.context);
+    let progress = match &deploys.staged {
+        Some(staged) => nodes
+            .get_deploy(owner.path, &staged.deploy.id)
+            .await
+            .map_err(Error::node("read a deploy"))?,
+        None => DeployProgress::Unknown,
+    };
+    let rollout = nodes
+        .get_rollout(owner.path)
+        .await
+        .map_err(Error::node("read a rollout"))?;
+    let mut views = Vec::new();
+    if let Some(RolloutState { view, stage_views, .. }) = rollout.as_ref().filter(|_| has_restart_stage(&object.spec)) {
+        for stage in stage_views.last_chunk::<2>().into_iter().flatten() {
+            views.push(
+                source::fetch_stage_files(object, projection, view.revision, &stage.changes, nodes, context).await?,
+            );
+        }
+    } else {
+        views.push(source::fetch_files(object, projection, nodes, context).await?);
+    }
+    let views: Vec<_> = views.into_iter().collect::<Result<_, _>>().unwrap_or_default();
+    if views
+        .first()
+        .is_none_or(|files| hold::is_foreign_to(object, &map.metadata, files))
+    {
+        return Ok(None);
+    }
+    let mut changes = rollout.iter().flat_map(|rollout| &rollout.view.changes);
+    Ok(Some(Store {
+        progress,
+        permanent: views.iter().map(content::permanent_files).collect(),
+        is_busy: changes.any(|change| change.state != RolloutChangeState::Failed),
+        is_blocked: rollout.iter().any(|rollout| rollout.view.blocked.is_some()),
+    }))
+}
