@@ -149,6 +149,8 @@ func (a *argoCD) expectInSync() {
 func (a *argoCD) followAdvice(printed string) {
 	const options = "ServerSideDiff=true,IncludeMutationWebhook=true"
 	if strings.Contains(printed, options) {
+		a.team.check(contains(printed, "ServerSideApply=true"))
+		a.switchToServerSideApply()
 		a.team.check(a.team.write(http.MethodPatch, a.application, annotation("argocd.argoproj.io/compare-options", options)))
 		return
 	}
@@ -158,6 +160,14 @@ func (a *argoCD) followAdvice(printed string) {
 		ignored = append(ignored, fields{"kind": "ConfigMap", "name": name, "jsonPointers": []string{"/data", "/binaryData"}})
 	}
 	a.ignore(ignored)
+}
+
+func (a *argoCD) switchToServerSideApply() {
+	options := fields{"syncOptions": []string{"ServerSideApply=true"}}
+	a.team.check(a.team.write(http.MethodPatch, a.application, fields{
+		"spec": fields{"syncPolicy": options}, "operation": fields{"sync": options},
+	}))
+	a.lastSync = syncStart(a.refresh())
 }
 
 func (a *argoCD) dropAdvice() { a.ignore(nil) }

@@ -6,6 +6,8 @@
 mod execute;
 mod observe;
 mod plan;
+#[cfg(test)]
+mod tests;
 
 use std::time::Duration;
 

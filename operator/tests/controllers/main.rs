@@ -6,6 +6,7 @@ mod cluster;
 mod crashes;
 mod day_two;
 mod delegations;
+mod deploys;
 mod fan_out;
 mod faults;
 mod governance;

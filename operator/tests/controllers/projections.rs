@@ -161,6 +161,7 @@ async fn removing_projections_keeps_used_and_adopted_config_maps() {
         .change_namespace("payments", "platform", json!({"projections": []}))
         .await;
     maps.wait_gone("unused").await;
+    maps.wait_gone("adopted-adoption").await;
     wait_data(&world, "nightly", "api-version", "v2").await;
     let released = wait_data(&world, "adopted", "api-version", "v2").await;
     assert!(

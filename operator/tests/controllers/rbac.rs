@@ -137,6 +137,7 @@ fn rbac_rules_match_snapshot() {
             EVICT_ROLE,
             "confman-projector",
             "confman-admission",
+            "confman-deploys",
         ]
         .contains(&&*name);
         let rules = object.data["rules"].as_array().filter(|_| is_service_role);

@@ -202,6 +202,7 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::DecideRolloutRoot
         | RouteId::ReadSchema => 404,
         RouteId::AddComment => 201,
+        RouteId::AdmitDeploy => 401,
         // The request is already published.
         RouteId::DecidePublishRequest => 409,
         RouteId::ReadConfig
@@ -261,6 +262,9 @@ fn status_for_viewer(route: &Route) -> u16 {
         | RouteId::MoveRollout
         | RouteId::ObserveRollout
         | RouteId::ReportFailedDeploys
+        | RouteId::PublishDeploy
+        | RouteId::ReadDeploy
+        | RouteId::WithdrawDeploy
         | RouteId::Follow
         | RouteId::ReleaseNamespace
         | RouteId::SubmitRequest

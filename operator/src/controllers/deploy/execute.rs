@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use confman_api::client::OperatorClient;
 use confman_api::deploy::{DeployRequest, DeployVerdict, DeployedFile};
+use confman_api::digest::Digest;
 use confman_crds::Projection;
 use confman_translate::adoption::deploys::{Deploys, Obstacle, Phase, Record};
 use confman_translate::adoption::{self, REPAIRED_ANNOTATION};
@@ -215,7 +216,7 @@ pub(super) async fn record_first_content(
     }
     let files = content::permanent_files(&content::to_projection(map)).into_iter();
     let first = Record {
-        id: short_digest(&map.uid().unwrap_or_default().replace('-', "")),
+        id: short_digest(&Digest::of_canonical(&(map.uid(), map.resource_version())).to_string()),
         user: None,
         files: files
             .map(|(key, file)| {

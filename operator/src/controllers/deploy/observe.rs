@@ -24,7 +24,7 @@ pub(super) struct Observed {
     pub deleted: Vec<ConfigMap>,
     /// The `ConfigMap`s that accept deploys, and await their adoption.
     pub unadopted: Vec<(Projection, ConfigMap)>,
-    /// Listed only while a deploy is pending or staged.
+    /// Listed only while a deploy is in progress.
     pub users: Vec<User>,
     pub now: Timestamp,
 }
@@ -84,11 +84,7 @@ pub(super) async fn observe(owner: &DeployOwner<'_>) -> Result<Observed, Error> 
             }
         }
     }
-    if observed
-        .maps
-        .iter()
-        .any(|found| found.deploys.pending.is_some() || found.deploys.staged.is_some())
-    {
+    if observed.maps.iter().any(|found| found.deploys.is_in_progress()) {
         observed.users = list_users(owner).await?;
     }
     observed.now = Timestamp::now();
@@ -107,8 +103,7 @@ async fn read_store_if_needed(
     map: &ConfigMap,
     deploys: &Deploys,
 ) -> Result<Option<Store>, Error> {
-    let is_needed =
-        deploys.pending.is_some() || deploys.staged.is_some() || deploys.has_unrecorded() || is_overwritten(map);
+    let is_needed = deploys.is_in_progress() || deploys.has_unrecorded() || is_overwritten(map);
     let Some(nodes) = owner.nodes.filter(|_| is_needed) else {
         return Ok(None);
     };

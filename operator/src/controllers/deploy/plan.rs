@@ -12,12 +12,14 @@ use kube::ResourceExt as _;
 use super::observe::{Observed, ObservedMap, Store};
 use crate::controllers::config_map::adopted::overwritten_at;
 use crate::deploy::is_overwritten;
-use crate::deploy::templates::{Progress, Users};
+use crate::deploy::templates::{Progress, Replicas, Users};
 
 /// How long after a `ConfigMap` the workloads and other `ConfigMap`s of the same deploy usually arrive.
 const GRACE_PERIOD: SignedDuration = SignedDuration::from_secs(10);
 /// How long a new deploy waits for nodes that do not answer.
 const MAX_WAIT_FOR_NODES: SignedDuration = SignedDuration::from_secs(30);
+/// By this time after a rollback, its grace period is over and the rollout has begun its restart.
+const RESTART_DELAY: SignedDuration = SignedDuration::from_secs(17);
 const FAST_POLL_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 const FAST_POLL_INTERVAL: Duration = Duration::from_secs(2);
 const SLOW_POLL_INTERVAL: Duration = Duration::from_secs(15);
@@ -50,6 +52,7 @@ impl Planned {
         match self.deploys.pending.as_ref().map(|pending| &pending.phase) {
             Some(Phase::Waiting(None) | Phase::Updating) if is_recent => Some(FAST_POLL_INTERVAL),
             Some(Phase::Waiting(_) | Phase::Updating | Phase::RollingOut) => Some(SLOW_POLL_INTERVAL),
+            None if self.deploys.restarting_since.is_some() => Some(SLOW_POLL_INTERVAL),
             Some(Phase::Undone(_)) | None => self.deploys.has_unrecorded().then_some(SLOW_POLL_INTERVAL),
         }
     }
@@ -107,6 +110,11 @@ fn follow(observed: &Observed, found: &ObservedMap) -> Planned {
     planned.deploys.settle();
     if let Some(store) = &found.store {
         follow_rollout(&mut planned.deploys, &store.progress);
+        let has_old_pods = users.workloads().any(|workload| Replicas::of(workload).has_old_pods());
+        planned
+            .deploys
+            .restarting_since
+            .take_if(|since| !has_old_pods && observed.now.duration_since(*since) > RESTART_DELAY);
     }
     follow_workloads(&mut planned, &users, observed.now);
     if let Some(due) = find_due(&planned.deploys, observed.now).cloned() {

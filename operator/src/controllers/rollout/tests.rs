@@ -20,6 +20,7 @@ use serde_json::{Value, json};
 
 use self::simulation::World;
 use self::workloads::{FakeWorkload, Reads};
+use crate::controllers::rollout::model::observed::PodAdmission;
 
 /// Writes per reconcile before the operator is killed: unlimited, one or two.
 const WRITE_LIMITS: [usize; 3] = [usize::MAX, 1, 2];
@@ -85,7 +86,7 @@ fn onboarded(reads: Reads) -> World {
 /// Like [`onboarded_with`] one workload, in a Kubernetes namespace that has opted in to pod admission.
 fn admitted(workload: FakeWorkload, overrides: &Value) -> World {
     let mut world = onboarded_with(vec![workload], overrides);
-    world.has_pod_admission = true;
+    world.pod_admission = PodAdmission::On;
     world
 }
 

@@ -28,7 +28,7 @@ pub use self::manifest::Update;
 pub use self::report::list_keys;
 
 pub(super) const ID_CHARS: usize = 12;
-/// Beyond this, the two oldest unrecorded deploys become one.
+/// Beyond this, two unrecorded deploys become one.
 const MAX_UNRECORDED: usize = 8;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,6 +51,8 @@ pub struct Deploys {
     pub obstacle: Option<Obstacle>,
     /// The last deploy that reached the content as in plain Kubernetes, and so must restart nothing.
     pub applied: Option<Applied>,
+    /// The time of a rollback, until the operator has restarted the pods for it.
+    pub restarting_since: Option<Timestamp>,
     /// The value of an annotation of Helm, while the `ConfigMap` goes without it.
     helm_namespace: Option<String>,
     /// Identifies the last manifest of a client-side apply that was seen while a deploy is pending.
@@ -370,6 +372,7 @@ impl Deploys {
         }
         self.content = outcome.content.files;
         self.temporary = edit_between(&outcome.permanent, &self.content);
+        self.restarting_since = (pods == Pods::Restart).then_some(deploy.at);
         if pods == Pods::Keep {
             self.applied = Some(Applied {
                 id: deploy.id.clone(),
@@ -394,11 +397,16 @@ impl Deploys {
     fn add_unrecorded(&mut self, newest: Unrecorded) {
         self.obstacle = None;
         self.unrecorded.push(newest);
-        if self.unrecorded.len() > MAX_UNRECORDED {
-            let oldest = self.unrecorded.remove(0);
-            if let Some(next) = self.unrecorded.first_mut() {
-                next.edit = join(&oldest.edit, &next.edit);
-            }
+        if self.unrecorded.len() <= MAX_UNRECORDED {
+            return;
+        }
+        // Joining two deploys with a hotfix between them would let that hotfix win over the second.
+        let is_seamless =
+            |pair: &[Unrecorded]| matches!(pair, [first, second] if files::follows(&first.edit, &second.edit));
+        let position = self.unrecorded.windows(2).position(is_seamless).unwrap_or(0);
+        let earlier = self.unrecorded.remove(position);
+        if let Some(next) = self.unrecorded.get_mut(position) {
+            next.edit = join(&earlier.edit, &next.edit);
         }
     }
 
@@ -450,6 +458,10 @@ impl Deploys {
                 manifest_before: None,
             });
         }
+    }
+
+    pub const fn is_in_progress(&self) -> bool {
+        self.pending.is_some() || self.staged.is_some() || self.restarting_since.is_some()
     }
 
     pub const fn has_unrecorded(&self) -> bool {

@@ -1,6 +1,7 @@
 //! A deploy is a direct write of several keys, which waits for unfinished changes and ends as a whole.
 
 use std::collections::BTreeSet;
+use std::process::Command;
 use std::time::Duration;
 
 use confman_api::client::{Client, ClientOptions, Credential};
@@ -8,12 +9,15 @@ use confman_api::deploy::{DEPLOYS_LABEL, DeployProgress, DeployRequest, DeployVe
 use confman_api::projection::{FailedRollout, Projection, ProjectionFormat, ProjectionQuery};
 use confman_core::digest::Digest;
 use confman_core::ids::{RequestId, Timestamp};
+use confman_launcher::processes::workspace_binary;
 use confman_node::time::now;
 use serde_json::{Value, json};
 
 use super::site::{REGION, Site, auto_undo};
 use crate::delivery::rollouts::parse;
 use crate::inheritance::tree::{merged, users};
+use crate::observability::audit::assert_verify;
+use crate::storage::recovery::assert_succeeded;
 
 /// The folder `web` of the region accepts deploys, and has the file `a` with the text `old`.
 async fn accepting(governance: Value, has_rollout: bool) -> Site {
@@ -54,6 +58,24 @@ fn deploy(site: &Site, id: u8, files: &[(&str, Option<&str>, &str)]) -> DeployRe
 
 async fn publish(site: &Site, deploy: &DeployRequest) -> DeployVerdict {
     site.operator.publish_deploy(deploy).await.expect("a verdict")
+}
+
+fn anonymous_client(site: &Site) -> Client {
+    let options = ClientOptions {
+        endpoints: vec![format!("http://{}", site.tree.cluster().http_address(0))],
+        credential: Credential::Anonymous,
+        ca_pem: None,
+        timeout: Duration::from_secs(15),
+    };
+    Client::new(&options).expect("a client")
+}
+
+async fn dry_run(site: &Site, deploy: &DeployRequest) -> DeployVerdict {
+    let stamp = site.tree.cluster().stamper.deploy_check(deploy, now());
+    anonymous_client(site)
+        .admit_deploy(deploy, &stamp)
+        .await
+        .expect("a verdict")
 }
 
 async fn progress(site: &Site, deploy: &DeployRequest) -> DeployProgress {
@@ -193,13 +215,7 @@ async fn dry_run_needs_a_recent_stamp_and_sees_rules_inside_files() {
     let rules = json!([{"keys": ["db.*"], "subjects": users(&["pia"])}]);
     let site = accepting(json!({"workflow": {"approvers": rules}}), false).await;
     let cluster = site.tree.cluster();
-    let options = ClientOptions {
-        endpoints: vec![format!("http://{}", cluster.http_address(0))],
-        credential: Credential::Anonymous,
-        ca_pem: None,
-        timeout: Duration::from_secs(15),
-    };
-    let client = Client::new(&options).expect("a client");
+    let client = anonymous_client(&site);
     let allowed = deploy(&site, 1, &[("a", Some("outdated"), "new")]);
     let guarded = deploy(&site, 2, &[("application.yaml", None, "db:\n  pool: 1\n")]);
     let stamp = cluster.stamper.deploy_check(&allowed, now());
@@ -215,4 +231,84 @@ async fn dry_run_needs_a_recent_stamp_and_sees_rules_inside_files() {
         .admit_deploy(&guarded, &cluster.stamper.deploy_check(&guarded, now()))
         .await;
     assert!(matches!(verdict, Ok(DeployVerdict::Refused { .. })), "{verdict:?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dry_run_names_the_switch_that_it_disarms_and_no_value() {
+    let site = accepting(json!({}), false).await;
+    site.standby(REGION, json!({"web¦a": "value-of-standby"})).await;
+    let elsewhere = deploy(&site, 1, &[("a", Some("old"), "old"), ("b", None, "new")]);
+    assert_eq!(dry_run(&site, &elsewhere).await, DeployVerdict::Accepted);
+    let request = deploy(&site, 2, &[("a", Some("old"), "value-of-deploy")]);
+    let verdict = json!(dry_run(&site, &request).await);
+    let warning = verdict["warning"].as_str().expect("a warning");
+    for part in ["web/a", "standby change switch", "submit it again"] {
+        assert!(warning.contains(part), "{warning}");
+    }
+    assert!(!warning.contains("value-of"), "{warning}");
+    assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn approver_rules_compare_a_deploy_with_the_file_beneath_a_switch() {
+    let rules = json!([{"keys": ["db.*"], "subjects": users(&["pia"])}]);
+    let site = accepting(json!({"workflow": {"approvers": rules}}), false).await;
+    let file = |pool: u8, port: u8| format!("db:\n  pool: {pool}\nport: {port}\n");
+    let permanent = file(5, 80);
+    site.publish(REGION, json!({"web¦application.yaml": permanent})).await;
+    let standby = site.standby(REGION, json!({"web¦application.yaml": file(0, 80)})).await;
+    let activation = site.activate(&standby).await;
+
+    let keeps_switch = deploy(&site, 1, &[("application.yaml", Some(&permanent), &file(0, 81))]);
+    let verdict = dry_run(&site, &keeps_switch).await;
+    assert!(matches!(verdict, DeployVerdict::Refused { .. }), "{verdict:?}");
+    let unguarded = deploy(&site, 2, &[("application.yaml", Some(&permanent), &file(5, 81))]);
+    let verdict = dry_run(&site, &unguarded).await;
+    assert!(
+        matches!(verdict, DeployVerdict::AcceptedWithWarning { .. }),
+        "{verdict:?}"
+    );
+    assert!(matches!(
+        publish(&site, &unguarded).await,
+        DeployVerdict::Waiting { .. }
+    ));
+    site.undo(&activation).await;
+    assert_eq!(publish(&site, &unguarded).await, DeployVerdict::Accepted);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn both_verifiers_accept_withdrawn_applied_and_staged_deploys() {
+    let site = accepting(json!({}), true).await;
+    let withdrawn = deploy(&site, 1, &[("a", Some("old"), "bad"), ("b", None, "bad")]);
+    assert_eq!(publish(&site, &withdrawn).await, DeployVerdict::Accepted);
+    site.operator
+        .withdraw_deploy(&withdrawn.namespace, &withdrawn.id, "replaced")
+        .await
+        .expect("it is withdrawn");
+    let applied = DeployRequest {
+        is_applied: true,
+        user: None,
+        ..deploy(&site, 2, &[("a", Some("old"), "new")])
+    };
+    let staged = deploy(&site, 3, &[("a", Some("new"), "newer")]);
+    for request in [&applied, &staged] {
+        assert_eq!(publish(&site, request).await, DeployVerdict::Accepted);
+    }
+
+    let path = format!("/audit{}", site.paths[REGION]);
+    let export = site
+        .tree
+        .user("ada")
+        .get(&path)
+        .header("accept", "application/jsonl")
+        .await;
+    export.assert_status(200);
+    for request in [withdrawn, applied, staged] {
+        assert!(export.text.contains(&format!("unreviewed deploy {}", request.id)));
+    }
+    assert_verify(&["-"], &export.text, 0, "");
+    let file = site.tree.cluster().path("deploys.jsonl");
+    std::fs::write(&file, &export.text).expect("the export can be written");
+    let verifier = workspace_binary("audit-verifier").expect("the independent verifier");
+    assert_succeeded(&Command::new(verifier).arg(file).output().expect("it runs"));
 }

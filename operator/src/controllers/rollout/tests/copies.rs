@@ -7,6 +7,7 @@ use super::nodes::Publish;
 use super::simulation::World;
 use super::workloads::{BAD, FakeWorkload, Fault, NEEDS_CURE};
 use super::{DIRECTORY, ENV_FROM, WRITE_LIMITS, admitted, onboarded_spec, web};
+use crate::controllers::rollout::model::observed::PodAdmission;
 
 fn uids(world: &World) -> Vec<String> {
     world.pods().map(|pod| pod.seen.uid.clone()).collect()
@@ -124,7 +125,7 @@ fn stage_for_all_remaining_pods_keeps_the_first_canary() {
     let second = onboarded_spec(&workloads, &json!({"name": "both", "pods": 2}))["rollout"]["stages"][0].take();
     spec["rollout"]["stages"].as_array_mut().expect("stages").push(second);
     let mut world = World::new(spec, workloads);
-    world.has_pod_admission = true;
+    world.pod_admission = PodAdmission::On;
     world.publish("colour", "red");
     world.deliver(&[]);
     assert_eq!(world.reached("red"), [2]);
@@ -135,7 +136,7 @@ fn opting_out_during_a_stage_spreads_nothing() {
     let mut world = admitted(web(DIRECTORY), &json!({"soak": "60s"}));
     world.publish("colour", "red");
     world.run_until_status("Soaking", "");
-    world.has_pod_admission = false;
+    world.pod_admission = PodAdmission::Off;
     world.run(30);
     assert_eq!((world.colour_in("shop"), world.reached("red")), ("blue", vec![1]));
     world.deliver(&[]);

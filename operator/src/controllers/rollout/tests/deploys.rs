@@ -9,6 +9,7 @@ use super::nodes::Publish;
 use super::simulation::World;
 use super::workloads::{Reads, at};
 use super::{BAKE, ENV_FROM, WRITE_LIMITS, admitted, onboarded, onboarded_spec, web};
+use crate::controllers::rollout::model::observed::PodAdmission;
 
 fn deploy_with(world: &mut World, config_map: &'static str) {
     let stale = world.config_maps["shop"].clone();
@@ -109,4 +110,45 @@ fn status_that_counted_all_files_causes_no_restart() {
     world.workloads[0].spec.visible_keys = [("shop".to_owned(), ["colour".to_owned()].into())].into();
     world.deliver(&[]);
     assert_eq!(world.restarts(), [1]);
+}
+
+fn without_namespace_label() -> World {
+    let mut world = admitted(web(ENV_FROM), &Value::Null);
+    world.reconcile();
+    world.pod_admission = PodAdmission::Unlabelled;
+    world
+}
+
+#[test]
+fn lost_namespace_label_blocks_ordinary_changes_until_it_is_set() {
+    for decision in [PodAdmission::On, PodAdmission::Off] {
+        let mut world = without_namespace_label();
+        world.publish("colour", "red");
+        world.run_until_status("RolloutBlocked", "kubectl label namespace apps");
+        world.run(3 * BAKE);
+        assert_eq!(world.reached("red"), [0]);
+        world.pod_admission = decision;
+        world.deliver(&[]);
+    }
+}
+
+#[test]
+fn lost_namespace_label_blocks_no_urgent_change_or_switch() {
+    for how in [Publish::Urgent, Publish::Activation] {
+        let mut world = without_namespace_label();
+        world.publish("colour", "red");
+        world.run_until_status("RolloutBlocked", "kubectl label namespace apps");
+        world.publish_as(how, "switch", "on");
+        world.run_until(|world| world.all_have("on"));
+        world.run(3 * BAKE);
+        assert_eq!(world.reached("red"), [0]);
+    }
+}
+
+#[test]
+fn namespace_that_never_had_the_label_is_not_blocked() {
+    let mut world = onboarded(ENV_FROM);
+    world.pod_admission = PodAdmission::Unlabelled;
+    world.publish("colour", "red");
+    world.deliver(&[]);
 }

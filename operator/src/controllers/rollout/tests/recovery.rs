@@ -10,6 +10,7 @@ use super::nodes::Publish;
 use super::simulation::World;
 use super::workloads::{BAD, FakeWorkload, Fault, HANGS, NEEDS_CURE};
 use super::{DIRECTORY, ENV_FROM, WRITE_LIMITS, admitted, onboarded, onboarded_with, projected, web};
+use crate::controllers::rollout::model::observed::PodAdmission;
 
 fn pod_uids(world: &World) -> Vec<String> {
     world.pods().map(|pod| pod.seen.uid.clone()).collect()
@@ -101,9 +102,9 @@ fn change_that_was_lost_in_its_canary_does_not_spread() {
 }
 
 /// Returns a world whose last good values have `harm`, and whose pods are in a restart that cannot finish.
-fn down_on_last_good_values(workload: FakeWorkload, has_pod_admission: bool, harm: &str) -> World {
+fn down_on_last_good_values(workload: FakeWorkload, pod_admission: PodAdmission, harm: &str) -> World {
     let mut world = onboarded_with(vec![workload], &serde_json::json!({"deadline": "10m"}));
-    world.has_pod_admission = has_pod_admission;
+    world.pod_admission = pod_admission;
     let mut without_pods = onboarded_with(
         vec![FakeWorkload::new(world.workloads[0].name.kind, "web", ENV_FROM, 0)],
         &serde_json::json!({"deadline": "10m"}),
@@ -123,10 +124,10 @@ fn down_on_last_good_values(workload: FakeWorkload, has_pod_admission: bool, har
 #[test]
 fn repair_of_a_workload_that_is_down_starts_at_once_and_stays() {
     for kind in [Deployment, StatefulSet] {
-        for has_pod_admission in [true, false] {
+        for pod_admission in [PodAdmission::On, PodAdmission::Off] {
             for harm in [HANGS, BAD] {
                 let workload = FakeWorkload::new(kind, "web", ENV_FROM, 3);
-                let mut world = down_on_last_good_values(workload, has_pod_admission, harm);
+                let mut world = down_on_last_good_values(workload, pod_admission, harm);
                 world.publish("colour", "red");
                 let seconds = world.run_until(|world| world.pods().any(|pod| pod.seen.is_ready));
                 assert!(seconds < 15, "{seconds} s");
@@ -168,7 +169,7 @@ fn change_that_cures_one_workload_and_harms_another_stays_in_its_stage() {
     let mut cured = FakeWorkload::new(Deployment, "web", ENV_FROM, 3);
     cured.deploy(NEEDS_CURE);
     let mut world = onboarded_with(vec![cured, harmed], &Value::Null);
-    world.has_pod_admission = true;
+    world.pod_admission = PodAdmission::On;
     world.run(30);
     world.publish("colour", "cure");
     world.run(200);

@@ -44,7 +44,7 @@ pub(super) struct World {
     pub(super) config_maps: BTreeMap<String, ConfigMap>,
     pub(super) workloads: Vec<FakeWorkload>,
     pub(super) prometheus: Prometheus,
-    pub(super) has_pod_admission: bool,
+    pub(super) pod_admission: PodAdmission,
     /// The cause of each automatic undo, by the log index of its change.
     pub(super) undone: BTreeMap<u64, String>,
     /// The reason and message of the namespace's `Delivered` condition.
@@ -106,7 +106,7 @@ impl World {
             config_maps: BTreeMap::new(),
             workloads,
             prometheus: Prometheus::Up,
-            has_pod_admission: false,
+            pod_admission: PodAdmission::Off,
             undone: BTreeMap::new(),
             delivery: String::new(),
             write_limit: usize::MAX,
@@ -201,11 +201,7 @@ impl World {
         copies.retain(|name, _| self.progress().rollout.iter().any(|own| own.copies.contains(name)));
         let mut observed = Observed {
             copies,
-            pod_admission: if self.has_pod_admission {
-                PodAdmission::On
-            } else {
-                PodAdmission::Off
-            },
+            pod_admission: self.pod_admission,
             owner: &self.owner,
             groups: groups::from_plan(&plan, &self.owner.spec),
             stored_progress: self.progress().clone(),

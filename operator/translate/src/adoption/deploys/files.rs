@@ -88,6 +88,13 @@ pub(in crate::adoption) fn edit_between(before: &Files, after: &Files) -> Edit {
     edit
 }
 
+/// Whether `second` starts from the files that `first` has led to.
+pub(super) fn follows(first: &Edit, second: &Edit) -> bool {
+    second
+        .iter()
+        .all(|(key, change)| first.get(key).is_none_or(|earlier| earlier.after == change.before))
+}
+
 /// Returns the edit that leads from before `first` to after `second`.
 pub(super) fn join(first: &Edit, second: &Edit) -> Edit {
     let mut joined = first.clone();

@@ -74,6 +74,12 @@ fn describe(deploys: &Deploys, import: &str) -> Option<(DeployState, String)> {
     if let Some(pending) = &deploys.pending {
         return Some(describe_pending(pending));
     }
+    if deploys.restarting_since.is_some() {
+        return Some((
+            DeployState::RollingOut,
+            "is a rollback, for which the pods restart".to_owned(),
+        ));
+    }
     if !deploys.has_unrecorded() {
         let is_baking = deploys.staged.as_ref().is_some_and(Staged::is_baking);
         return is_baking.then(|| {

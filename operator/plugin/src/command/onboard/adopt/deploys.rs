@@ -15,7 +15,8 @@ use crate::objects::json_patch::{JsonPatch, add};
 use crate::text::comma_separated;
 
 const ARGO_CD_NOTE: &str = "Argo CD must compare with what admission would store. Remove these ConfigMaps from any \
-    ignoreDifferences of their Application, and give it this annotation:\n  \
+    ignoreDifferences of their Application, add the sync option ServerSideApply=true, and sync once; otherwise comparing fails \
+    when a port changes. Then give it this annotation:\n  \
     argocd.argoproj.io/compare-options: ServerSideDiff=true,IncludeMutationWebhook=true";
 
 /// Sets `acceptDeploys` in `plan.adoptions`. A projection that has it keeps it, so later runs need no flag.
