@@ -252,13 +252,20 @@ func (p *pair) deployOverAKillSwitch() {
 
 func (p *pair) reinstall() {
 	use := p.prepareSwitchInOwnKey()
-	p.compareRelease("reinstall", func() {
+	plain, adopted := p.compare("reinstall", func() {
 		p.both(func(w *twin) {
 			w.run(w.deployer.(*helm).command("uninstall", "--wait"))
 			eventually(p.T, "the pods are gone", func() error { return allReady(w.pods(), 0) })
 		})
 		p.deploy(untilReady, p.newPort())
+		p.expectSettled()
 	})
+	limit := plain.newPods
+	if len(p.overrides) > 0 {
+		// The first pods may start before the operator has merged a hotfix back in.
+		limit *= 2
+	}
+	p.expectNewPodsAtMost(limit, adopted)
 	use(func() {})
 }
 

@@ -149,7 +149,10 @@ async fn refuse(world: &World, seconds_ago: i64) {
     let deployer = Digest::of_canonical(&(&world.namespace, "platform", "helm"));
     let refusal = json!({"deployer": deployer, "configMap": "web", "cause": "it is frozen"});
     let key = format!("{}.test", Timestamp::now().as_second() - seconds_ago);
-    let map = Patch::Apply(json!({"apiVersion": "v1", "kind": "ConfigMap", "data": {key: refusal.to_string()}}));
+    let metadata = json!({"name": "confman-refused-deploys"});
+    let map = Patch::Apply(
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {key: refusal.to_string()}}),
+    );
     let maps = Api::<ConfigMap>::namespaced(kubernetes::client("admin").await, "confman-system");
     let stored = maps
         .patch("confman-refused-deploys", &PatchParams::apply("test"), &map)

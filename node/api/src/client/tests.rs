@@ -213,6 +213,7 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         RouteId::TakeBackup => drop(client.take_backup().await),
         RouteId::ListBackups => drop(client.list_backups().await),
         RouteId::Parse => drop(client.parse_file(b"A=1".to_vec(), &[("fileName", ".env")]).await),
+        RouteId::AdmitDeploy => drop(client.admit_deploy(&sample_deploy(), &deploy_stamp()).await),
         RouteId::Whoami => drop(client.whoami().await),
         RouteId::OpenApi => drop(client.get_openapi_document().await),
         RouteId::Health => drop(client.check_liveness().await),
@@ -220,6 +221,16 @@ async fn call_route(client: &Client, id: RouteId) -> bool {
         _ => return false,
     }
     true
+}
+
+fn sample_deploy() -> crate::deploy::DeployRequest {
+    let text = r#"{"namespace":"/","configMap":"web","id":"000000000001","files":{},"isApplied":false}"#;
+    serde_json::from_str(text).expect("a deploy")
+}
+
+fn deploy_stamp<S: serde::de::DeserializeOwned>() -> S {
+    let statement = serde_json::json!({"clusterId": "test", "deployDigest": sample_request().1, "time": "2026-01-01T00:00:00.000Z"});
+    serde_json::from_value(serde_json::json!({"statement": statement, "keyId": "k", "signature": ""})).expect("a stamp")
 }
 
 fn text_value() -> NewValue {

@@ -68,7 +68,12 @@ pub fn changed_property_names<'n>(
     all: bool,
     mut namespaces: impl Iterator<Item = &'n NamespacePath>,
 ) -> Option<BTreeSet<String>> {
-    let is_file = namespaces.any(|namespace| is_read_as_file(key, namespace));
+    // Spring also reads such a file where the ConfigMap of its folder is mounted.
+    let is_mounted = key
+        .shown()
+        .rsplit_once('/')
+        .is_some_and(|(_, name)| name.starts_with("application"));
+    let is_file = is_mounted || namespaces.any(|namespace| is_read_as_file(key, namespace));
     let [old, new] = values.map(|value| {
         let mut properties = BTreeSet::new();
         // The position counts, since a later document overrides an earlier one.

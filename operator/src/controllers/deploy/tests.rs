@@ -205,7 +205,7 @@ impl World {
 fn deploy_without_a_new_template_is_staged_after_the_grace_period() {
     let mut world = World::new(&["shop"]);
     assert_eq!(world.reconcile_after(9), "");
-    assert!(world.plans[0].requeue().is_some());
+    assert!(world.plans[0].requeue(Timestamp::UNIX_EPOCH).is_some());
     // The request is repeated until the nodes know the deploy.
     world.assert_step("stage", "old", Some(Pending));
     world.assert_step("stage", "old", Some(Pending));
@@ -218,7 +218,7 @@ fn delivered_deploy_is_not_recorded_again_and_its_rollback_needs_no_canary() {
     world.assert_step("", "new", None);
     world.deploy(0, "old");
     world.reconcile_after(10);
-    world.assert_step("record", "old", Some(Unrecorded));
+    world.assert_step("record", "old", Some(RollingOut));
     assert_eq!(world.plans[0].deploys.applied, None, "the pods must restart again");
 }
 

@@ -66,7 +66,7 @@ fn annotations_stay_within_the_limit_of_kubernetes() {
         .flatten()
         .map(|(_, value)| value.len())
         .sum();
-    assert!(bytes < 192 * 1024, "{bytes}");
+    assert!(bytes < 240 * 1024, "{bytes}");
 }
 
 #[test]

@@ -69,6 +69,13 @@ pub(super) async fn call_route(client: &OperatorClient, id: RouteId) -> bool {
             drop(client.move_rollout(&command).await);
         }
         RouteId::ReportFailedDeploys => drop(client.report_failed_deploys(&[]).await),
+        RouteId::PublishDeploy => drop(client.publish_deploy(&super::sample_deploy()).await),
+        RouteId::ReadDeploy => drop(client.get_deploy(&sample_key().0, "000000000001").await),
+        RouteId::WithdrawDeploy => drop(
+            client
+                .withdraw_deploy(&sample_key().0, "000000000001", "replaced")
+                .await,
+        ),
         RouteId::ObserveRollout => {
             let seen =
                 serde_json::json!({"at": "2026-01-01T00:00:00.000Z", "revision": 1, "workloads": [], "checks": []});

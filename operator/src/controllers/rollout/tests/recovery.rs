@@ -140,7 +140,11 @@ fn repair_of_a_workload_that_is_down_starts_at_once_and_stays() {
 #[test]
 fn failing_repair_is_not_undone_to_values_on_which_the_workload_was_down() {
     for harm in [HANGS, BAD] {
-        let mut world = down_on_last_good_values(FakeWorkload::new(Deployment, "web", ENV_FROM, 3), true, harm);
+        let mut world = down_on_last_good_values(
+            FakeWorkload::new(Deployment, "web", ENV_FROM, 3),
+            PodAdmission::On,
+            harm,
+        );
         world.publish("colour", "red");
         world.run_until(|world| world.colour_in("shop") == "red");
         world.workloads[0].fault = Some(Fault::Outage(3));
