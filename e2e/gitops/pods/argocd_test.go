@@ -21,8 +21,13 @@ type argoCD struct {
 	repository
 	application string
 	// When the sync of the last deploy began. Any later one is self-healing.
-	lastSync string
+	lastSync          string
+	hasServerSideDiff bool
 }
+
+// With IncludeMutationWebhook, Argo CD compares whole objects, so it can sync one again whose status has just changed.
+// A loop would go on once everything is healthy.
+const maxStraySyncs = 2
 
 func newArgoCD(t *team, chart string) deployer {
 	a := &argoCD{application: "/apis/argoproj.io/v1alpha1/namespaces/argocd/applications/" + t.name}
@@ -140,6 +145,9 @@ func (a *argoCD) expectInSync() {
 	t.await("the Application is healthy", a.application, func(object live.Object) error {
 		return ensure(object.At("status", "health", "status") == "Healthy", "its status is %s", toJSON(object["status"]))
 	})
+	if a.hasServerSideDiff {
+		a.lastSync = syncStart(a.refresh())
+	}
 	consistently(t.T, "Argo CD syncs only for a commit", 3*time.Second, func() error {
 		object := t.get(a.application)
 		return ensure(syncStart(object) == a.lastSync, "it synced after %s: %s", a.lastSync, toJSON(object["status"]))
@@ -151,6 +159,7 @@ func (a *argoCD) followAdvice(printed string) {
 	if strings.Contains(printed, options) {
 		a.team.check(contains(printed, "ServerSideApply=true"))
 		a.switchToServerSideApply()
+		a.hasServerSideDiff = true
 		a.team.check(a.team.write(http.MethodPatch, a.application, annotation("argocd.argoproj.io/compare-options", options)))
 		return
 	}

@@ -133,7 +133,7 @@ func (p *pair) compare(step string, work func()) (plain, adopted outcome) {
 			ensure(adopted.failures == 0 || plain.failures > 0,
 				"only the adopted twin failed requests: %d, the last at %s", adopted.failures, adopted.lastFailure),
 			ensure(adopted.hasDeployerFailed || !plain.hasDeployerFailed, "the deployer reported failure only for the plain twin"),
-			ensure(adopted.syncs <= plain.syncs, "Argo CD synced %d times, not %d", adopted.syncs, plain.syncs),
+			ensure(adopted.syncs <= plain.syncs+maxStraySyncs, "Argo CD synced %d times, not %d", adopted.syncs, plain.syncs),
 		); err != nil {
 			p.Errorf("%s: %v", step, err)
 		}

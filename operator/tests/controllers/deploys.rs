@@ -41,7 +41,7 @@ async fn install(mut spec: Value) -> World {
     map.annotations_mut()
         .insert("confman.io/adopt".to_owned(), "payments".to_owned());
     world.api::<ConfigMap>().must_create(map).await;
-    spec["projections"] = json!([{"configMapName": NAME, "format": "keys", "acceptDeploys": true}]);
+    spec["projections"] = json!([{"configMapName": NAME, "format": "keys", "files": [FILE], "acceptDeploys": true}]);
     world.create_payments(spec).await;
     set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
     wait_status(&world, "it is adopted", |status| status.adopted_config_maps == [NAME]).await;

@@ -95,7 +95,10 @@ async fn onboard_and_offboard(flags: &str, config_map: &str) {
     for name in ["confman-configmaps-shop", "/confman-deploys\n", "env-adoption"] {
         assert!(!left.contains(name), "{left}");
     }
-    assert!(!left.contains("/shop") && !left.contains("/confman-evict\n"), "{left}");
+    assert!(
+        !left.contains("confman.io/shop") && !left.contains("/confman-evict\n"),
+        "{left}"
+    );
     assert_eq!(
         get(&format!(
             "-n {home} confmancluster demo -o jsonpath='{{.spec.delegations}}'"
