@@ -26,7 +26,11 @@ type program struct {
 	reloads bool
 	// See the chart's values.
 	workloadRef, scripted bool
+	maxUnavailable        int
 }
+
+// surges tells whether the canary is an additional pod. Up to three replicas, a Deployment's default lets none be unavailable.
+func (p program) surges() bool { return p.kind == "Deployment" && p.maxUnavailable == 0 && !p.reloads }
 
 var (
 	nginx   = program{image: "nginx", kind: "Deployment", word: "listen", typo: "lisen"}
@@ -61,7 +65,7 @@ func (a *application) workload() string { return strings.ToLower(a.kind) + "/web
 
 func (a *application) deploy() {
 	a.helm.deploy(fields{"program": a.image, "tag": a.tag, "kind": a.kind, "replicas": a.replicas,
-		"workloadRef": a.workloadRef, "scripted": a.scripted})
+		"workloadRef": a.workloadRef, "scripted": a.scripted, "maxUnavailable": a.maxUnavailable})
 }
 
 func (a *application) install() {
@@ -97,7 +101,7 @@ func (a *application) undoBadFile(meanwhile func(*application)) *observations {
 	// Only the case without --reload waits for the default deadline.
 	isShortened := a.survivesTypo && a.reloads
 	if isShortened {
-		a.step("A canary that runs but is never ready fails at the deadline, so the test shortens that from 10m to 30s.")
+		a.step("A canary that runs but is never ready fails at the deadline, so the test shortens that to 30s.")
 		a.setDeadline("30s")
 		note = ", with a deadline of 30s"
 	}
@@ -110,7 +114,7 @@ func (a *application) undoBadFile(meanwhile func(*application)) *observations {
 		meanwhile(a)
 	}
 	if a.survivesTypo && !isShortened {
-		consistently(a.T, "the canary has time to start", 9*time.Minute, func() error {
+		consistently(a.T, "the canary has time to start", shortestDeadline-10*time.Second, func() error {
 			return ensure(a.get(request).Condition("Ready")["reason"] != "Undone", "the request is undone")
 		})
 	}

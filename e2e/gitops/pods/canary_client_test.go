@@ -30,7 +30,7 @@ func (o *observations) String() string {
 }
 
 func isCanary(pod live.Object) bool {
-	return pod.At("metadata", "annotations", "confman.io/canary") != nil || strings.Contains(toJSON(pod["spec"]), copyPrefix)
+	return pod.At("metadata", "annotations", "confman.io/canary") != nil || strings.Contains(toJSON(pod["spec"]), "-canary-")
 }
 
 // everySecond calls `work` in the background until `stop` or the test's end.

@@ -33,10 +33,13 @@ func TestCanaryOnScriptedNodes(t *testing.T) {
 	}
 	run("daemonset-healthy", "DaemonSet", func(a *application, _ kubelets) { a.deliverGoodFile(nil) })
 	run("daemonset-lost", "DaemonSet", deliverPastALostNode)
-	run("statefulset-lost", "StatefulSet", chooseCanaryPastALostNode)
+	run("statefulset-lost", "StatefulSet", waitForALostNode)
 }
 
 func deliverPastALostNode(a *application, nodes kubelets) {
+	// The strategy has room for the lost pod and the canary.
+	a.maxUnavailable = 2
+	a.deploy()
 	lost := nodes.loseNodeOf(a.team, nameOf(a.pods()[0]))
 	a.step("A change is delivered to the pods on the other nodes.")
 	before, stop := a.restartCounts(), a.startClient()
@@ -48,12 +51,12 @@ func deliverPastALostNode(a *application, nodes kubelets) {
 	}
 }
 
-func chooseCanaryPastALostNode(a *application, nodes kubelets) {
+func waitForALostNode(a *application, nodes kubelets) {
 	nodes.loseNodeOf(a.team, "web-2")
-	a.step("The canary is the highest ordinal that is not lost.")
-	a.publishGoodFile()
-	canary := nameOf(a.awaitCanary())
-	a.check(ensure(canary == "web-1", "the canary is %s", canary))
+	a.step("A StatefulSet may lack only one pod, so an ordinary change takes no second one.")
+	before := a.restartCounts()
+	a.await("the stage is blocked", a.publishGoodFile(), hasCondition("Delivered", "False", "RolloutBlocked"))
+	a.expectNoRestartSince(before)
 }
 
 // kubelets has, for each node, the function that silences its kubelet.

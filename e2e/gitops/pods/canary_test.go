@@ -30,7 +30,9 @@ func (c cluster) inParallel(t *testing.T, programs map[string]program, scenario 
 func TestCanaryStopsABadFile(t *testing.T) {
 	restarted := traefik
 	restarted.reloads = false
-	all := map[string]program{"nginx": nginx, "traefik-reload": traefik, "traefik-restart": restarted, "redis": redis}
+	evicted := nginx
+	evicted.maxUnavailable = 1
+	all := map[string]program{"nginx": nginx, "nginx-evicted": evicted, "traefik-reload": traefik, "traefik-restart": restarted, "redis": redis}
 	connect(t).inParallel(t, all, badThenGoodFile)
 }
 
@@ -56,7 +58,11 @@ func badThenGoodFile(a *application) {
 	seen := a.undoBadFile(nil)
 	a.check(ensure(len(seen.exposed) == 1, "the bad file reached %v", seen.exposed))
 	a.awaitNoCopies()
-	a.expectAtMostOneRestartSince(before)
+	if a.surges() {
+		a.expectNoRestartSince(before)
+	} else {
+		a.expectAtMostOneRestartSince(before)
+	}
 	if a.program == redis {
 		a.step("The canary was the highest ordinal, so the other pods still have their data.")
 		expectRedisReply(a, "GET/basket", "apples")
@@ -109,6 +115,8 @@ func TestCanaryWaitsForAdmission(t *testing.T) {
 	c := connect(t)
 	for name, program := range programs {
 		t.Run(name, func(t *testing.T) {
+			// A budget holds back only a canary that needs an eviction.
+			program.maxUnavailable = 1
 			a := c.newApplication(t, program)
 			a.installAndAdopt("5s")
 			// An approval needs admission. This budget holds the canary back from then until admission is down.
@@ -138,7 +146,7 @@ func TestCanaryIsMissingAndAnOutageIsUndoneAtOnce(t *testing.T) {
 	a := connect(t).newApplication(t, traefik)
 	a.installAndAdopt("5s")
 	a.step("Without pod admission, the kubelet gives the bad file to every pod.")
-	a.kubectl("label", "namespace", a.name, "confman.io/canary-")
+	a.kubectl("label", "namespace", a.name, "confman.io/canary=false", "--overwrite")
 	stop := a.startClient()
 	request := a.publish(a.word, a.typo)
 	eventually(t, "a pod loses readiness", func() error {

@@ -122,13 +122,17 @@ func (w *web) rebuildNothingStarted() (problems error) {
 
 func (w *web) rebuildExpectOneCanary() {
 	answers := map[string]int{}
-	for _, pod := range slices.DeleteFunc(w.pods(), isTerminating) {
+	// The rolling restart that has added the canary may still be replacing the other pods.
+	for _, pod := range w.pods() {
 		answer, err := w.ask(nameOf(pod), "")
+		if err != nil && (!isReady(pod) || w.hasLeft(pod)) {
+			continue
+		}
 		w.check(err)
 		answers[answer]++
 	}
-	expected := map[string]int{"file-2 hello-1": 1, "file-1 hello-1": w.replicas - 1}
-	w.check(ensure(maps.Equal(answers, expected), "the pods serve %v", answers))
+	delete(answers, "file-1 hello-1")
+	w.check(ensure(maps.Equal(answers, map[string]int{"file-2 hello-1": 1}), "besides the old values, the pods serve %v", answers))
 	// nginx does not reload, so only the ConfigMap shows that the other pods are safe from the new file.
 	w.check(contains(textAt(w.get(w.corePath("configmaps/web-files")), "data", "nginx.conf"), "file-1"))
 }

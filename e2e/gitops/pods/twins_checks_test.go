@@ -47,8 +47,8 @@ func (p *pair) expectSettled() {
 func (p *pair) expectFileSettled() {
 	p.nudgePlain()
 	p.expectPipelineSuccess()
-	if p.acceptsDeploys && !p.program.reloads {
-		// The pipeline must not continue before the pods have the file.
+	if p.acceptsDeploys && !p.program.reloads && p.hasProbe() {
+		// The pipeline must not continue before the pods have the file. Without a probe, they may not listen yet.
 		p.adopted.check(p.adopted.allServe(p.answer()))
 	}
 	p.expectSettled()

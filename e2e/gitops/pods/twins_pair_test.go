@@ -33,6 +33,8 @@ type setup struct {
 	probe string
 }
 
+func (s setup) hasProbe() bool { return s.probe != "none" }
+
 type twin struct {
 	*team
 	deployer

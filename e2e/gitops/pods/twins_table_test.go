@@ -130,7 +130,8 @@ func (p *pair) compare(step string, work func()) (plain, adopted outcome) {
 		plain, adopted = stopPlain(), stopAdopted()
 		if err := errors.Join(
 			ensure(plain.requests > 0 && adopted.requests > 0, "the client has not asked both twins"),
-			ensure(adopted.failures == 0 || plain.failures > 0,
+			// Without a probe, chance decides in either twin whether a pod gets requests before it listens or crashes.
+			ensure(adopted.failures == 0 || plain.failures > 0 || !p.hasProbe(),
 				"only the adopted twin failed requests: %d, the last at %s", adopted.failures, adopted.lastFailure),
 			ensure(adopted.hasDeployerFailed || !plain.hasDeployerFailed, "the deployer reported failure only for the plain twin"),
 			ensure(adopted.syncs <= plain.syncs, "Argo CD synced %d times, not %d", adopted.syncs, plain.syncs),

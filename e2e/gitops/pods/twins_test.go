@@ -19,6 +19,12 @@ func nginxUnder(deployer string) setup {
 	return setup{deployer: deployer, program: nginx, replicas: 2, probe: "health"}
 }
 
+func small(program program, replicas int, probe string) setup {
+	return setup{deployer: "helm4", program: program, replicas: replicas, probe: probe}
+}
+
+var valueAndTypo = []string{"restart-value", "restart-typo"}
+
 func basicsAnd(more ...string) []string {
 	return append([]string{"port", "value", "typo-checksum"}, more...)
 }
@@ -32,6 +38,13 @@ var sequences = []sequence{
 	{"kustomize", nginxUnder("kustomize"), basicsAnd("workload-first", "removed-key")},
 	{"flux", nginxUnder("flux"), basicsAnd("typo")},
 	{"argocd", nginxUnder("argocd"), basicsAnd("typo")},
+	{"small-one-probe", small(nginx, 1, "health"), valueAndTypo},
+	{"small-one-no-probe", small(nginx, 1, "none"), valueAndTypo},
+	{"small-two-probe", small(nginx, 2, "health"), valueAndTypo},
+	{"small-two-no-probe", small(nginx, 2, "none"), valueAndTypo},
+	{"small-pending", small(nginx, 2, "health"), []string{"pending"}},
+	{"small-quota", small(nginx, 3, "health"), []string{"quota"}},
+	{"small-traefik", small(traefik, 2, "route"), []string{"typo-deadline"}},
 }
 
 func TestTwins(t *testing.T) {

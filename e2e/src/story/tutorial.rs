@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Context as _;
 
-use super::{DemoContext, NAMESPACE, shell};
+use super::{DemoContext, shell};
 use crate::harness::kubectl::shell_quote;
 use crate::harness::kubernetes::Origin;
 use crate::harness::repository_root;
@@ -33,7 +33,7 @@ pub(super) fn load_nginx(demo: &DemoContext<'_>) -> anyhow::Result<()> {
 /// Runs the tutorial after the demo, in the shell that `make demo-shell` opens and an empty directory.
 ///
 /// # Errors
-/// If a command fails, its output differs from the page, or the harmful value restarts more than one pod.
+/// If a command fails, its output differs from the page, or the harmful value costs one of the first pods.
 pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
     let mut page = std::fs::read_to_string(repository_root().join("docs/tutorial.md")).context("read the tutorial")?;
     if demo.kubernetes.origin != Origin::Local {
@@ -60,13 +60,10 @@ pub fn run_tutorial(demo: &DemoContext<'_>) -> anyhow::Result<String> {
             }
         }
     }
-    let main = demo.kubectl.get(NAMESPACE, "deployment", "cart-live")?;
-    let main = main.context("the tutorial has no Deployment cart-live")?;
-    anyhow::ensure!(main["metadata"]["generation"] == 1, "the Deployment was changed");
     let mut untouched = pods(demo)?;
     untouched.retain(|pod| first_pods.contains(pod));
     anyhow::ensure!(
-        untouched.len() == 2,
+        untouched.len() == 3,
         "of {first_pods:?}, these were left alone: {untouched:?}"
     );
     Ok("the commands of the tutorial work".to_owned())

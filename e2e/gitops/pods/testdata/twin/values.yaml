@@ -2,6 +2,10 @@ program: nginx
 replicas: 2
 # The readiness probe: `route` asks what clients ask, `health` asks a port that never changes, and `none` omits it.
 probe: health
+# Whether a rolling update adds a pod before it removes one.
+surge: true
+# A label that the pods' node must have, if any.
+nodeLabel: ""
 tag: "1"
 port: 8080
 # Three separate lines of the file, which make up the answer.

@@ -12,6 +12,9 @@ spec:
   {{- else if eq .Values.kind "Rollout" }}
   strategy:
     canary: {maxUnavailable: 1}
+  {{- else if .Values.maxUnavailable }}
+  {{ eq .Values.kind "DaemonSet" | ternary "updateStrategy" "strategy" }}:
+    rollingUpdate: {maxUnavailable: {{ .Values.maxUnavailable }}}
   {{- end }}
   {{- if .Values.workloadRef }}
   workloadRef: {apiVersion: apps/v1, kind: Deployment, name: web-template}

@@ -10,6 +10,10 @@ kind: Deployment
 metadata: {name: web}
 spec:
   replicas: {{ .Values.replicas }}
+  {{- if not .Values.surge }}
+  strategy:
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 1}
+  {{- end }}
   selector:
     matchLabels: {app: web}
   template:
@@ -19,6 +23,9 @@ spec:
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 6
+      {{- with .Values.nodeLabel }}
+      nodeSelector: { {{- quote . }}: "true"}
+      {{- end }}
       volumes:
         - {name: config, configMap: {name: web-files}}
         - {name: scratch, emptyDir: {}}
