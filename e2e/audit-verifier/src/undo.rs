@@ -1,5 +1,6 @@
 //! Checks undos. An undo must be the exact inverse of a request that was approved with an undo window: complete, at
-//! most once, within the window, and with no newer version of its keys.
+//! most once, within the window, and with no newer version of its keys. The operator has up to seven days, unless the
+//! request's rollout has succeeded.
 //!
 //! An expiring request needs no window: the nodes undo it at or after its end, and a person may do so earlier. That undo
 //! leaves out the keys that have a newer version.
@@ -9,11 +10,13 @@
 
 use std::collections::BTreeMap;
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::event::{Event, NODES, OPERATOR, Workflow};
 use super::terms::Terms;
 use super::versions::Versions;
+
+const LONGEST_WINDOW: SignedDuration = SignedDuration::from_hours(7 * 24);
 
 /// A published request with an undo window or an expiry.
 struct UndoableRequest {
@@ -21,6 +24,8 @@ struct UndoableRequest {
     digest: String,
     namespace: String,
     published_at: Option<Timestamp>,
+    /// Whether it has passed the rollout of its own namespace, and has not failed since.
+    has_succeeded: bool,
     /// The keys that are not restored yet.
     keys: BTreeMap<String, PublishedKey>,
 }
@@ -62,6 +67,21 @@ impl UndoableRequest {
         self.published_at?.checked_add(period).ok()
     }
 
+    fn allows_late_undo(&self, undo: &Event) -> bool {
+        let times = undo.time().zip(self.published_at);
+        let is_in_time = times.is_some_and(|(time, published)| time.duration_since(published) < LONGEST_WINDOW);
+        undo.principal == OPERATOR && !self.has_succeeded && is_in_time
+    }
+
+    fn note_outcome(&mut self, event: &Event) {
+        let comment = event.comment.as_deref().filter(|_| event.principal == NODES);
+        match comment.and_then(|comment| comment.split_once(':')) {
+            Some(("rollout succeeded", _)) if event.namespace == self.namespace => self.has_succeeded = true,
+            Some(("rollout failed" | "rollout aborted" | "rollout untested", _)) => self.has_succeeded = false,
+            Some(_) | None => {}
+        }
+    }
+
     fn forget_replaced_keys(&mut self, versions: &Versions) {
         let namespace = &self.namespace;
         self.keys.retain(|key, written| {
@@ -99,6 +119,7 @@ impl UndoTracker {
                 digest: workflow.digest.clone(),
                 namespace: event.namespace.clone(),
                 published_at: event.time(),
+                has_succeeded: false,
                 keys: BTreeMap::new(),
             });
         let written = PublishedKey {
@@ -108,7 +129,8 @@ impl UndoTracker {
         published.keys.insert(key.clone(), written);
     }
 
-    /// Checks the comment with which the nodes close a temporary change that has nothing left to restore.
+    /// Notes the outcome of a rollout, and checks the comment with which the nodes close a temporary change that has
+    /// nothing left to restore.
     pub(super) fn on_commented(
         &mut self,
         event: &Event,
@@ -117,9 +139,13 @@ impl UndoTracker {
         violations: &mut Vec<String>,
     ) {
         let id = &workflow.request_id;
-        let Some(published) = self.published.get_mut(id).filter(|_| event.closes_temporary_change()) else {
+        let Some(published) = self.published.get_mut(id) else {
             return;
         };
+        published.note_outcome(event);
+        if !event.closes_temporary_change() {
+            return;
+        }
         published.forget_replaced_keys(versions);
         // A temporary deletion also ends with the deletion of its namespace.
         if published.keys.values().any(|it| !it.is_deletion) {
@@ -186,7 +212,10 @@ impl UndoTracker {
                 published.digest == workflow.digest && published.namespace == event.namespace,
                 "under another digest or namespace",
             ),
-            (expires || is_before_end, "after its undo window"),
+            (
+                expires || is_before_end || published.allows_late_undo(event),
+                "after its undo window",
+            ),
             (
                 event.principal != NODES || (expires && !is_before_end),
                 "by the nodes, before it expires",

@@ -195,6 +195,9 @@ pub struct Publication {
     /// The changed keys that are neither secrets nor deleted by this entry. Nodes before 0.6.0 omit it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<ConfigKey>,
+    /// The keys that this entry deletes, except secrets. Nodes up to 0.6.0 omit it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deleted_keys: Vec<ConfigKey>,
 }
 
 /// Request to find out which live values of a namespace differ from the expected ones.

@@ -86,6 +86,8 @@ pub enum Feature {
     PortableText,
     /// The operator can publish the deploys of a `ConfigMap` without review.
     Deploys,
+    /// The automatic undo of a change outlasts its undo window until a rollout has tested it.
+    LateUndo,
 }
 
 impl Feature {
@@ -126,7 +128,7 @@ impl Feature {
             | Self::SpringSettings
             | Self::PortableText
             | Self::ErasedDescriptions => 6,
-            Self::Deploys => 7,
+            Self::Deploys | Self::LateUndo => 7,
         }
     }
 

@@ -2,9 +2,11 @@
 //! rebuilt.
 
 use confman_core::ids::Period;
+use confman_core::proposal::{Command, FailedRollout, MoveRollout, RolloutStep, UndoRollout};
 use confman_core::publish_request::{Decision, RequestSpec, Terms};
+use confman_core::rollout::Batch;
 use confman_testing::alter::rechained;
-use confman_testing::builders::{seconds, spec, value, workflow};
+use confman_testing::builders::{path, seconds, spec, value, workflow};
 use confman_testing::world::World;
 
 use crate::{assert_valid, export, verify_lines};
@@ -71,4 +73,57 @@ fn undo_must_be_exact_approved_inverse() {
     let mut twice = lines.clone();
     twice.insert(last + 1, lines[last].clone());
     assert_objection(&twice, "has no undo for");
+}
+
+#[test]
+fn only_operator_undoes_late_and_not_after_a_successful_rollout() {
+    let mut world = World::with_payments(workflow(1));
+    let mut settings = world.namespace("/payments").expect("a namespace").settings.clone();
+    let rules = r#"{"rollout":{"stages":[{"name":"canary","readers":["key:canary"]}]}}"#;
+    settings
+        .labels
+        .insert("confman.io/safeguards".to_owned(), rules.to_owned());
+    let declaration = world.declaration_with_settings("root", "/payments", "payments", settings);
+    world.apply_declaration(&declaration).expect("a rollout");
+    let mut request_spec = spec("payments", "rate", "2");
+    request_spec.terms.undo_window = Period::parse("1m").ok();
+    request_spec.terms.auto_undo = true;
+    world.submit_spec("ada", "r1", request_spec).expect("a submission");
+    world.approve("bob", "r1").expect("an approval");
+    let request = world.request("r1").expect("a request");
+    let cause = "the canary crashes".to_owned();
+    for step in [RolloutStep::Start, RolloutStep::Fail { cause: cause.clone() }] {
+        let owner = world.namespace("/payments").expect("a namespace");
+        let revision = owner.active_rollout().expect("a rollout").revision;
+        let changes = request.published_index().into_iter().collect();
+        let command = MoveRollout {
+            namespace: path("/payments"),
+            revision,
+            step,
+            batch: Some(Batch { revision, changes }),
+        };
+        world.apply(Command::MoveRollout(command)).expect("it moves");
+    }
+    world.now = seconds(1000);
+    let undo = UndoRollout {
+        request_id: request.id,
+        rollout: FailedRollout {
+            namespace: path("/payments"),
+            digest: request.digest,
+            cause,
+        },
+        verdict: None,
+    };
+    world.apply(Command::UndoRollout(undo)).expect("a late undo");
+    let lines = export(&world, |_| true);
+    assert_valid(&verify_lines(&lines, None));
+    let times = [1000, 700_000].map(|at| seconds(at).to_string());
+    for (from, to) in [
+        ("rollout failed:", "rollout succeeded:"),
+        ("user:system:confman-courier", "user:ada"),
+        (times[0].as_str(), times[1].as_str()),
+    ] {
+        let forged: Vec<_> = lines.iter().map(|line| line.replace(from, to)).collect();
+        assert_objection(&forged, "after its undo window");
+    }
 }

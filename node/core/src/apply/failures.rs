@@ -6,7 +6,7 @@ use super::context::Context;
 use crate::cluster_version::Feature;
 use crate::entry::{ConfigEntry, Version, VersionFailure};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
-use crate::rollout::HeldChange;
+use crate::rollout::{HeldChange, was_untested};
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, rollouts_around};
 
@@ -90,6 +90,34 @@ impl<'v, V: StateView> FailureRecords<'v, V> {
             None => self.view.entry(namespace, key),
         }
     }
+}
+
+/// Adds the failure of `undone` to the `rows` of its automatic undo, if it had passed untested. No ledger has such a
+/// change, so no move of a rollout can fail it.
+pub(super) fn record_if_untested<V: StateView>(
+    context: &Context<'_, V>,
+    undone: &HeldChange,
+    rows: &mut [Change],
+) -> Result<(), V::Error> {
+    if !was_untested(context.view, &undone.namespace, undone.index)? {
+        return Ok(());
+    }
+    let change = HeldChange {
+        bases: undone.versions.clone().into(),
+        ..undone.clone()
+    };
+    let mut records = FailureRecords::new(context);
+    records.add(&change.namespace, &change)?;
+    for row in rows {
+        if let Change::PutEntry(entry) = row
+            && let Some(base) = change.bases.get(&entry.key)
+            && let Some(recorded) = records.load(&entry.namespace, &entry.key)?
+            && let Some(failure) = recorded.outcomes.failure_of(base + 1)
+        {
+            entry.outcomes.add_failure(failure.clone());
+        }
+    }
+    Ok(())
 }
 
 /// Forgets the failures that `published` repeats, if their rollout has been removed. Publishing then delivers a value,

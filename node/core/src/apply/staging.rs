@@ -18,6 +18,7 @@ pub(super) use self::rows::put_rollout;
 use self::rows::{retain_held_versions, written_namespace};
 pub(super) use self::settings::with_scope;
 use super::context::{ApplyError, ApplyResult, Context};
+use super::failures::record_if_untested;
 use crate::cluster_version::Feature;
 use crate::proposal::Command;
 use crate::state::{Change, StateView};
@@ -54,6 +55,9 @@ pub(super) fn stage_changes<V: StateView>(
         return Ok(());
     }
     let ended = ending::find_ended_change(context, command, rows)?;
+    if let (Some(undone), Command::UndoRollout(_) | Command::UndoWrite(_)) = (&ended, command) {
+        record_if_untested(context, undone, rows).map_err(ApplyError::Storage)?;
+    }
     // A command writes the keys of one namespace.
     let written = rows.iter().find_map(|row| {
         let Change::PutEntry(entry) = row else { return None };

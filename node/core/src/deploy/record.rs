@@ -63,7 +63,7 @@ impl<'a> DeployRecord<'a> {
             .collect()
     }
 
-    /// Returns the row which says that the log entry at `undo_index` took it back before it was delivered.
+    /// Returns the row which says that the log entry at `undo_index` took it back before it had passed a test.
     pub(crate) fn undone_row(self, undo_index: u64) -> Option<Change> {
         index_row(self.nonce(UNDONE), undo_index)
     }

@@ -125,8 +125,10 @@ fn find_publications(
                     }
                     publication.withheld_keys += usize::from(is_withheld);
                     publication.projected_keys += usize::from(!is_withheld);
-                    if !is_withheld && !is_deletion {
-                        publication.keys.push(key.clone());
+                    match (is_withheld, is_deletion) {
+                        (false, false) => publication.keys.push(key.clone()),
+                        (false, true) => publication.deleted_keys.push(key.clone()),
+                        (true, _) => {}
                     }
                 }
             }
@@ -181,6 +183,7 @@ fn build_publication(
         projected_keys: 0,
         withheld_keys: 0,
         keys: Vec::new(),
+        deleted_keys: Vec::new(),
         auto_undo: !is_undo && !is_activation && request.as_ref().is_some_and(|request| request.terms.auto_undo),
         object: request.and_then(|request| request.object).map(|object| ObjectView {
             kubernetes_namespace: object.kubernetes_namespace,

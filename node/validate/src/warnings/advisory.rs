@@ -1,10 +1,10 @@
 //! Advisory warnings about a change's effect on clients, other namespaces or a later undo. They only inform
 //! reviewers: `workflow.warnings: deny` ignores them.
 
-use confman_core::cluster_version::EFFECTIVE_VIEWS_VERSION;
+use confman_core::cluster_version::{EFFECTIVE_VIEWS_VERSION, Feature};
 use confman_core::effect::{Edit, Effect, KeyEffect, Origin, ViewEffect, inheriting_descendants, is_protected};
 use confman_core::ids::{ConfigKey, NamespacePath, Timestamp};
-use confman_core::namespace::{ConfigNamespace, SOAK_LABEL};
+use confman_core::namespace::{ConfigNamespace, SOAK_LABEL, effective_workflow, iter_lineage};
 use confman_core::publish_request::PublishRequest;
 use confman_core::rollout::{HeldChange, Rollout};
 use confman_core::setting_name::Naming;
@@ -104,7 +104,8 @@ impl Validator {
             ("an undo", "an undo will be refused")
         };
         let is_projected = schemas.key_rules(keys()).any(|(_, rules)| !rules.is_masked());
-        warnings.extend(auto_undo_warning(request, effect, is_projected));
+        let has_late_undo = state.has(Feature::LateUndo)?;
+        warnings.extend(auto_undo_warning(request, effect, is_projected, has_late_undo));
         for (key, rules) in schemas.key_rules(keys()).filter(|(_, rules)| rules.is_masked()) {
             let live = state
                 .get_live_version(&request.namespace, key)?
@@ -252,7 +253,12 @@ fn has_failed_change(namespace: &ConfigNamespace) -> bool {
 
 /// Warns if no rollout or watch can trigger `autoUndo`, or if the undo window expires while the change is still
 /// watched. Rollouts cannot trigger an undo of secrets, which are not projected.
-fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bool) -> Option<Warning> {
+fn auto_undo_warning(
+    request: &PublishRequest,
+    effect: &Effect,
+    is_projected: bool,
+    has_late_undo: bool,
+) -> Option<Warning> {
     let window = request.terms.undo_window.filter(|_| request.terms.auto_undo)?;
     let (key, namespace) = (
         request.effective_changes().next()?.key,
@@ -264,9 +270,15 @@ fn auto_undo_warning(request: &PublishRequest, effect: &Effect, is_projected: bo
     let has_rollout = is_managed && namespace.settings.labels.contains_key(SOAK_LABEL);
     let has_watch = is_managed && (safeguards.watch.is_some() || safeguards.rollout.is_some());
     let (code, message) = if has_watch || (has_rollout && is_projected) {
+        let (limit, window) = if has_late_undo {
+            let workflow = effective_workflow(iter_lineage(effect.own_view().lineage()));
+            ("workflow.maxUndoWindow", workflow.effective_max_undo_window())
+        } else {
+            ("the undo window", window)
+        };
         let watched = Some(safeguards.longest_monitoring_period()).filter(|watched| window <= *watched)?;
         let message = format!(
-            "the undo window of {window} ends while the change is still watched, for at least {watched}; a later failure \
+            "{limit} of {window} ends while the change is still watched, for at least {watched}; a later failure \
              undoes nothing"
         );
         (Warning::UNDO_WINDOW_TOO_SHORT, message)

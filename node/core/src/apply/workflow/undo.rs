@@ -1,6 +1,7 @@
 //! Undoes a published request by restoring the values that it replaced. No new review is needed: its reviewers approved
 //! the undo in advance, as part of the undo window.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::restoration::{Restoration, plan_restorations};
@@ -21,11 +22,12 @@ use crate::audit::{AuditAction, AuditChange};
 use crate::cluster_version::Feature;
 use crate::effect::{Edit, Effect};
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
-use crate::namespace::{effective_workflow, inheritance_chain, iter_lineage, schema_lineage};
+use crate::namespace::{Workflow, effective_workflow, inheritance_chain, iter_lineage, schema_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::publish_request::{PublishRequest, RequestedChange, UndoRecord};
 use crate::reviewers::meets_rule;
+use crate::rollout::{Rollout, was_untested};
 use crate::state::{Change, StateView};
 use crate::unsettled::{Changed, History};
 use crate::verdict::Verdict;
@@ -116,6 +118,37 @@ pub(crate) fn check_undo_available<V: StateView>(
             .try_for_each(check_not_erased)?;
     }
     Ok(end)
+}
+
+/// Returns whether the operator may undo the change at log `index` until `workflow.maxUndoWindow` has passed, whatever
+/// its own window: the rollout of its namespace has not accepted it, or has done so untested.
+pub(crate) fn allows_late_undo<V: StateView>(
+    context: &Context<'_, V>,
+    lineage: &Lineage,
+    index: u64,
+) -> ApplyResult<bool, V> {
+    let Some(own) = lineage.first().filter(|_| context.has(Feature::LateUndo)) else {
+        return Ok(false);
+    };
+    let mut unfinished = own.rollout_or_watch().into_iter().flat_map(Rollout::unfinished);
+    let is_unfinished = unfinished.any(|change| !change.is_remainder && change.overlaps(&own.path, index, index));
+    Ok(is_unfinished || was_untested(context.view, &own.path, index).map_err(ApplyError::Storage)?)
+}
+
+/// Returns the request of `undo` with the undo window that applies to whoever undoes it.
+fn with_applicable_window<'a, V: StateView>(
+    context: &Context<'_, V>,
+    undo: &'a UndoInput<'_>,
+) -> ApplyResult<Cow<'a, PublishRequest>, V> {
+    let mut request = Cow::Borrowed(&undo.request);
+    let is_automatic = undo.caller.is_none() && !undo.is_expiry;
+    if is_automatic
+        && let Some(index) = undo.request.published_index()
+        && allows_late_undo(context, undo.lineage, index)?
+    {
+        request.to_mut().terms.undo_window = Some(Workflow::MAX_UNDO_WINDOW);
+    }
+    Ok(request)
 }
 
 /// Returns whether a reader has a value of the temporary `request`, or can get it when a later change ends.
@@ -338,9 +371,10 @@ pub(crate) fn apply_undo<V: StateView>(context: &Context<'_, V>, undo: UndoInput
     if request.undone.as_ref().is_some_and(|undone| undone.by == principal) {
         return Ok(StateUpdate::unchanged(Outcome::Request(Box::new(undo.request))));
     }
-    check_undo_available(context, request, lineage)?;
+    let with_window = with_applicable_window(context, &undo)?;
+    check_undo_available(context, &with_window, lineage)?;
     let caller = undo.caller.as_ref().map(|(caller, _)| *caller);
-    let effect = check_undo_effect(context, request, lineage, caller, undo.verdict)?;
+    let effect = check_undo_effect(context, &with_window, lineage, caller, undo.verdict)?;
     let effect = effect.as_ref();
     let is_exact = is_exact_restore(context, request, lineage, effect)?;
     let views = undo.verdict.and_then(|verdict| verdict.views.as_ref());

@@ -1,9 +1,11 @@
 //! `workflow.autoUndo`, and how an undo reaches held readers.
 
+use std::time::Duration;
+
 use confman_api::client::ClientError;
 use confman_api::rollout::RolloutStep;
 use confman_core::ids::RequestId;
-use confman_core::proposal::FailedRollout;
+use confman_core::proposal::{FailedRollout, RolloutResult};
 use serde_json::{Value, json};
 
 use super::{Staged, assert_refused, fail, parse};
@@ -120,4 +122,61 @@ async fn undo_does_not_reveal_value_that_no_stage_has_tested() {
     staged.step(RolloutStep::Advance).await;
     staged.tree.undo(&request).await.assert_status(200);
     assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn automatic_undo_outlasts_its_window_until_the_change_is_tested() {
+    for is_reviewed in [true, false] {
+        let workflow = json!({"requireApproval": is_reviewed, "autoUndo": true, "defaultUndoWindow": "1s"});
+        let staged = Staged::new(json!({"workflow": workflow})).await;
+        for result in [RolloutResult::Failed, RolloutResult::Untested, RolloutResult::Succeeded] {
+            let colour = <&str>::from(result);
+            if is_reviewed {
+                staged.tree.publish(&staged.path, json!({"colour": colour})).await;
+            } else {
+                staged
+                    .tree
+                    .write(&staged.path, "colour", json!(colour))
+                    .await
+                    .assert_status(200);
+            }
+            tokio::time::sleep(Duration::from_millis(1100)).await;
+            staged.step(RolloutStep::Start).await;
+            let undo = staged.state().await.undos.remove(0);
+            if result == RolloutResult::Failed {
+                staged.step(fail()).await;
+            } else {
+                staged.step(RolloutStep::Advance).await;
+                let results = vec![(undo.index, result)];
+                staged.step(RolloutStep::Finish { results }).await;
+            }
+            let undone = undo_as_operator(&staged, &json!({"id": undo.id, "digest": undo.digest})).await;
+            if result == RolloutResult::Succeeded {
+                assert_refused(undone, "window ended");
+                continue;
+            }
+            undone.expect("it is undone");
+            assert_eq!(staged.tree.effective(&staged.path, "colour").await, "blue");
+            assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+            let again = staged.tree.dry_run(&staged.path, changes(json!({"colour": colour})));
+            assert_eq!(warnings(&again.await.json()), ["FailedBefore"], "{colour}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_change_stays_in_its_stage_when_one_is_blamed_and_undone() {
+    let staged = Staged::new(auto_undo(true)).await;
+    staged.tree.publish(&staged.path, json!({"size": 1})).await;
+    let bad = staged.start(json!({"colour": "red"})).await;
+    let blame = RolloutStep::Blame {
+        changes: [staged.state().await.view.changes[1].index].into(),
+        cause: "pod web-0 crashes".to_owned(),
+    };
+    staged.step(blame).await;
+    undo_as_operator(&staged, &bad).await.expect("it is undone");
+    assert_eq!(staged.served("colour").await, ["blue", "blue"]);
+    assert_eq!(staged.served("size").await, [json!(1), Value::Null]);
+    staged.finish().await;
+    assert_eq!(staged.served("size").await, [1, 1]);
 }

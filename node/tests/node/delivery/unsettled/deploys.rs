@@ -312,3 +312,14 @@ async fn both_verifiers_accept_withdrawn_applied_and_staged_deploys() {
     let verifier = workspace_binary("audit-verifier").expect("the independent verifier");
     assert_succeeded(&Command::new(verifier).arg(file).output().expect("it runs"));
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn publication_lists_written_and_deleted_files() {
+    let site = accepting(json!({}), true).await;
+    let mut request = deploy(&site, 1, &[("a", Some("old"), ""), ("b", None, "new")]);
+    request.files.get_mut("a").expect("a file").content = None;
+    assert_eq!(publish(&site, &request).await, DeployVerdict::Accepted);
+    let listed = site.operator.list_publications(&request.namespace, false, 0, u64::MAX);
+    let last = listed.await.expect("a list").pop().expect("the deploy");
+    assert_eq!(json!([last.keys, last.deleted_keys]), json!([["web¦b"], ["web¦a"]]));
+}

@@ -17,7 +17,7 @@ use crate::namespace::{ConfigNamespace, iter_lineage};
 use crate::outcome::{Outcome, Rejection};
 use crate::principal::Principal;
 use crate::proposal::{RolloutOutcome, RolloutResult};
-use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, waits_for_ancestor};
+use crate::rollout::{Batch, Choice, HeldChange, HeldState, Rollout, untested_row, waits_for_ancestor};
 use crate::safeguards::{ReaderStageRules, RolloutPlan};
 use crate::state::{Change, StateView};
 use crate::unsettled::{History, Unsettled};
@@ -421,6 +421,9 @@ impl<'a, 'v, V: StateView> MovingRollout<'a, 'v, V> {
         let path = &self.namespace.path;
         for ended in &self.ended {
             journal.put_all(outcome::mark_if_skipped(self.context, path, ended));
+            if ended.result == RolloutResult::Untested && self.context.has(Feature::LateUndo) {
+                journal.put_all(untested_row(path, ended.index));
+            }
             // The event of the move already names a direct write.
             if let Some(request) = outcome::find_request(self.context, path, ended)? {
                 journal.record_event(outcome::to_event(&Principal::nodes(), path, Some(&request), ended));

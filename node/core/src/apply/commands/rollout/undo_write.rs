@@ -15,13 +15,14 @@ use crate::apply::journal::{AuditEventBuilder, Journal};
 use crate::apply::validation::{ValidationTarget, check_schemas};
 use crate::apply::workflow::publish::{NewVersion, check_not_final, publish_version};
 use crate::apply::workflow::restoration::plan_restorations;
-use crate::apply::workflow::undo::{check_unchanged_since, undo_unavailable};
+use crate::apply::workflow::undo::{allows_late_undo, check_unchanged_since, undo_unavailable};
 use crate::audit::AuditAction;
 use crate::deploy::{DeployProgress, DeployRecord, written_together};
 use crate::effect::Edit;
 use crate::entry::Version;
 use crate::namespace::{effective_workflow, iter_lineage};
 use crate::proposal::UndoWrite;
+use crate::rollout::was_untested;
 use crate::stamp::ReviewStatement;
 use crate::state::StateView;
 use crate::unsettled::History;
@@ -40,8 +41,10 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
     if is_undone_beneath || (last.is_undo_of_direct_write() && (first_undone..last.number).contains(&command.version)) {
         return Ok(StateUpdate::unchanged(written_outcome(&last.head())));
     }
-    let window = effective_workflow(iter_lineage(&lineage)).auto_undo_window();
-    let window = window.ok_or_else(|| undo_unavailable("workflow.autoUndo is off"))?;
+    let workflow = effective_workflow(iter_lineage(&lineage));
+    let mut window = workflow
+        .auto_undo_window()
+        .ok_or_else(|| undo_unavailable("workflow.autoUndo is off"))?;
     check_unchanged_since(
         context,
         &mut History::new(context.view),
@@ -55,6 +58,9 @@ pub(crate) fn apply<V: StateView>(context: &Context<'_, V>, command: &UndoWrite)
             "version {} of {key} is not a direct write",
             written.number
         )))?;
+    }
+    if allows_late_undo(context, &lineage, written.position.index)? {
+        window = workflow.effective_max_undo_window();
     }
     let resets = &context.cluster()?.time_resets;
     let end = resets.corrected(written.position.index, window.end_from(written.published_at));
@@ -137,7 +143,8 @@ pub(super) fn take_back<V: StateView>(
     }
     journal.index_for_descendants(effect.as_ref());
     if let Some(deploy) = DeployRecord::of_version(context.view, written).map_err(ApplyError::Storage)?
-        && deploy.progress(context.view).map_err(ApplyError::Storage)? != DeployProgress::Delivered
+        && (deploy.progress(context.view).map_err(ApplyError::Storage)? != DeployProgress::Delivered
+            || was_untested(context.view, namespace, deploy.index).map_err(ApplyError::Storage)?)
     {
         journal.put_all(deploy.undone_row(context.position.index));
     }
