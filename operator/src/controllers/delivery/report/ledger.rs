@@ -277,7 +277,7 @@ impl Ledger<'_> {
     fn describe(&self, entry: &PendingChange) -> (DeliveryReason, String) {
         let source = &entry.source;
         match self.progress(entry) {
-            Progress::Running => self.describe_running(source),
+            Progress::Running => self.describe_running(entry),
             Progress::Failed => {
                 let cause = self
                     .failure(entry)
@@ -305,9 +305,22 @@ impl Ledger<'_> {
         }
     }
 
-    fn describe_running(&self, source: &str) -> (DeliveryReason, String) {
+    fn describe_running(&self, entry: &PendingChange) -> (DeliveryReason, String) {
+        let source = &entry.source;
+        let unused = self
+            .rollout
+            .unused
+            .iter()
+            .find(|unused| unused.revision == entry.revision);
+        let left_out = unused.map_or(&[][..], |unused| &unused.workloads);
+        // A workload that the change does not reach never has an updated pod, which must not be taken for a restart.
+        let affected = self
+            .watch
+            .workloads
+            .iter()
+            .filter(|workload| !is_among(workload, left_out));
         let reason = match (&self.rollout.stage, &self.watch.healthy_since) {
-            (None, _) if !self.watch.workloads.iter().any(is_restarting) => DeliveryReason::Baking,
+            (None, _) if !affected.clone().any(is_restarting) => DeliveryReason::Baking,
             (Some(_), Some(_)) => DeliveryReason::Soaking,
             (None, _) | (Some(_), None) => DeliveryReason::RollingOut,
         };
@@ -316,11 +329,7 @@ impl Ledger<'_> {
         } else {
             format!("{source} is in {}", self.name())
         };
-        let reached = self
-            .watch
-            .workloads
-            .iter()
-            .filter(|workload| !self.is_unreached(workload));
+        let reached = affected.filter(|workload| !self.is_unreached(workload));
         let mut details = Vec::from_iter(self.rollout.message.clone());
         details.extend(reached.map(describe_workload));
         if details.is_empty() {

@@ -84,6 +84,18 @@ fn bake_is_rolling_out_while_pods_are_replaced() {
 }
 
 #[test]
+fn bake_ignores_workload_that_the_change_does_not_reach() {
+    let unused = json!([{"revision": 7, "all": false, "keys": [], "workloads": ["Deployment other"]}]);
+    let fields = json!({"attempt": 8, "changes": pending(true, false), "unused": unused});
+    let status = status(
+        &fields,
+        &[workload("main", "Soaking", 2), workload("other", "RollingOut", 0)],
+    );
+    assert_eq!(summary(&status, 7), "Baking: main Soaking");
+    assert!(!report(&status, 7).message.contains("other"));
+}
+
+#[test]
 fn outcome_applies_only_to_the_listed_change() {
     let healthy = workload("main", "Delivered", 2);
     let mut crashing = healthy.clone();
