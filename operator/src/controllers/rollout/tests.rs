@@ -1,5 +1,6 @@
 //! Tests of the planner against the nodes' real ledger, with simulated pods and Prometheus.
 
+mod availability;
 mod canaries;
 mod copies;
 mod deploys;
@@ -7,11 +8,13 @@ mod disruptions;
 mod health;
 mod hidden;
 mod incidents;
+mod laws;
 mod nodes;
 mod ordering;
 mod properties;
 mod recovery;
 mod simulation;
+mod verdicts;
 mod watch;
 mod workloads;
 
@@ -86,6 +89,18 @@ fn onboarded(reads: Reads) -> World {
 /// Like [`onboarded_with`] one workload, in a Kubernetes namespace that has opted in to pod admission.
 fn admitted(workload: FakeWorkload, overrides: &Value) -> World {
     let mut world = onboarded_with(vec![workload], overrides);
+    world.pod_admission = PodAdmission::On;
+    world
+}
+
+/// Workloads with pod admission that each read the `ConfigMap` of their name. It has the key of that name, and `colour`.
+fn unrelated(workloads: Vec<FakeWorkload>) -> World {
+    let mut spec = onboarded_spec(&workloads, &Value::Null);
+    let names = workloads.iter().map(|workload| &workload.name.name);
+    spec["projections"] = names
+        .map(|name| json!({"configMapName": name, "format": "keys", "effective": true, "files": ["colour", name]}))
+        .collect();
+    let mut world = World::new(spec, workloads);
     world.pod_admission = PodAdmission::On;
     world
 }

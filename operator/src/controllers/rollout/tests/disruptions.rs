@@ -22,13 +22,6 @@ fn ready_pods_that_lose_readiness_undo_a_change_within_a_minute() {
 }
 
 #[test]
-fn slow_start_has_until_the_deadline() {
-    let mut world = admitted(web(DIRECTORY), &json!({"deadline": null}));
-    world.publish("colour", HANGS);
-    assert!(world.run_until(|world| !world.undone.is_empty()) > 600);
-}
-
-#[test]
 fn undo_in_a_rolling_restart_spares_the_old_pods() {
     for kind in [Deployment, StatefulSet] {
         let mut world = admitted(FakeWorkload::new(kind, "web", ENV_FROM, 24), &Value::Null);

@@ -150,6 +150,12 @@ impl Nodes {
         self.index
     }
 
+    /// The log index at which `request` was published, even if it has left the ledger.
+    pub(super) fn index_of(&self, request: &RequestId) -> u64 {
+        let found = self.published.iter().find(|(_, (id, _))| id == request.as_str());
+        found.map_or(0, |(index, _)| *index)
+    }
+
     /// Undoes a request or ends an activation, as a publisher.
     pub(super) fn undo(&mut self, change: u64) {
         let id = self.published[&change].0.clone();

@@ -161,13 +161,24 @@ impl World {
         self.status.watch_progress.as_ref().expect("a status")
     }
 
-    fn observe_projection(&self, has_stages: bool, state: &RolloutState) -> StagedProjection {
+    /// Narrows `values` to the files that `config_map` projects.
+    fn files_of(&self, config_map: Option<&String>, mut values: Values) -> Values {
+        let mut specs = self.owner.spec.projections.iter();
+        if let Some(spec) = specs.find(|spec| Some(&spec.config_map_name) == config_map && !spec.files.is_empty()) {
+            values.retain(|key, _| spec.files.contains(key));
+        }
+        values
+    }
+
+    fn observe_projection(&self, position: usize, state: &RolloutState) -> StagedProjection {
+        let spec = &self.owner.spec.projections[position];
+        let shared = &spec.config_map_name;
         let mut found = StagedProjection {
-            name: "shop".to_owned(),
-            stored: self.status.rollouts.first().cloned(),
+            name: shared.clone(),
+            stored: self.status.rollouts.get(position).cloned(),
             ..StagedProjection::default()
         };
-        for name in has_stages.then_some("shop-canary").into_iter().chain(["shop"]) {
+        for name in spec.rollout.iter().map(|_| "shop-canary").chain([shared.as_str()]) {
             found
                 .config_maps
                 .push((name.to_owned(), Ok(self.config_maps.get(name).cloned())));
@@ -176,7 +187,7 @@ impl World {
         for changes in views.chain([unfailed_changes(state)]) {
             let render = || Files {
                 index: state.content_revision,
-                data: self.nodes.values(&changes),
+                data: self.files_of(Some(shared), self.nodes.values(&changes)),
                 store: Some(confman_api::projection::StoreHistory {
                     cluster_id: self.progress().cluster_id.clone(),
                     since: confman_api::ids::Timestamp::from_millis(0),
@@ -207,9 +218,8 @@ impl World {
             stored_progress: self.progress().clone(),
             canaries: Vec::new(),
             publications: Vec::new(),
-            projections: projections
-                .iter()
-                .map(|found| self.observe_projection(found.rollout.is_some(), &state))
+            projections: (0..projections.len())
+                .map(|position| self.observe_projection(position, &state))
                 .collect(),
             plan,
             state,
@@ -359,12 +369,11 @@ impl World {
                     health::record_denial(status.expect("it is listed"), Some("budget".to_owned()));
                     return false;
                 }
-                fake.delete(position, now);
-                fake.evictions += 1;
+                fake.evict(position, now);
                 self.note(&format!("> evict {name}"));
             }
             Step::Undo { id, digest, cause } => {
-                let index = self.nodes.ledger.find(&id).map_or(0, |change| change.index);
+                let index = self.nodes.index_of(&id);
                 let result = self.nodes.undo_automatically(id.clone(), digest, cause.clone());
                 let rejection = result.err().map(|rejection| rejection.to_string());
                 self.note(&format!("> undo {id}, rejection {rejection:?}"));
@@ -481,14 +490,14 @@ impl World {
             .filter(|pod| !pod.seen.is_lost)
     }
 
-    /// Whether every workload has its pods, and each is ready with exactly `values`.
+    /// Whether every workload has its pods, and each is ready with exactly its part of `values`.
     pub(super) fn all_run(&self, values: &Values) -> bool {
-        self.workloads
-            .iter()
-            .all(|workload| workload.pods.len() == workload.spec.replicas())
-            && self
-                .pods()
-                .all(|pod| pod.seen.is_ready && pod.values.as_ref() == Some(values))
+        self.workloads.iter().all(|workload| {
+            let files = self.files_of(workload.spec.config_maps.first(), values.clone());
+            let mut pods = workload.pods.iter().filter(|pod| !pod.seen.is_lost);
+            workload.pods.len() == workload.spec.replicas()
+                && pods.all(|pod| pod.seen.is_ready && pod.values.as_ref() == Some(&files))
+        })
     }
 
     pub(super) fn all_have(&self, value: &str) -> bool {

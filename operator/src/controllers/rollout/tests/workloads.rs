@@ -1,5 +1,6 @@
 //! Simulates Kubernetes' workload controllers, the kubelet and the applications, in steps of one second.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
 
@@ -28,6 +29,8 @@ pub(super) const NEEDS_CURE: &str = "needs cure";
 /// The kubelet updates a mounted directory this often.
 const SYNC_SECONDS: i64 = 75;
 const FIRST_READ_WAIT_SECONDS: i64 = 8;
+/// A scheduled pod that its kubelet never reports is observed as lost after this time.
+const SILENCE_SECONDS: i64 = 30;
 
 pub(super) fn at(second: i64) -> Timestamp {
     Timestamp::from_second(second).expect("in range")
@@ -69,6 +72,7 @@ pub(super) struct FakePod {
     address: u32,
     pub(super) image: String,
     was_ready: bool,
+    is_on_silent_node: bool,
     harmed_seconds: i64,
 }
 
@@ -123,6 +127,14 @@ impl FakePod {
     }
 }
 
+/// The eviction of a ready pod.
+#[derive(Debug)]
+pub(super) struct Disruption {
+    pub(super) replicas: usize,
+    pub(super) left_serving: usize,
+    pub(super) was_canary: bool,
+}
+
 pub(super) struct FakeWorkload {
     pub(super) name: WorkloadRef,
     pub(super) reads: Reads,
@@ -135,11 +147,23 @@ pub(super) struct FakeWorkload {
     pub(super) budget: Option<i32>,
     /// For this many seconds the kubelet reports nothing of a new pod, as during a slow hook.
     pub(super) report_delay: i64,
+    /// The `maxSurge` of a `Deployment`; a quarter by default.
+    max_surge: Option<i32>,
+    /// How many pods fit on the nodes. Further ones stay Pending, and the oldest is scheduled first.
+    pub(super) room: Option<usize>,
+    /// How many pods may exist, including terminating ones.
+    pub(super) quota: Option<usize>,
+    was_refused: bool,
+    /// Whether the next pod is scheduled onto a node that has died unnoticed.
+    pub(super) has_silent_node: bool,
+    pub(super) start_seconds: i64,
+    pub(super) shutdown_seconds: i64,
     /// What admission reads, and how many pods have taken each offer.
     pub(super) stored: RestartStatus,
     claims: BTreeMap<String, i32>,
     pub(super) restarts: usize,
     pub(super) evictions: usize,
+    pub(super) disruptions: Vec<Disruption>,
     /// The UID and values of everything that has run.
     pub(super) runs: Vec<(String, Values)>,
     /// The seconds in which the error rate was high.
@@ -173,14 +197,38 @@ impl FakeWorkload {
             fault: None,
             budget: None,
             report_delay: 0,
+            max_surge: None,
+            room: None,
+            quota: None,
+            was_refused: false,
+            has_silent_node: false,
+            start_seconds: 1,
+            shutdown_seconds: 2,
             stored: RestartStatus::default(),
             claims: BTreeMap::new(),
             restarts: 0,
             evictions: 0,
+            disruptions: Vec::new(),
             runs: Vec::new(),
             errors: BTreeSet::new(),
             last_uid: u32::from(name.as_bytes()[0] - b'a') * 1000,
         }
+    }
+
+    pub(super) const fn with_strategy(mut self, max_unavailable: usize, max_surge: i32) -> Self {
+        self.spec.max_unavailable = Some(max_unavailable);
+        self.max_surge = Some(max_surge);
+        self
+    }
+
+    pub(super) fn serving(&self) -> usize {
+        self.pods.iter().filter(|pod| pod.seen.is_ready).count()
+    }
+
+    /// Adds a replica for which no node has room.
+    pub(super) const fn add_pending_pod(&mut self) {
+        self.room = Some(self.pods.len());
+        self.spec.desired += 1;
     }
 
     /// How many pods have ever run `value`.
@@ -204,6 +252,28 @@ impl FakeWorkload {
             changed_at: at(now),
             ..seen
         });
+    }
+
+    pub(super) fn evict(&mut self, position: usize, now: i64) {
+        let pod = &self.pods[position].seen;
+        if pod.is_ready {
+            self.disruptions.push(Disruption {
+                replicas: self.spec.replicas(),
+                left_serving: self.serving() - 1,
+                was_canary: pod.config_maps != self.spec.config_maps,
+            });
+        }
+        self.evictions += 1;
+        self.delete(position, now);
+    }
+
+    /// Replaces the lost nodes, and lifts the limits on pods.
+    pub(super) fn repair_cluster(&mut self) {
+        self.pods.retain(|pod| !pod.seen.is_lost && !pod.is_on_silent_node);
+        self.terminating.retain(|pod| !pod.is_lost);
+        self.has_silent_node = false;
+        self.room = None;
+        self.quota = None;
     }
 
     /// The pod stops, and nothing more is reported of it.
@@ -231,7 +301,7 @@ impl FakeWorkload {
 
     pub(super) fn observed(&self, now: i64) -> Workload {
         let updated = self.count(|pod| self.is_updated(pod));
-        let is_over_quota = self.fault == Some(Fault::Quota) && updated < self.spec.desired;
+        let is_over_quota = self.was_refused || (self.fault == Some(Fault::Quota) && updated < self.spec.desired);
         Workload {
             total: self.count(|_| true),
             updated,
@@ -283,10 +353,16 @@ impl FakeWorkload {
 
     pub(super) fn tick(&mut self, nodes: &mut Nodes, maps: &BTreeMap<String, ConfigMap>, now: i64) {
         let mut pods = std::mem::take(&mut self.pods);
+        let existing = pods.iter().map(|pod| &pod.seen).chain(&self.terminating);
+        let mut scheduled = existing.filter(|pod| pod.started_at.is_some()).count();
         for pod in &mut pods {
-            if pod.seen.is_lost || (pod.seen.started_at.is_none() && self.fault == Some(Fault::NoNode)) {
+            pod.seen.is_lost |= pod.is_on_silent_node && now - pod.seen.created_at.as_second() > SILENCE_SECONDS;
+            let is_pending = pod.seen.started_at.is_none();
+            let is_full = self.fault == Some(Fault::NoNode) || self.room.is_some_and(|room| scheduled >= room);
+            if pod.seen.is_lost || pod.is_on_silent_node || (is_pending && is_full) {
                 continue;
             }
+            scheduled += usize::from(is_pending);
             if pod.seen.started_at == pod.seen.last_exit.as_ref().map(|exit| exit.started_at) {
                 pod.start(now);
             }
@@ -315,7 +391,7 @@ impl FakeWorkload {
         }
         self.pods = pods;
         self.terminating
-            .retain(|pod| pod.is_lost || now - pod.changed_at.as_second() < 2);
+            .retain(|pod| pod.is_lost || now - pod.changed_at.as_second() < self.shutdown_seconds);
         self.spec.is_generation_observed = true;
         self.remove_pods(now);
         self.create_pods(now);
@@ -339,19 +415,42 @@ impl FakeWorkload {
             return pod.exit(now);
         }
         let is_unwell = is_fatal || pod.has(HANGS) || (pod.has(FLAPS) && pod.uptime(now) % 8 >= 6);
-        pod.set_ready(pod.values.is_some() && pod.uptime(now) > 0 && !is_unwell, now);
+        pod.set_ready(
+            pod.values.is_some() && pod.uptime(now) >= self.start_seconds && !is_unwell,
+            now,
+        );
     }
 
-    /// A `StatefulSet` rolls one pod once all are ready. A `Deployment` lets a quarter be unavailable.
+    /// A `ReplicaSet` scales down by its Pending pods, then its unready ones, then its newest.
+    fn surplus_position(&self) -> usize {
+        let is_ranked = self.name.kind == WorkloadKind::Deployment;
+        let ranked = self
+            .pods
+            .iter()
+            .enumerate()
+            .filter(|(_, pod)| is_ranked && self.is_updated(pod));
+        ranked
+            .min_by_key(|(position, pod)| (pod.seen.started_at.is_some(), pod.seen.is_ready, Reverse(*position)))
+            .map_or(self.pods.len() - 1, |(position, _)| position)
+    }
+
+    /// A `StatefulSet` rolls one pod once all are ready. The others let `maxUnavailable` be unavailable, or else a quarter.
     fn remove_pods(&mut self, now: i64) {
         let desired = self.spec.desired;
         while self.count(|pod| self.is_updated(pod)) > desired {
-            self.delete(self.pods.len() - 1, now);
+            self.delete(self.surplus_position(), now);
         }
         let spare = if self.name.kind == WorkloadKind::StatefulSet {
             i32::from(self.count(|pod| pod.seen.is_ready) >= desired)
         } else {
-            self.count(|pod| pod.seen.is_ready || !self.is_updated(pod)) - (desired - desired / 4)
+            let unavailable = self
+                .spec
+                .max_unavailable
+                .map_or(desired / 4, |pods| i32::try_from(pods).expect("a count"));
+            let spare = self.count(|pod| pod.seen.is_ready || !self.is_updated(pod)) - (desired - unavailable);
+            // A `DaemonSet` replaces its unready old pods regardless of that limit.
+            let is_daemon = self.name.kind == WorkloadKind::DaemonSet;
+            spare.max(self.count(|pod| is_daemon && !pod.seen.is_ready && !self.is_updated(pod)))
         };
         for _ in 0..spare {
             let old = (0..self.pods.len()).filter(|position| !self.is_updated(&self.pods[*position]));
@@ -364,16 +463,23 @@ impl FakeWorkload {
     fn create_pods(&mut self, now: i64) {
         let desired = self.spec.desired;
         let is_ordered = self.name.kind == WorkloadKind::StatefulSet;
+        self.was_refused = false;
         if self.fault == Some(Fault::Quota)
             || self.spec.update_blocker.is_some()
             || (is_ordered && self.terminating.iter().any(|pod| !pod.is_lost))
         {
             return;
         }
-        let surge = if is_ordered { 0 } else { (desired + 3) / 4 };
-        while self.count(|pod| self.is_updated(pod)) < desired && self.count(|_| true) < desired + surge {
-            self.last_uid += 1;
-            let mut name = format!("{}-{}", self.name.name, self.last_uid);
+        let places = if is_ordered {
+            desired
+        } else if self.name.kind == WorkloadKind::DaemonSet {
+            // A node gets its next pod only once the last one is gone.
+            desired - i32::try_from(self.terminating.len()).expect("a count")
+        } else {
+            desired + self.max_surge.unwrap_or((desired + 3) / 4)
+        };
+        while self.count(|pod| self.is_updated(pod)) < desired && self.count(|_| true) < places {
+            let mut name = format!("{}-{}", self.name.name, self.last_uid + 1);
             if is_ordered {
                 let taken = self.pods.iter().map(|pod| &pod.seen).chain(&self.terminating);
                 let mut names = (0..desired).map(|ordinal| format!("{}-{ordinal}", self.name.name));
@@ -385,8 +491,17 @@ impl FakeWorkload {
                 }
                 name = free;
             }
+            // Quota is checked after admission, so a refused pod has taken its place in the offer.
+            let config_maps = self.admit(&name, now);
+            self.was_refused = self
+                .quota
+                .is_some_and(|quota| self.pods.len() + self.terminating.len() >= quota);
+            if self.was_refused {
+                return;
+            }
+            self.last_uid += 1;
             let seen = Pod {
-                config_maps: self.admit(&name, now),
+                config_maps,
                 name,
                 uid: self.last_uid.to_string(),
                 restart_annotation: self.spec.restart_annotation.clone(),
@@ -398,6 +513,7 @@ impl FakeWorkload {
             self.pods.push(FakePod {
                 seen,
                 address: self.last_uid,
+                is_on_silent_node: std::mem::take(&mut self.has_silent_node),
                 image: self.spec.template_digest.clone(),
                 ..FakePod::default()
             });
