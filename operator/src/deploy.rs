@@ -15,6 +15,8 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{ObjectMeta, PostParams};
 use kube::{Api, ResourceExt as _};
 
+use crate::copy_labels;
+
 pub(crate) fn is_accepted(projections: &[Projection], name: &str) -> bool {
     projections
         .iter()
@@ -92,19 +94,20 @@ pub(crate) fn copy_name(shared: &ConfigMap, deploy: &Deploy) -> String {
     adoption::deploy_copy_name(&shared.name_any(), &deploy.copy_id)
 }
 
-/// Creates `copy`, or gives its content to `existing`.
+/// Creates the copy `name` of `shared`, or gives its content to `existing`.
 pub(crate) async fn write_copy(
     api: &Api<ConfigMap>,
-    mut copy: ConfigMap,
+    shared: &ConfigMap,
+    name: &str,
     existing: Option<ConfigMap>,
     params: &PostParams,
 ) -> kube::Result<()> {
-    match existing {
-        None => api.create(params, &copy).await.map(drop),
-        Some(existing) if adoption::entries(&existing) == adoption::entries(&copy) => Ok(()),
-        Some(existing) => {
-            copy.metadata = existing.metadata;
-            api.replace(&copy.name_any(), params, &copy).await.map(drop)
+    let mut copy = build_copy(shared, name);
+    if let Some(existing) = existing {
+        if adoption::entries(&existing) == adoption::entries(&copy) {
+            return Ok(());
         }
+        copy.metadata = existing.metadata;
     }
+    copy_labels::write(api, &copy, shared.labels(), params).await.map(drop)
 }

@@ -17,6 +17,7 @@ pub mod cli;
 #[doc(hidden)]
 mod compat;
 pub mod controllers;
+mod copy_labels;
 mod deploy;
 pub mod error;
 pub mod names;

@@ -22,7 +22,7 @@ use super::review::{AdmissionRequest, Denial};
 use super::state::Admission;
 use super::{nodes, refusals};
 use crate::deploy::templates::{Progress, Users};
-use crate::deploy::{self, build_copy, write_copy};
+use crate::deploy::{self, write_copy};
 
 /// For each round of calls to the API server. After ten seconds in all, it would let the update pass unmerged.
 const STEP_TIMEOUT: Duration = Duration::from_secs(2);
@@ -198,13 +198,14 @@ impl Review<'_> {
         if deploy::store(&mut postponed, &mut map) != Stored::Everything {
             return Err("the changed files are too large for an annotation".to_owned());
         }
-        let copy = build_copy(&map, &deploy::copy_name(&map, deploy));
+        let copy = deploy::copy_name(&map, deploy);
         let api = self.config_maps();
         let dry_run = PostParams {
             dry_run: true,
             ..PostParams::default()
         };
-        if let Ok(Err(kube::Error::Api(status))) = timeout(STEP_TIMEOUT, write_copy(&api, copy, None, &dry_run)).await
+        if let Ok(Err(kube::Error::Api(status))) =
+            timeout(STEP_TIMEOUT, write_copy(&api, &map, &copy, None, &dry_run)).await
             && status.code != 409
         {
             return Err(format!("a copy of it cannot be created: {}", status.message));

@@ -23,6 +23,7 @@ pub(super) use crate::names::short_digest;
 use crate::names::{FIELD_MANAGER, SHORT_DIGEST_LEN};
 use crate::reason::{Cause, Reason};
 use crate::runtime::context::{Context, EventSpec, PROJECTOR_ROLE, missing_rbac_message};
+use crate::{canary, copy_labels};
 
 /// Longest projection name within a snapshot's name. Object names are limited to 253 characters, of which the suffix
 /// takes 17.
@@ -120,17 +121,17 @@ pub(super) async fn write(
     let mut managers = Vec::new();
     let (stored, was_edited) = match write {
         ConfigMapWrite::UpToDate => return Ok(None),
-        ConfigMapWrite::Create(map) => (api.create(&params, &map).await, false),
+        ConfigMapWrite::Create(map) => (Box::pin(store(api, &map)).await, false),
         // Replace rather than apply, which would keep entries that others have added.
         ConfigMapWrite::Replace(mut map, was_edited) => {
             adopted::date_repair(&mut map, jiff::Timestamp::now());
             managers = map.managed_fields().to_vec();
-            (api.replace(&map.name_any(), &params, &map).await, was_edited)
+            (Box::pin(store(api, &map)).await, was_edited)
         }
         ConfigMapWrite::Recreate(mut map) => {
             adopted::date_repair(&mut map, jiff::Timestamp::now());
             delete(api, &map.name_any(), None).await?;
-            (api.create(&params, &map).await, true)
+            (Box::pin(store(api, &map)).await, true)
         }
     };
     let mut stored = stored.map_err(Error::kubernetes("write a ConfigMap"))?;
@@ -145,6 +146,16 @@ pub(super) async fn write(
             .await;
     }
     Ok(Some(stored))
+}
+
+/// Creates `map`, or replaces it if it has a resource version. A canary's copy may need labels of its original.
+async fn store(api: &Api<ConfigMap>, map: &ConfigMap) -> kube::Result<ConfigMap> {
+    let name = map.name_any();
+    let original = match canary::original_name(&name) {
+        Some(original) => api.get_opt(original).await?.unwrap_or_default(),
+        None => ConfigMap::default(),
+    };
+    copy_labels::write(api, map, original.labels(), &write_params()).await
 }
 
 fn write_params() -> PostParams {

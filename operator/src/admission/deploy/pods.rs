@@ -12,7 +12,7 @@ use kube::{Api, Client};
 
 use crate::admission::lookup::is_valid_object_name;
 use crate::deploy::templates::{Origin, reaches_new_workload};
-use crate::deploy::{build_copy, copy_name, is_overwritten, write_copy};
+use crate::deploy::{copy_name, is_overwritten, write_copy};
 
 /// The time from a review until its update is stored.
 const STORAGE_DELAY: Duration = Duration::from_secs(3);
@@ -36,7 +36,7 @@ pub(in crate::admission) async fn provide_copy(
         return Ok(None);
     }
     let existing = api.get_opt(&name).await?;
-    match write_copy(&api, build_copy(&shared, &name), existing, &PostParams::default()).await {
+    match write_copy(&api, &shared, &name, existing, &PostParams::default()).await {
         // It has just been written for another pod.
         Err(kube::Error::Api(status)) if status.code == 409 => Ok(Some(name)),
         written => written.map(|()| Some(name)),
@@ -60,8 +60,8 @@ async fn refresh_copies(client: &Client, namespace: &str, config_map: &str) -> k
     let api = Api::<ConfigMap>::namespaced(client.clone(), namespace);
     for name in copies {
         let existing = api.get_opt(&name).await?;
-        let copy = build_copy(&api.get(config_map).await?, &name);
-        write_copy(&api, copy, existing, &PostParams::default()).await?;
+        let shared = api.get(config_map).await?;
+        write_copy(&api, &shared, &name, existing, &PostParams::default()).await?;
     }
     Ok(())
 }

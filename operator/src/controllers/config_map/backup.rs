@@ -8,6 +8,7 @@ use kube::api::{DeleteParams, ObjectMeta};
 use kube::{Api, Resource as _, ResourceExt as _};
 use serde_json::json;
 
+use crate::copy_labels;
 use crate::error::Error;
 use crate::runtime::context::Context;
 
@@ -54,7 +55,7 @@ impl Backup {
         annotations.remove(LAST_APPLIED_ANNOTATION);
         let metadata = json!({"name": map.name_any(), "labels": map.labels(), "annotations": annotations});
         let mut backup = self.0.clone().unwrap_or_default();
-        backup.metadata.name = Some(name.clone());
+        backup.metadata.name = Some(name);
         backup.metadata.owner_references = owner.owner_ref(&()).map(|owner| vec![owner]);
         let earlier = backup
             .annotations_mut()
@@ -65,11 +66,16 @@ impl Backup {
         backup.data.clone_from(&map.data);
         backup.binary_data.clone_from(&map.binary_data);
         let api = context.namespaced_api::<ConfigMap>(&owner.namespace().unwrap_or_default());
-        match &self.0 {
-            None => api.create(&super::write_params(), &backup).await.map(drop),
-            Some(existing) if *existing == backup || earlier.is_none() => Ok(()),
-            Some(_) => api.replace(&name, &super::write_params(), &backup).await.map(drop),
+        if self
+            .0
+            .as_ref()
+            .is_some_and(|existing| *existing == backup || earlier.is_none())
+        {
+            return Ok(());
         }
+        copy_labels::write(&api, &backup, map.labels(), &super::write_params())
+            .await
+            .map(drop)
     }
 }
 

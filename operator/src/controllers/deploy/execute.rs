@@ -20,7 +20,7 @@ use crate::controllers::config_map::first_values::{find_open_request, has_no_key
 use crate::controllers::config_map::plan::ConfigMapWrite;
 use crate::controllers::config_map::{self, content, short_digest, source};
 use crate::deploy::templates::Users;
-use crate::deploy::{self, build_copy, write_copy};
+use crate::deploy::{self, write_copy};
 use crate::error::Error;
 use crate::runtime::context::EventSpec;
 
@@ -164,7 +164,7 @@ async fn sync_copies(owner: &DeployOwner<'_>, shared: &ConfigMap, deploys: &Depl
             continue;
         };
         let created_at = existing.creation_timestamp().map(|time| time.0).unwrap_or_default();
-        let written = write_copy(&api, build_copy(shared, &name), Some(existing), &PostParams::default()).await;
+        let written = write_copy(&api, shared, &name, Some(existing), &PostParams::default()).await;
         written.map_err(Error::kubernetes("write the copy of a ConfigMap"))?;
         finished.push((created_at, name));
     }
