@@ -42,7 +42,7 @@ operator:
   replicas: 2
   resources:
     requests:
-      cpu: 20m
+      cpu: 200m
       memory: 32Mi
     limits:
       memory: 256Mi
@@ -57,7 +57,7 @@ admission:
   callersCaConfigMap: ""
   resources:
     requests:
-      cpu: 20m
+      cpu: 50m
       memory: 32Mi
     limits:
       memory: 256Mi

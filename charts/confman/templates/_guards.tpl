@@ -16,13 +16,13 @@
     - confman-stamp-keys
     - confman-login
     - confman-rollout
-  verbs: [get]
+  verbs: [get, watch]
 - apiGroups: [admissionregistration.k8s.io]
   resources: [mutatingwebhookconfigurations]
   resourceNames: [confman-admission]
-  verbs: [get]
+  verbs: [get, watch]
 - apiGroups: [apiextensions.k8s.io]
   resources: [customresourcedefinitions]
   resourceNames: [confignamespaces.confman.io, configsets.confman.io, publishrequests.confman.io]
-  verbs: [get]
+  verbs: [get, watch]
 {{- end }}

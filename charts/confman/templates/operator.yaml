@@ -67,6 +67,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            # A restart does not help a starved operator, and the standby replaces one that has stopped.
+            failureThreshold: 12
           readinessProbe:
             httpGet:
               path: /readyz

@@ -8,6 +8,7 @@ use anyhow::Context as _;
 use futures::FutureExt as _;
 use futures::channel::mpsc;
 use kube::{Client, Config};
+use tokio::sync::oneshot;
 use tokio_util::sync::CancellationToken;
 
 pub use crate::compat::in_cli_run::*;
@@ -15,11 +16,12 @@ use crate::controllers::{cluster, config_set, namespace, request, rollout};
 use crate::runtime::args::RunConfig;
 use crate::runtime::caches::stores::Stores;
 use crate::runtime::context::{Context, request_client};
-use crate::runtime::lease::LeaseLock;
+use crate::runtime::lease::{LeaseLock, Tenure};
 use crate::runtime::signal::stop_on_signal;
 use crate::runtime::{debug, throttle, watches};
 use crate::tasks::follow::Triggers;
 use crate::tasks::{follow, sweep};
+use crate::telemetry::metrics::Metrics;
 use crate::telemetry::server;
 
 /// Time for running reconciles to finish after a stop signal. Kubernetes kills the pod after 30 s.
@@ -34,7 +36,7 @@ pub async fn run(args: impl Into<RunConfig>) -> anyhow::Result<()> {
 /// Why this replica stopped leading, or stopped waiting for the lease.
 enum LeadershipEnd {
     Shutdown,
-    /// The lease could not be renewed in time, or another replica holds it.
+    /// The lease no longer names this replica, so another may have led.
     LeaseLost,
 }
 
@@ -47,7 +49,7 @@ pub async fn run_with_config(
     // After losing the lease, start over with fresh state instead of exiting. Exiting would trigger the kubelet's
     // restart backoff of up to five minutes, leaving no leader after a period of API server slowness.
     while let LeadershipEnd::LeaseLost = acquire_lease_and_run(&config, &args, &stop).await? {
-        tracing::warn!("the lease is lost: the API server was too slow, or another operator has it");
+        tracing::warn!("the lease is lost: another operator has taken it, or it was deleted");
         if stop.is_cancelled() {
             break;
         }
@@ -64,7 +66,8 @@ async fn acquire_lease_and_run(
     let RunConfig { args, node_image } = run_config;
     let client = request_client(config).context("make a client for calls")?;
     let watch_client = watches::build_client(config).context("make a client for watches")?;
-    // The lease keeps the plain client, so that a pause cannot delay its renewal.
+    // The watches of the guards are silent for minutes, so their client has no read timeout.
+    let guard_client = Client::try_from(config.clone()).context("make a client for the guards")?;
     let mut context = Context::new(throttle::throttled(client.clone()), args)?;
     context.node_image.clone_from(node_image);
     let listener = confman_api::listen::bind(args.observe_address)
@@ -79,9 +82,24 @@ async fn acquire_lease_and_run(
     if !lease.acquire(stop).await {
         return Ok(LeadershipEnd::Shutdown);
     }
-    tracing::info!("this process leads");
-    metrics.set_leader(true);
-    let leadership_end = run_as_leader(watch_client, context, &lease, stop).await;
+    let stop_renewal = CancellationToken::new();
+    let _renewal_guard = stop_renewal.clone().drop_guard();
+    let (tenure, renewal) =
+        LeaseLock::renew_in_background(config, &args.namespace, &args.identity, stop_renewal.clone())
+            .context("start to renew the lease")?;
+    context.tenure = tenure.clone();
+    let controllers = Box::pin(run_controllers(watch_client, guard_client, context, stop.child_token()));
+    let work = async {
+        tokio::select! {
+            biased;
+            () = report_leadership(&tenure, &metrics) => {}
+            () = tenure.run(controllers) => {}
+        }
+    };
+    let leadership_end = Box::pin(run_as_leader(work, renewal, &stop_renewal, stop)).await?;
+    if let LeadershipEnd::Shutdown = leadership_end {
+        lease.release().await;
+    }
     metrics.set_leader(false);
     // Free the port, which is bound again if this replica starts over.
     server_task.abort();
@@ -89,18 +107,23 @@ async fn acquire_lease_and_run(
     Ok(leadership_end)
 }
 
+async fn report_leadership(tenure: &Tenure, metrics: &Metrics) {
+    loop {
+        tenure.wait_until_valid().await;
+        tracing::info!("this process leads");
+        metrics.set_leader(true);
+        tenure.wait_until_overdue().await;
+        tracing::warn!("the controllers pause until the lease is renewed; check the API server and this pod's CPU");
+        metrics.set_leader(false);
+    }
+}
+
 async fn run_as_leader(
-    watch_client: Client,
-    context: Context,
-    lease: &LeaseLock,
+    controllers: impl Future<Output = ()>,
+    mut renewal: oneshot::Receiver<anyhow::Result<()>>,
+    stop_renewal: &CancellationToken,
     stop: &CancellationToken,
-) -> LeadershipEnd {
-    let (stop_renewal, lock) = (CancellationToken::new(), lease.clone());
-    let _stop_guard = stop_renewal.clone().drop_guard();
-    let renewal_token = stop_renewal.clone();
-    // Renew in a separate task, so that busy controllers cannot delay the renewal.
-    let mut renewal_task = tokio::spawn(async move { lock.hold(&renewal_token).await });
-    let controllers = run_controllers(watch_client, context, stop.child_token());
+) -> anyhow::Result<LeadershipEnd> {
     let drain_deadline = async {
         stop.cancelled().await;
         tokio::time::sleep(DRAIN_TIMEOUT).await;
@@ -110,16 +133,15 @@ async fn run_as_leader(
         () = controllers => {}
         () = drain_deadline => tracing::warn!("some reconciles did not finish in time; the next leader retries them"),
         // Do not drain: running reconciles could conflict with the next leader's.
-        _ = &mut renewal_task => return LeadershipEnd::LeaseLost,
+        ended = &mut renewal => return ended?.context("renew the lease").map(|()| LeadershipEnd::LeaseLost),
     }
     stop_renewal.cancel();
     // Wait for any renewal in flight, which must not reach the API server after the release.
-    let _ = renewal_task.await;
-    lease.release().await;
-    LeadershipEnd::Shutdown
+    let _ = renewal.await;
+    Ok(LeadershipEnd::Shutdown)
 }
 
-async fn run_controllers(watch_client: Client, mut context: Context, stop: CancellationToken) {
+async fn run_controllers(watch_client: Client, guard_client: Client, mut context: Context, stop: CancellationToken) {
     let clusters = cluster::build_controller(&watch_client, &context);
     let (namespace_tx, namespace_rx) = mpsc::unbounded();
     let (request_tx, request_rx) = mpsc::unbounded();
@@ -148,7 +170,7 @@ async fn run_controllers(watch_client: Client, mut context: Context, stop: Cance
         tokio::join!(
             context
                 .guards
-                .watch(&context.client, &context.metrics, stop.clone())
+                .watch(&guard_client, &context.metrics, stop.clone())
                 .boxed(),
             context.request_queue().run_dispatcher(request_tx, stop.clone()).boxed(),
             follow::run(watch_client.clone(), triggers, context.clone(), stop.clone()).boxed(),
@@ -182,7 +204,12 @@ mod tests {
     async fn controllers_stop_before_initial_list_completes() {
         let (context, _api_server) = context_with_unresponsive_api();
         let stop = CancellationToken::new();
-        let mut running = Box::pin(run_controllers(context.client.clone(), context, stop.clone()));
+        let mut running = Box::pin(run_controllers(
+            context.client.clone(),
+            context.client.clone(),
+            context,
+            stop.clone(),
+        ));
         assert!(futures::poll!(&mut running).is_pending());
         stop.cancel();
         let stopped = tokio::time::timeout(DRAIN_TIMEOUT, running).await;

@@ -1,9 +1,10 @@
 //! Tracks whether admission is enforced. The *guards* are the admission policies, their bindings, the webhook and the
 //! validation rules of the user-facing CRDs. While any is missing or altered, no request or review is relayed to a
-//! cluster. `tasks::guards` performs the periodic check.
+//! cluster. `tasks::guards` performs the checks.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::time::Instant;
 
 pub use crate::compat::in_runtime_guards::*;
 use anyhow::Context as _;
@@ -50,6 +51,8 @@ pub struct AdmissionGuards {
     pub(crate) violations: Arc<RwLock<Vec<String>>>,
     /// Kubernetes namespaces that the platform has excluded from the webhook.
     pub(crate) excluded_namespaces: Arc<RwLock<BTreeSet<String>>>,
+    /// When the latest check ended. It is locked during a check, so that an older result never replaces a newer one.
+    pub(crate) checked_at: Arc<tokio::sync::Mutex<Option<Instant>>>,
 }
 
 impl AdmissionGuards {
@@ -66,6 +69,7 @@ impl AdmissionGuards {
         Ok(Self {
             expected: installed.into(),
             excluded_namespaces: Arc::default(),
+            checked_at: Arc::default(),
             violations: Arc::new(RwLock::new(vec![
                 "admission policies, webhook and CRDs have not been checked yet".to_owned(),
             ])),
@@ -78,6 +82,7 @@ impl AdmissionGuards {
             expected: Arc::new([]),
             violations: Arc::default(),
             excluded_namespaces: Arc::default(),
+            checked_at: Arc::default(),
         }
     }
 

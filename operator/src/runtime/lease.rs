@@ -1,27 +1,35 @@
 //! Leader election with a Lease. The election only avoids duplicate work: every command is idempotent, so two active
 //! operators are harmless.
 //!
-//! A holder that cannot renew stops before another replica may take over. Wall clocks are never compared: a lease has
+//! A holder that cannot renew pauses before another replica may take over. Wall clocks are never compared: a lease has
 //! expired once its record has been unchanged for the lease duration, by the candidate's monotonic clock.
+
+mod tenure;
 
 use std::time::{Duration, Instant};
 
 use k8s_openapi::api::coordination::v1::{Lease, LeaseSpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::MicroTime;
 use kube::api::{ObjectMeta, PostParams};
-use kube::{Api, Client};
+use kube::{Api, Client, Config};
+use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
+pub(crate) use self::tenure::Tenure;
+use super::context::request_client;
 use super::signal::sleep_unless_stopped;
 
 pub const NAME: &str = "confman-operator";
 const LEASE_DURATION_SECONDS: i32 = 15;
 const LEASE_DURATION: Duration = Duration::from_secs(15);
-/// The holder gives up leadership after failing to renew for this long.
+/// The holder pauses after failing to renew for this long. Standbys of released versions take over after 15 s whatever the
+/// Lease says, so this must stay below that.
 const RENEW_DEADLINE: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
-/// Timeout of one attempt to acquire or renew the lease, short enough for several to fit within `RENEW_DEADLINE`.
-const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(3);
+/// Timeout of one attempt to acquire or renew the lease. After a frozen connection, the next still starts within
+/// `RENEW_DEADLINE`.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(6);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(3);
 /// How many times one attempt tries to write the lease before it gives up because of conflicts.
 const MAX_WRITE_ATTEMPTS: u32 = 3;
 
@@ -47,6 +55,13 @@ struct ObservedRecord {
     since: Instant,
 }
 
+enum Claim {
+    /// Takes a lease that is free or has expired.
+    Acquire(Option<Box<ObservedRecord>>),
+    /// Needs a lease that still names this replica, which proves that no other has led since.
+    Renew,
+}
+
 impl LeaseLock {
     /// Creates a lock on the operator's Lease in `namespace`. `client` must not retry automatically, because retries
     /// would hide a lost lease.
@@ -59,9 +74,9 @@ impl LeaseLock {
 
     /// Waits until this replica holds the lease. Returns false if `stop` is cancelled first.
     pub async fn acquire(&self, stop: &CancellationToken) -> bool {
-        let mut observed = None;
+        let mut claim = Claim::Acquire(None);
         loop {
-            match self.try_acquire_or_renew(&mut observed).await {
+            match self.try_acquire_or_renew(&mut claim).await {
                 Ok(true) => return true,
                 Ok(false) => {}
                 Err(error) => {
@@ -77,29 +92,60 @@ impl LeaseLock {
 
     /// Renews the lease until `stop` is cancelled. Returns early on losing it, before another replica can acquire it.
     pub async fn hold(&self, stop: &CancellationToken) {
-        let mut renewed = Instant::now();
-        loop {
+        let (tenure, deadline) = Tenure::until(Instant::now() + RENEW_DEADLINE);
+        tokio::select! {
+            () = Box::pin(self.keep_renewing(&deadline, stop)) => {}
+            () = tenure.wait_until_overdue() => {}
+        }
+    }
+
+    /// Renews the lease with a thread, a runtime and a connection of its own, so that it never queues behind reconciles. The
+    /// receiver completes once `stop` is cancelled or the lease no longer names this replica.
+    pub(crate) fn renew_in_background(
+        config: &Config,
+        namespace: &str,
+        identity: &str,
+        stop: CancellationToken,
+    ) -> std::io::Result<(Tenure, oneshot::Receiver<anyhow::Result<()>>)> {
+        let (tenure, deadline) = Tenure::until(Instant::now());
+        let (config, namespace, identity) = (config.clone(), namespace.to_owned(), identity.to_owned());
+        let renew = move || -> anyhow::Result<()> {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(async {
+                let lock = Self::new(request_client(&config)?, &namespace, &identity);
+                Box::pin(lock.keep_renewing(&deadline, &stop)).await;
+                Ok(())
+            })
+        };
+        let (end, ended) = oneshot::channel();
+        let thread = std::thread::Builder::new().name("lease".to_owned());
+        thread.spawn(move || drop(end.send(renew())))?;
+        Ok((tenure, ended))
+    }
+
+    /// Moves `deadline` with each renewal, however late, until `stop` is cancelled or the lease is lost.
+    async fn keep_renewing(&self, deadline: &watch::Sender<Instant>, stop: &CancellationToken) {
+        while !stop.is_cancelled() {
             // Measure from before the request: other replicas measure from the write, which is later.
             let started = Instant::now();
-            let remaining = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
-            match tokio::time::timeout(remaining, self.try_acquire_or_renew(&mut None)).await {
-                Ok(Ok(true)) => renewed = started,
-                Ok(Ok(false)) | Err(_) => return,
-                Ok(Err(error)) => {
+            match self.try_acquire_or_renew(&mut Claim::Renew).await {
+                Ok(true) => {
+                    deadline.send_replace(started + RENEW_DEADLINE);
+                }
+                Ok(false) => break,
+                Err(error) => {
                     let error = crate::error::with_causes(&error);
                     tracing::warn!(error, "the lease could not be renewed");
                 }
             }
-            let remaining = RENEW_DEADLINE.saturating_sub(renewed.elapsed());
-            if !sleep_unless_stopped(RETRY_INTERVAL.min(remaining), stop).await {
-                return;
-            }
+            sleep_unless_stopped(RETRY_INTERVAL.saturating_sub(started.elapsed()), stop).await;
         }
+        deadline.send_replace(Instant::now());
     }
 
     /// Releases the lease so that another replica can take over immediately.
     pub async fn release(&self) {
-        let released = tokio::time::timeout(ATTEMPT_TIMEOUT, async {
+        let released = tokio::time::timeout(RELEASE_TIMEOUT, async {
             let mut lease = self.api.get(NAME).await?;
             if holder(&lease) != Some(self.identity.as_str()) {
                 return Ok(());
@@ -118,14 +164,18 @@ impl LeaseLock {
     }
 
     /// Acquires or renews the lease, within `ATTEMPT_TIMEOUT`. Returns false if another replica holds it.
-    async fn try_acquire_or_renew(&self, observed: &mut Option<ObservedRecord>) -> Result<bool, LeaseError> {
-        tokio::time::timeout(ATTEMPT_TIMEOUT, self.try_write_lease(observed)).await?
+    async fn try_acquire_or_renew(&self, claim: &mut Claim) -> Result<bool, LeaseError> {
+        tokio::time::timeout(ATTEMPT_TIMEOUT, self.try_write_lease(claim)).await?
     }
 
-    async fn try_write_lease(&self, observed: &mut Option<ObservedRecord>) -> Result<bool, LeaseError> {
+    async fn try_write_lease(&self, claim: &mut Claim) -> Result<bool, LeaseError> {
         for _ in 0..MAX_WRITE_ATTEMPTS {
             let lease = self.api.get_opt(NAME).await?;
-            if lease.as_ref().is_some_and(|lease| !self.can_acquire(lease, observed)) {
+            let may_write = match claim {
+                Claim::Acquire(observed) => lease.as_ref().is_none_or(|lease| self.can_acquire(lease, observed)),
+                Claim::Renew => lease.as_ref().and_then(holder) == Some(self.identity.as_str()),
+            };
+            if !may_write {
                 return Ok(false);
             }
             let record = self.desired_lease(lease.as_ref());
@@ -144,7 +194,7 @@ impl LeaseLock {
         Err(LeaseError::Conflict)
     }
 
-    fn can_acquire(&self, lease: &Lease, observed: &mut Option<ObservedRecord>) -> bool {
+    fn can_acquire(&self, lease: &Lease, observed: &mut Option<Box<ObservedRecord>>) -> bool {
         let spec = lease.spec.clone().unwrap_or_default();
         match holder(lease) {
             None => true,
@@ -153,7 +203,7 @@ impl LeaseLock {
                 Some(previous) if previous.spec == spec => previous.since.elapsed() > LEASE_DURATION,
                 Some(_) | None => {
                     let since = Instant::now();
-                    *observed = Some(ObservedRecord { spec, since });
+                    *observed = Some(Box::new(ObservedRecord { spec, since }));
                     false
                 }
             },

@@ -145,6 +145,12 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster, canari
     }
 }
 
+/// Whether the policies on who may delete an object are in force, by a recent check.
+async fn is_deletion_guarded(context: &Context) -> bool {
+    context.guards.refresh(&context.client).await;
+    context.guards.violation().is_none()
+}
+
 /// Withdraws open requests whose `PublishRequest` or `ConfigNamespace` object has been deleted.
 async fn withdraw_orphaned_requests(
     context: &SharedContext,
@@ -172,7 +178,7 @@ async fn withdraw_orphaned_requests(
         let cached = context.stores().requests.get(&object);
         let is_cached = cached.is_some_and(|cached| cached.uid().as_ref() == Some(&uid));
         // An object missing from the cache may just be new, so confirm with the API server.
-        if is_cached || request_object_exists(context, &request, &uid).await? {
+        if is_cached || request_object_exists(context, &request, &uid).await? || !is_deletion_guarded(context).await {
             continue;
         }
         let command = WithdrawRequest {
@@ -231,6 +237,9 @@ async fn release_unless_found(
     let found = api.get_opt(&claim.name).await;
     let found = found.map_err(Error::kubernetes("look for a ConfigNamespace"))?;
     if found.is_some_and(|object| is_owner(&object)) {
+        return Ok(false);
+    }
+    if !is_deletion_guarded(context).await {
         return Ok(false);
     }
     match classify_response(client.release_namespace(command).await, "release a namespace")? {

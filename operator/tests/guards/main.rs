@@ -1,6 +1,8 @@
 //! End-to-end test of admission, policies, operator and nodes against a real API server. Requests proceed while the
 //! policies, webhook and CRDs are as installed, and wait while any of them is missing or altered.
 
+mod calls;
+
 use confman_api::client::ClientError;
 use confman_api::ids::RequestId;
 use confman_api::internal::{Rejection, ReviewRequest, ReviewSource};
@@ -164,6 +166,7 @@ async fn requests_wait_while_admission_is_missing_or_altered() {
     })
     .await;
 
+    Box::pin(calls::assert_idle_guards_make_no_calls(&admin)).await;
     assert_missing_crd_rule_is_detected(&world, &admin).await;
     let policies = Api::<ValidatingAdmissionPolicy>::all(admin);
     let mut policy = policies.get("confman-review").await.expect("it is installed");

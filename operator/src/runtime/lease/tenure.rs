@@ -1,0 +1,86 @@
+//! Pauses the leader's work while the renewal of its lease is overdue.
+
+use std::future::{pending, poll_fn};
+use std::task::Poll;
+use std::time::Instant;
+
+use futures::FutureExt as _;
+use tokio::sync::watch;
+
+/// The time until which this replica may act as the leader. The default has no limit.
+#[derive(Clone, Default)]
+pub(crate) struct Tenure(Option<watch::Receiver<Instant>>);
+
+impl Tenure {
+    /// Returns a tenure that lasts until `deadline`, and the sender that moves the deadline.
+    pub(super) fn until(deadline: Instant) -> (Self, watch::Sender<Instant>) {
+        let (sender, receiver) = watch::channel(deadline);
+        (Self(Some(receiver)), sender)
+    }
+
+    /// Polls `work` only before the deadline. Every spawned task that writes must run through this.
+    ///
+    /// Each poll reads the clock, because a process that wakes from a stall runs its overdue timers in any order.
+    pub(crate) async fn run<F: Future + Unpin>(&self, mut work: F) -> F::Output {
+        loop {
+            self.wait_until_valid().await;
+            let until_overdue = poll_fn(|task| {
+                if self.is_valid() {
+                    work.poll_unpin(task).map(Some)
+                } else {
+                    Poll::Ready(None)
+                }
+            });
+            if let Some(output) = until_overdue.await {
+                return output;
+            }
+        }
+    }
+
+    pub(crate) async fn wait_until_valid(&self) {
+        let Some(mut deadline) = self.0.clone() else { return };
+        while !self.is_valid() {
+            if deadline.changed().await.is_err() {
+                pending::<()>().await;
+            }
+        }
+    }
+
+    pub(crate) async fn wait_until_overdue(&self) {
+        while self.is_valid() {
+            match self.deadline() {
+                Some(deadline) => tokio::time::sleep_until(deadline.into()).await,
+                None => pending().await,
+            }
+        }
+    }
+
+    fn is_valid(&self) -> bool {
+        self.deadline().is_none_or(|deadline| Instant::now() < deadline)
+    }
+
+    fn deadline(&self) -> Option<Instant> {
+        self.0.as_ref().map(|deadline| *deadline.borrow())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn running_work_pauses_until_the_next_renewal() {
+        let later = Instant::now() + Duration::from_hours(1);
+        let (tenure, deadline) = Tenure::until(later);
+        let (finish, work) = tokio::sync::oneshot::channel();
+        let mut running = Box::pin(tenure.run(work));
+        assert!(futures::poll!(&mut running).is_pending());
+        deadline.send_replace(Instant::now());
+        finish.send(7).expect("the work waits");
+        assert!(futures::poll!(&mut running).is_pending());
+        deadline.send_replace(later);
+        assert_eq!(running.await, Ok(7));
+    }
+}
