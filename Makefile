@@ -381,6 +381,13 @@ bench-fanout: prepare ## Measure one publish to many ConfigMaps, and many new na
 	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(CARGO_TARGET_DIR)/release))" COUNT=$(or $(COUNT),1000) \
 	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_fanout
 
+.PHONY: bench-cost
+bench-cost: prepare ## Measure idle API calls, pod creation, undo time and memory (SIZES=20,200 IDLE_SECONDS=120; tuning build, or CONFMAN_BINARIES=DIR)
+	@$(if $(CONFMAN_BINARIES),,$(STEP) "tuning build" cargo build --workspace --profile tuning --locked --bin confman-node --bin confman-operator)
+	@$(STEP) "Kubernetes binaries" e2e/kube/cluster build
+	@CONFMAN_BINARIES="$(abspath $(or $(CONFMAN_BINARIES),$(TUNING)))" \
+	cargo test --workspace --locked --quiet --test admission -- --ignored --nocapture bench_cost
+
 .PHONY: bench-validate
 bench-validate: prepare ## Time offline validation of 1,000 and 4,000 ConfigSets (release build, or CONFMAN_BINARIES=DIR)
 	@$(if $(CONFMAN_BINARIES),,$(STEP) "release build" cargo build --workspace --release --locked --bin kubectl-confman)

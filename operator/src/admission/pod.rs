@@ -1,13 +1,13 @@
 //! Admission for a new pod: points it at copies of its `ConfigMap`s if it is new with a deploy, or a rollout offers it the
 //! place of a canary.
 
-use std::collections::BTreeSet;
+mod reads;
 
-use confman_crds::{CANARY_LABEL, CanaryOffer, ConfigNamespace, WorkloadRef, WorkloadStatus};
+use confman_crds::{CANARY_LABEL, CanaryOffer, WorkloadRef, WorkloadStatus};
 use confman_translate::pod_template::{self, Reference};
 use jiff::Timestamp;
-use kube::api::{DynamicObject, ListParams};
-use kube::{Api, ResourceExt as _};
+use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use serde_json::json;
 
 use super::claims;
@@ -16,7 +16,6 @@ use super::lookup::is_valid_object_name;
 use super::review::{AdmissionRequest, Denial, Mutation, PatchOp, parse, require_object};
 use super::state::Admission;
 use crate::canary::{copy_name, owns};
-use crate::deploy::is_accepted;
 
 pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<'_>) -> Result<Mutation, Denial> {
     let pod: DynamicObject = parse(require_object(request.object)?)?;
@@ -28,11 +27,10 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
         return Err(Denial::invalid("the Kubernetes namespace has an invalid name"));
     }
     let to_denial = |error: kube::Error| Denial::internal(error.to_string());
-    // A cache could miss an offer that the operator has stored just before it evicted a pod.
-    let api = Api::<ConfigNamespace>::namespaced(admission.lookup.client.clone(), &request.namespace);
-    let owners = api.list(&ListParams::default()).await.map_err(to_denial)?.items;
+    let reading = reads::read(&admission.lookup.client, &request.namespace, &references);
+    let found = Box::pin(reading).await.map_err(to_denial)?;
     let mut deploy_patch = Vec::new();
-    for name in accepting_config_maps(&owners, &references) {
+    for name in found.deployable {
         match Box::pin(provide_copy(
             &admission.lookup.client,
             &request.namespace,
@@ -49,9 +47,8 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
             Err(error) => tracing::warn!(%error, config_map = name, "cannot look for the deploy of a pod"),
         }
     }
-    for owner in &owners {
-        let progress = owner.status.iter().flat_map(|status| &status.watch_progress);
-        for workload in progress.flat_map(|progress| &progress.workloads) {
+    for progress in &found.rollouts {
+        for workload in &progress.workloads {
             let Some((offer, values)) = find_offer(workload, &pod) else {
                 continue;
             };
@@ -71,14 +68,6 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
         patch: deploy_patch,
         warning: None,
     })
-}
-
-fn accepting_config_maps(owners: &[ConfigNamespace], references: &[Reference]) -> BTreeSet<String> {
-    let statuses = owners.iter().flat_map(|owner| &owner.status);
-    let names = references.iter().map(|reference| reference.name.clone());
-    names
-        .filter(|name| statuses.clone().any(|status| is_accepted(&status.projections, name)))
-        .collect()
 }
 
 fn point_at(reference: &Reference, config_map: &str) -> PatchOp {

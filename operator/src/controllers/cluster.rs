@@ -8,6 +8,7 @@
 //!
 //! `cut_off` runs in a loop of its own, and takes nodes that are cut off out of the client Service.
 
+mod activity;
 mod backup;
 mod client_tls;
 pub(crate) mod cut_off;
@@ -43,8 +44,8 @@ use crate::runtime::{conditions, watches};
 use crate::telemetry::metrics::ControllerKind;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 4;
-/// How often a ready cluster is polled, since a Raft leader change causes no Kubernetes event.
-const READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(5);
+/// How often a ready cluster is reconciled while [`activity`] sees no change.
+const READY_REQUEUE_INTERVAL: Duration = Duration::from_mins(1);
 const NOT_READY_REQUEUE_INTERVAL: Duration = Duration::from_secs(2);
 /// How often a changing cluster is polled, since nodes join, leave and catch up without a Kubernetes event.
 const CHANGING_REQUEUE_INTERVAL: Duration = Duration::from_secs(1);
@@ -58,7 +59,9 @@ pub fn build_controller(client: &Client, context: &Context) -> Controller<Confma
 }
 
 pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, stop: CancellationToken) {
-    controller
+    let (store, (wake, woken)) = (controller.store(), futures::channel::mpsc::unbounded());
+    let reconciling = controller
+        .reconcile_on(woken)
         .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
         .run(reconcile, error_policy, Arc::clone(&context))
@@ -67,8 +70,11 @@ pub async fn run(controller: Controller<ConfmanCluster>, context: Arc<Context>, 
                 context.evict_if_not_found(&error);
                 tracing::debug!(error = with_causes(&error), "the controller of clusters");
             }
-        })
-        .await;
+        });
+    tokio::select! {
+        () = reconciling => {}
+        () = Box::pin(activity::wake_active(&store, &wake, &context)) => {}
+    }
 }
 
 async fn reconcile(cluster: Arc<ConfmanCluster>, context: Arc<Context>) -> Result<Action, Error> {

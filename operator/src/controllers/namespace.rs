@@ -26,6 +26,7 @@ use std::time::{Duration, Instant};
 
 use confman_api::principal::Principal;
 use confman_crds::{ConfigNamespace, ConfmanCluster};
+use confman_translate::reader_rollout::has_restart_stage;
 use futures::StreamExt as _;
 use kube::runtime::controller::{Action, Config, Controller};
 use kube::{Client, ResourceExt as _};
@@ -46,6 +47,9 @@ use crate::uid_map::Forget as _;
 const MAX_CONCURRENT_RECONCILES: u16 = 2 * backlog::CONCURRENCY;
 /// Interval of the periodic reconcile, which catches changes that no watch reported.
 const RESYNC_INTERVAL: Duration = Duration::from_mins(5);
+/// Among many objects, those whose `ConfigMap`s the rollout controller writes are resynced this far apart on average.
+const RESYNC_SPACING: Duration = Duration::from_secs(9);
+const MAX_RESYNC_INTERVAL: Duration = Duration::from_mins(30);
 /// Delay before retrying a rate-limited status update that changes only the key and request counts. It is long because
 /// each retry makes the cluster count again.
 const COUNTS_RETRY_DELAY: Duration = Duration::from_secs(30);
@@ -156,6 +160,15 @@ async fn reconcile(object: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
     Ok(Action::requeue(next_freeze_change.map_or(delay, |at| at.min(delay))))
 }
 
+fn resync_interval(object: &ConfigNamespace, context: &Context) -> Duration {
+    // No watch reports a change to the Secret of a webhook.
+    if !has_restart_stage(&object.spec) || !object.spec.webhooks.is_empty() {
+        return RESYNC_INTERVAL;
+    }
+    let count = u32::try_from(context.stores().namespaces.len()).unwrap_or(u32::MAX);
+    (RESYNC_SPACING * count).clamp(RESYNC_INTERVAL, MAX_RESYNC_INTERVAL)
+}
+
 /// When to reconcile a `ConfigNamespace` again.
 enum Requeue {
     /// Retry with exponential backoff, because a path may be released, or a role granted, without any watch event.
@@ -200,7 +213,7 @@ async fn reconcile_namespace(
     }
     let live = synced.live.as_ref().filter(|_| !synced.is_adopting);
     let next_freeze_change = live.and_then(|live| freeze::next_transition_delay(live, jiff::Timestamp::now()));
-    let mut resync_delay = RESYNC_INTERVAL;
+    let mut resync_delay = resync_interval(object, context);
     if let Some(status) = status::compute_status(&observed, &plan, &result, &synced, &conditions::now()) {
         if status::differs_in_counts_only(&observed, &status)
             && !context.count_update_limiter().try_acquire(Instant::now())

@@ -13,6 +13,7 @@ mod legacy;
 mod model;
 mod observe;
 mod plan;
+mod resting;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -34,6 +35,7 @@ use tokio_util::sync::CancellationToken;
 
 use self::model::facts::STALLED_POLL_INTERVAL;
 use self::observe::RolloutOwner;
+use self::resting::{Rest, Resting, Versions};
 use self::status::RolloutProgress;
 use crate::controllers::config_map::source;
 use crate::controllers::deploy::{self, DeployOwner};
@@ -45,6 +47,7 @@ use crate::runtime::connect;
 use crate::runtime::context::Context;
 use crate::runtime::watches;
 use crate::telemetry::metrics::ControllerKind;
+use crate::uid_map::Forget as _;
 
 const MAX_CONCURRENT_RECONCILES: u16 = 16;
 /// Poll interval while no change is being rolled out or monitored.
@@ -66,28 +69,39 @@ pub(crate) async fn run(controller: Controller<ConfigNamespace>, context: Arc<Co
         tracing::warn!(namespace, error, "retrying a rollout");
         Action::requeue(RETRY_DELAY)
     };
-    controller
+    let (resting, store) = (Resting::default(), controller.store());
+    let (wake, woken) = futures::channel::mpsc::unbounded();
+    let reconciling = controller
+        .reconcile_on(woken)
         .with_config(Config::default().concurrency(MAX_CONCURRENT_RECONCILES))
         .graceful_shutdown_on(stop.cancelled_owned())
-        .run(reconcile, error_policy, context)
+        .run(
+            |object, context| reconcile(object, context, resting.clone()),
+            error_policy,
+            Arc::clone(&context),
+        )
         .for_each(async |result| {
             if let Err(error) = result {
                 tracing::debug!(error = with_causes(&error), "the rollout controller");
             }
-        })
-        .await;
+        });
+    tokio::select! {
+        () = reconciling => {}
+        () = Box::pin(resting::wake_changed(&resting, &store, &wake, &context)) => {}
+    }
 }
 
 fn has_rollout_work(status: &ConfigNamespaceStatus) -> bool {
     has_rollouts(status) || status.watch_progress.is_some() || has_deployer(status)
 }
 
-async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Result<Action, Error> {
+async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>, resting: Resting) -> Result<Action, Error> {
+    resting.forget(&cached.uid().unwrap_or_default());
     if !cached.status.as_ref().is_some_and(has_rollout_work) {
         return Ok(Action::await_change());
     }
     let started = Instant::now();
-    let result = Box::pin(reconcile_rollouts(&cached, &context)).await;
+    let result = Box::pin(reconcile_rollouts(&cached, &context, &resting)).await;
     context
         .metrics
         .record_reconcile(ControllerKind::Rollout, result.is_ok(), started.elapsed());
@@ -95,7 +109,7 @@ async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>) -> Resul
 }
 
 /// Advances every rollout and the watch of one namespace, and returns the delay until the next reconcile.
-async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Result<Duration, Error> {
+async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context, resting: &Resting) -> Result<Duration, Error> {
     let api = context.namespaced_api::<ConfigNamespace>(&cached.namespace().unwrap_or_default());
     let found = api.get_opt(&cached.name_any()).await;
     let found = found.map_err(Error::kubernetes("read the progress of rollouts"))?;
@@ -135,8 +149,9 @@ async fn reconcile_rollouts(cached: &ConfigNamespace, context: &Context) -> Resu
                 cluster_id: &connected.cluster_id,
                 node_client: &connected.client,
                 context,
+                versions: Versions::default(),
             };
-            Box::pin(advance_all(&owner, &declared, progress)).await?
+            Box::pin(advance_all(&owner, &declared, progress, resting)).await?
         }
     };
     Ok(deploy_delay?.map_or(delay, |other| other.min(delay)))
@@ -147,6 +162,7 @@ async fn advance_all(
     owner: &RolloutOwner<'_>,
     declared: &Declared,
     mut progress: RolloutProgress,
+    resting: &Resting,
 ) -> Result<Duration, Error> {
     let before = progress.clone();
     progress.prune(owner).await?;
@@ -159,10 +175,12 @@ async fn advance_all(
     let scope = state.as_ref().map(|state| state.scope);
     let mut results = Vec::new();
     if let Some(state) = state {
-        results.push(match Box::pin(advance(owner, declared, state, &mut progress)).await {
-            Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
-            result => result,
-        });
+        results.push(
+            match Box::pin(advance(owner, declared, state, &mut progress, resting)).await {
+                Err(Error::RolloutMoved) => Ok(Some(Duration::ZERO)),
+                result => result,
+            },
+        );
     }
     // The oldest nodes do not even store the settings.
     if declared.settings.safeguards().awaits_handover(scope) || (has_older_nodes && scope.is_none()) {
@@ -177,7 +195,11 @@ async fn advance_all(
     )
     .await?;
     let delays: Vec<_> = results.into_iter().collect::<Result<_, _>>()?;
-    Ok(delays.into_iter().flatten().fold(IDLE_POLL_INTERVAL, Duration::min))
+    let uid = owner.object.uid().unwrap_or_default();
+    let longest = resting
+        .get_with(&uid, |_| resting::MAX_REST)
+        .unwrap_or(IDLE_POLL_INTERVAL);
+    Ok(delays.into_iter().flatten().fold(longest, Duration::min))
 }
 
 /// Reads the config namespace from its cluster. The inner error is the delay until the next try: the cluster is unavailable,
@@ -204,6 +226,7 @@ async fn advance(
     declared: &Declared,
     state: RolloutState,
     progress: &mut RolloutProgress,
+    resting: &Resting,
 ) -> Result<Option<Duration>, Error> {
     let safeguards = declared.settings.safeguards();
     let covers_all = !safeguards.awaits_handover(Some(state.scope));
@@ -228,12 +251,23 @@ async fn advance(
     if has_older_nodes {
         legacy::downgrade(&observed, &mut actions.steps);
     }
+    let is_settled = covers_all && !has_older_nodes && actions.requeue.is_none() && actions.steps.is_empty();
     let statuses = (planned.progress, planned.mirrors);
     let has_moved = execute::execute(owner, &observed.stored_progress, statuses, actions.steps, progress).await?;
-    if let Some(observation) = planned.observation.filter(|_| !has_older_nodes)
-        && let Err(error) = owner.node_client.report_observation(&owner.path, &observation).await
+    if let Some(observation) = planned.observation.as_ref().filter(|_| !has_older_nodes)
+        && let Err(error) = owner.node_client.report_observation(&owner.path, observation).await
     {
         tracing::debug!(%error, "cannot report the pods of a rollout");
+    }
+    if is_settled
+        && let Some(observation) = planned.observation
+        && progress
+            .watch_progress
+            .as_ref()
+            .is_some_and(|stored| owner.versions.cover(stored))
+    {
+        let rest = Rest::new(owner, &observed.state, observation);
+        resting.set(&owner.object.uid().unwrap_or_default(), Arc::new(rest));
     }
     Ok(if has_moved {
         Some(Duration::ZERO)

@@ -3,8 +3,8 @@
 //!
 //! The bare client is curl, and one raw watch times both it and the operator, so this driver may be a debug build.
 
-mod installation;
-mod usage;
+pub(crate) mod installation;
+pub(crate) mod usage;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -225,7 +225,7 @@ impl Bench {
 #[ignore = "takes minutes; make bench-fanout runs it"]
 async fn measure_fan_out() {
     let count = std::env::var("COUNT").map_or(1000, |text| text.parse().expect("COUNT is a number"));
-    let installation = Box::pin(Installation::start()).await;
+    let installation = Box::pin(Installation::start(&[])).await;
     let bare = World {
         namespace: create_namespace(&installation.admin).await,
     };

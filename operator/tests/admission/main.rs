@@ -5,6 +5,7 @@ mod access_review;
 mod adopted;
 mod attacks;
 mod bad_input;
+mod bench_cost;
 mod bench_fanout;
 mod clusters;
 mod config_sets;

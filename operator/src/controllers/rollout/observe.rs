@@ -25,6 +25,7 @@ use kube::{Api, ResourceExt as _};
 use super::model::facts::{Actions, Facts, MissingFacts, PodState, Workload};
 use super::model::groups;
 use super::model::observed::{Canary, Observed, PodAdmission, StagedProjection, is_running, unfailed_changes};
+use super::resting::{Source, Versions};
 use crate::controllers::config_map::content::with_unrecorded_deploys;
 use crate::controllers::config_map::first_values::{FirstValues, awaiting};
 use crate::controllers::config_map::{self, source};
@@ -46,6 +47,7 @@ pub(super) struct RolloutOwner<'a> {
     pub(super) cluster_id: &'a str,
     pub(super) node_client: &'a OperatorClient,
     pub(super) context: &'a Context,
+    pub(super) versions: Versions,
 }
 
 impl<'a> RolloutOwner<'a> {
@@ -124,16 +126,18 @@ impl<'a> RolloutOwner<'a> {
             let namespace = Api::<Namespace>::all(client.clone())
                 .get_metadata(&self.namespace())
                 .await?;
+            self.versions
+                .record(Source::Namespace, &self.namespace(), Some(&namespace));
             match namespace.labels().get(CANARY_LABEL).map(String::as_str) {
                 None => return Ok(PodAdmission::Unlabelled),
                 Some("true") => {}
                 Some(_) => return Ok(PodAdmission::Off),
             }
             let api = Api::<MutatingWebhookConfiguration>::all(client.clone());
-            let webhooks = api
-                .get_opt(WORKLOAD_WEBHOOK_CONFIGURATION)
-                .await?
-                .and_then(|found| found.webhooks);
+            let found = api.get_opt(WORKLOAD_WEBHOOK_CONFIGURATION).await?;
+            self.versions
+                .record(Source::Webhooks, WORKLOAD_WEBHOOK_CONFIGURATION, found.as_ref());
+            let webhooks = found.and_then(|found| found.webhooks);
             let has_webhook = webhooks.iter().flatten().any(|webhook| webhook.name == POD_WEBHOOK);
             Ok(if has_webhook {
                 PodAdmission::On
@@ -330,6 +334,8 @@ impl<'a> RolloutOwner<'a> {
         Ok(match name.kind {
             WorkloadKind::Deployment => {
                 let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
+                self.versions
+                    .record(Source::Workloads(name.kind), &name.name, found.as_ref());
                 found.map(workload::from_deployment)
             }
             WorkloadKind::StatefulSet => {
@@ -338,10 +344,14 @@ impl<'a> RolloutOwner<'a> {
                 let deployments = context.namespaced_api::<Deployment>(namespace);
                 deployments.get_metadata_opt(&name.name).await?;
                 let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
+                self.versions
+                    .record(Source::Workloads(name.kind), &name.name, found.as_ref());
                 found.map(workload::from_stateful_set)
             }
             WorkloadKind::DaemonSet => {
                 let found = context.namespaced_api(namespace).get_opt(&name.name).await?;
+                self.versions
+                    .record(Source::Workloads(name.kind), &name.name, found.as_ref());
                 found.map(workload::from_daemon_set)
             }
             WorkloadKind::Rollout => Box::pin(self.get_argo_rollout(&name.name)).await?,

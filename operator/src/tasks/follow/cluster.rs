@@ -59,8 +59,9 @@ pub(super) async fn watch_changes(cluster: &WatchedCluster, triggers: &Triggers,
 
 async fn read_changes(cluster: &WatchedCluster, triggers: &Triggers, events: &EventSender, context: &SharedContext) {
     let mut fan_out = FanOut::new(cluster.names.clone(), context.clone());
-    let mut last_id = None;
+    let (mut last_id, mut has_aged_out) = (None, false);
     loop {
+        let is_renewal = std::mem::take(&mut has_aged_out);
         let connected = connect::to_cluster(context, &cluster.names).await;
         if let Ok(Ok(ClusterClient { client, cluster_id, .. })) = connected
             && cluster_id == cluster.id
@@ -73,7 +74,7 @@ async fn read_changes(cluster: &WatchedCluster, triggers: &Triggers, events: &Ev
                 fan_out: &mut fan_out,
                 context,
             };
-            if let Err(error) = stream.process_changes().await {
+            if let Err(error) = stream.process_changes(is_renewal).await {
                 let (cluster, error) = (&cluster.names.cluster, with_causes(&error));
                 tracing::warn!(
                     cluster,
@@ -81,6 +82,8 @@ async fn read_changes(cluster: &WatchedCluster, triggers: &Triggers, events: &Ev
                     "cannot watch the cluster; its changes are seen with a delay"
                 );
                 tokio::time::sleep(RECONNECT_DELAY).await;
+            } else {
+                has_aged_out = true;
             }
             last_id = stream.watch.last_id().map(str::to_owned);
         } else {
@@ -100,7 +103,7 @@ struct ChangeStream<'a> {
 
 impl ChangeStream<'_> {
     /// Processes changes until an error, or until the stream reaches `MAX_STREAM_AGE`.
-    async fn process_changes(&mut self) -> Result<(), ClientError> {
+    async fn process_changes(&mut self, mut is_renewal: bool) -> Result<(), ClientError> {
         let end = Instant::now() + MAX_STREAM_AGE;
         let (mut changes, mut flush_at, mut event_count) = (ChangeBatch::default(), end, 0);
         let mut earliest_flush = Instant::now();
@@ -124,7 +127,12 @@ impl ChangeStream<'_> {
                         event_count += usize::from(self.queue_change_event(&change));
                     }
                 }
-                Ok(Ok(WatchEvent::Ready(_))) if is_resuming => self.trigger_all(),
+                Ok(Ok(WatchEvent::Ready(_))) if is_resuming => {
+                    // No outage precedes the renewal of a healthy stream, so there is nothing to catch up on.
+                    if !std::mem::take(&mut is_renewal) {
+                        self.trigger_all();
+                    }
+                }
                 Ok(Ok(WatchEvent::Ready(_) | WatchEvent::Reset(_))) => {
                     // A missed change may have concerned any namespace.
                     self.forget_projections(|object| self.is_in_cluster(object));

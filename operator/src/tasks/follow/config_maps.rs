@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use confman_crds::{ConfigNamespace, PROJECTION_OWNER_ANNOTATION};
+use confman_translate::adoption::backup_name;
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;
 use futures::{FutureExt as _, StreamExt as _};
@@ -21,6 +22,9 @@ use crate::runtime::caches::projections::OwnerIndex;
 use crate::runtime::context::Context;
 use crate::runtime::watches;
 
+/// Longer than that of other watches, because each Kubernetes namespace has one.
+const WATCH_TIMEOUT_SECONDS: u32 = 120;
+
 type Metadata = PartialObjectMeta<ConfigMap>;
 
 pub(super) struct ConfigMapWatch<'a> {
@@ -34,7 +38,9 @@ pub(super) struct ConfigMapWatch<'a> {
 impl ConfigMapWatch<'_> {
     pub(super) async fn run(&self, client: Client) {
         let api = Api::<Metadata>::namespaced(client, self.namespace);
-        let mut events = watcher(api, watches::config()).default_backoff().boxed();
+        let mut events = watcher(api, watches::config().timeout(WATCH_TIMEOUT_SECONDS))
+            .default_backoff()
+            .boxed();
         let (mut versions, mut index) = (BTreeMap::new(), OwnerIndex::default());
         // A handler waits for writes in flight, which must not delay the events of other objects.
         let mut handlers = FuturesUnordered::<BoxFuture<'_, ()>>::new();
@@ -94,8 +100,10 @@ impl ConfigMapWatch<'_> {
         {
             return;
         }
+        let is_deleted = map.metadata.resource_version.is_none();
+        let concerns = |used: &str| used == name || (is_deleted && backup_name(used) == name);
         let users = self.find_objects(|object| {
-            owner_name(&map) == object.metadata.name.as_ref() || config_map_names(object).any(|used| used == name)
+            owner_name(&map) == object.metadata.name.as_ref() || config_map_names(object).any(concerns)
         });
         for object in users {
             self.triggers.trigger_rollouts(&object);

@@ -22,11 +22,11 @@ use tempfile::TempDir;
 
 /// As many writes as the operator has in flight for one publish.
 pub(super) const CONCURRENCY: usize = 16;
-pub(super) const OPERATOR: &str = "system:serviceaccount:confman-system:confman-operator";
+pub(crate) const OPERATOR: &str = "system:serviceaccount:confman-system:confman-operator";
 const API_KEY: &str = "confman_test_0123456789abcdef0123456789abcdef";
 const NODES: u8 = 3;
 
-pub(super) struct Installation {
+pub(crate) struct Installation {
     pub world: World,
     pub admin: Client,
     pub operator: Process,
@@ -81,7 +81,7 @@ async fn post(client: &Client, path: &str, object: &Value) -> String {
     client.request_text(request).await.expect("it is created")
 }
 
-async fn scrape(client: &Client) -> String {
+pub(crate) async fn scrape(client: &Client) -> String {
     let request = Request::get("/metrics").body(Vec::new()).expect("a request");
     client.request_text(request).await.expect("it has metrics")
 }
@@ -100,7 +100,7 @@ pub(super) fn namespace_json(name: &str, parent: &str, is_projected: bool) -> Va
 
 impl Installation {
     /// Starts everything, and declares the namespaces `parent` and `other`.
-    pub(super) async fn start() -> Self {
+    pub(crate) async fn start(delegations: &[Value]) -> Self {
         let binaries = PathBuf::from(std::env::var_os("CONFMAN_BINARIES").expect("CONFMAN_BINARIES is set"));
         let (directory, admin) = (tempfile::tempdir().expect("a directory"), client("admin").await);
         let port = ReservedPort::new().expect("a port");
@@ -146,16 +146,16 @@ impl Installation {
             nodes,
             directory,
         };
-        Box::pin(installation.bootstrap()).await;
+        Box::pin(installation.bootstrap(delegations)).await;
         installation
     }
 
-    async fn bootstrap(&self) {
+    async fn bootstrap(&self, delegations: &[Value]) {
         let world = &self.world;
         let keys = json!({"metadata": {"name": "api-keys"}, "stringData": {"reader": Digest::of(API_KEY.as_bytes())}});
         world.api::<Secret>("admin").await.must_create(keys).await;
-        let spec = json!({"replicas": NODES, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform"],
-            "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
+        let spec = json!({"replicas": NODES, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:admin"],
+            "delegations": delegations, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
         let create = async || world.create("platform", "confmanclusters", "demo", spec.clone()).await;
         let cluster = eventually("the cluster is admitted", create).await;
         self.nodes.mount_secrets(&self.admin, &world.namespace, "demo").await;

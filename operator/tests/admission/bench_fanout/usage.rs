@@ -39,7 +39,7 @@ impl Usage {
     }
 }
 
-fn sum_by_name(values: impl Iterator<Item = (String, f64)>) -> BTreeMap<String, f64> {
+pub(crate) fn sum_by_name(values: impl Iterator<Item = (String, f64)>) -> BTreeMap<String, f64> {
     let mut sums = BTreeMap::new();
     for (name, value) in values {
         *sums.entry(name).or_default() += value;
@@ -69,7 +69,7 @@ fn parse_call_count(line: &str) -> Option<(String, f64)> {
     Some((name, value.parse().ok()?))
 }
 
-fn find_label<'a>(labels: &'a str, name: &str) -> Option<&'a str> {
+pub(crate) fn find_label<'a>(labels: &'a str, name: &str) -> Option<&'a str> {
     let mut pairs = labels.split(',').filter_map(|pair| pair.split_once('='));
     let (_, value) = pairs.find(|(found, _)| *found == name)?;
     Some(value.trim_matches('"'))
