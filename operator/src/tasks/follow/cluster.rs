@@ -431,7 +431,7 @@ mod tests {
                 fan_out: &mut FanOut::new(cluster.names.clone(), Arc::clone(&context)),
                 context: &context,
             };
-            let ended = Box::pin(stream.process_changes()).await;
+            let ended = Box::pin(stream.process_changes(false)).await;
             assert!(matches!(ended, Err(ClientError::Unreadable(_))), "{ended:?}");
             let active = context.projections.active.get_with("uid-1", Arc::clone);
             assert_eq!(active.is_some(), is_kept, "{frame} after {from:?}");
