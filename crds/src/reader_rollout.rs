@@ -74,7 +74,8 @@ pub struct ReaderStage {
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]
     pub soak: Option<String>,
-    /// How long a pod that has the change may stay unready before the stage fails. Default: `10m`.
+    /// How long a pod that has the change may stay unready before the stage fails. Default: `10m`, or for a restarted
+    /// canary three times what its siblings took to start, and at least `1m`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(regex(pattern = r"^([0-9]+[dhms])+$"))]
     #[garde(length(chars, max = 32))]

@@ -1,6 +1,8 @@
 //! Status types that record the progress of rollouts and watches. After a restart, the operator resumes from this
 //! status.
 
+use std::collections::BTreeMap;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -274,8 +276,53 @@ pub struct WorkloadStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_since: Option<String>,
     /// The annotations with which it last opted in. Admission gives them back if the workload is created again.
-    #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
-    pub marks: std::collections::BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub marks: BTreeMap<String, String>,
+    /// What counts against a change so far, even if the pods that showed it are deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symptoms: Option<Symptoms>,
+    /// Set while no pod has run the changes that were delivered at zero replicas.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub untested: Option<UntestedChanges>,
+}
+
+/// The crashes and the unready time of the pods that have run a change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct Symptoms {
+    /// Log index of the newest change that they ran.
+    pub revision: i64,
+    /// Seconds for which earlier pods were unready.
+    pub unready_seconds: i64,
+    /// How many earlier pods had a container exit.
+    pub exits: i32,
+    /// Beginning of the UID of the pod that is unwell now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pod: Option<String>,
+    /// Seconds for which that pod has been seen unready.
+    pub pod_unready_seconds: i64,
+    /// Whether a container of that pod has exited.
+    pub pod_has_exited: bool,
+}
+
+/// The changes that a workload got while it had no pods.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UntestedChanges {
+    /// Identifies the pod template of that time.
+    pub template: String,
+    /// Those that can be undone automatically, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub undos: Vec<UntestedUndo>,
+}
+
+/// What the nodes need in order to undo a change.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UntestedUndo {
+    /// ID of its request.
+    pub id: String,
+    /// Digest of its content.
+    pub digest: String,
 }
 
 /// Which values the pods of a workload have started with, and which pods must still be replaced.

@@ -62,7 +62,7 @@ pub use state::Admission;
 const KEY_RENEWAL_INTERVAL: Duration = Duration::from_mins(10);
 /// How often the certificate and the webhook's CA bundle are reconciled. Short, because nobody can submit or review
 /// while the API server does not trust the webhook.
-const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(10);
+const CERTIFICATE_CHECK_INTERVAL: Duration = Duration::from_secs(20);
 
 pub struct Listeners {
     /// Serves admission reviews and signing requests over HTTPS.

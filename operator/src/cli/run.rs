@@ -173,7 +173,7 @@ async fn run_controllers(watch_client: Client, guard_client: Client, mut context
                 .watch(&guard_client, &context.metrics, stop.clone())
                 .boxed(),
             context.request_queue().run_dispatcher(request_tx, stop.clone()).boxed(),
-            follow::run(watch_client.clone(), triggers, context.clone(), stop.clone()).boxed(),
+            follow::run(guard_client.clone(), triggers, context.clone(), stop.clone()).boxed(),
             sweep::run(context.clone(), stop.clone()).boxed(),
             cluster::cut_off::run(context.clone(), stop.clone()).boxed(),
             cluster::run(clusters, context.clone(), stop.clone()).boxed(),

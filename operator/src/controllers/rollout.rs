@@ -101,7 +101,8 @@ async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>, resting:
         return Ok(Action::await_change());
     }
     let started = Instant::now();
-    let result = Box::pin(reconcile_rollouts(&cached, &context, &resting)).await;
+    let work = Box::pin(reconcile_rollouts(&cached, &context, &resting));
+    let result = context.tenure.run(work).await;
     context
         .metrics
         .record_reconcile(ControllerKind::Rollout, result.is_ok(), started.elapsed());

@@ -30,6 +30,7 @@ use super::caches::settled::SyncedRequests;
 use super::caches::stores::Stores;
 use super::caches::unreachable::UnreachableNodes;
 use super::guards::AdmissionGuards;
+use super::lease::Tenure;
 use super::prometheus;
 use super::rate_limit::RateLimiter;
 use super::request_queue::FairQueue;
@@ -92,6 +93,7 @@ pub struct Context {
     pub(crate) ca_copies: CaCopies,
     pub(crate) projections: ProjectionCache,
     pub(crate) backlog: Backlog,
+    pub(crate) tenure: Tenure,
     /// The generation of each `ConfigNamespace` that was not declared yet when its latest reconcile began.
     pub(crate) new_namespaces: UidMap<i64>,
     assigns_pod_ids: Arc<OnceCell<bool>>,
@@ -125,6 +127,7 @@ impl Context {
             ca_copies: CaCopies::default(),
             projections: ProjectionCache::default(),
             backlog: Backlog::default(),
+            tenure: Tenure::default(),
             new_namespaces: UidMap::default(),
             assigns_pod_ids: Arc::default(),
             known: Stores::default(),
@@ -239,7 +242,7 @@ impl Context {
     ) -> Result<T, Error> {
         let started = Instant::now();
         self.reconcile_log().begin(kind, object);
-        let result = work.await;
+        let result = self.tenure.run(Box::pin(work)).await;
         self.metrics.record_reconcile(kind, result.is_ok(), started.elapsed());
         self.reconcile_log()
             .end(&object.uid().unwrap_or_default(), result.as_ref().err());

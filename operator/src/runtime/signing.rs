@@ -48,6 +48,7 @@ impl<'a> StampSigner<'a> {
     /// # Errors
     /// [`Error::Unsigned`] while admission cannot sign.
     pub(crate) async fn sign<S: Statement>(&self, stamp: &mut Signed<S>) -> Result<CommandResult<()>, Error> {
+        self.context.guards.refresh(&self.context.client).await;
         if let Some(message) = self.context.guards.violation_in(&self.namespace) {
             let reason = NOT_ENFORCED;
             return Err(Error::Unsigned { reason, message });

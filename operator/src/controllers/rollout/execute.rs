@@ -97,6 +97,7 @@ pub(super) async fn execute(
             }
             Step::Undo { id, digest, cause } => {
                 let rejection = undo_request(owner, &id, digest, &cause).await?;
+                blame::forget_untested(&mut next.workloads, id.as_str());
                 blame::record_undo(
                     &mut next.pending_undos,
                     &mut next.failure,

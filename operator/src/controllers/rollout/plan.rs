@@ -10,6 +10,7 @@ pub(super) mod checks;
 pub(super) mod config_maps;
 mod connection;
 mod copies;
+mod deadline;
 mod evidence;
 mod failure;
 pub(super) mod health;
@@ -22,6 +23,8 @@ mod pass;
 mod pod_names;
 mod restarts;
 mod selection;
+mod symptoms;
+mod untested;
 mod unused;
 mod values;
 
@@ -53,6 +56,16 @@ pub(super) struct Planned {
     pub(super) observation: Option<RolloutObservation>,
 }
 
+/// A move of the ledger, other than passing a stage.
+#[derive(Clone, Copy)]
+enum Move {
+    Blame,
+    Start,
+    Retry,
+    Finish,
+    MakeWay,
+}
+
 pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions) {
     let mut actions = Actions::default();
     for (name, workload) in &facts.workloads {
@@ -82,6 +95,7 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
         own,
         actions,
     };
+    pass.decide_evidence();
     pass.follow_nodes();
     let write_blocker = mirrors
         .iter()
@@ -96,8 +110,12 @@ pub(super) fn plan(observed: &Observed<'_>, facts: &Facts) -> (Planned, Actions)
     let soak = pass.deliver(is_written, write_blocker.is_some());
     // A `ConfigMap` that cannot be written must not keep out the change that would mend it.
     let may_start = (is_written || write_blocker.is_some()) && !is_held && obstacle.is_none();
-    pass.plan_moves(may_start, write_blocker.is_some());
+    if let Some(next) = pass.next_move(may_start, write_blocker.is_some()) {
+        pass.make_move(next);
+    }
     pass.plan_undos();
+    let late_undos = pass.monitor_untested();
+    pass.actions.steps.extend(late_undos);
     pass.progress.blocked = pass.progress.blocked.take().or(obstacle);
     pass.report(&soak, write_blocker);
     for (status, projection) in mirrors.iter_mut().zip(&observed.projections) {
@@ -137,7 +155,6 @@ impl Pass<'_> {
             self.requeue(cause);
         }
         if is_failing || step_back.is_some() {
-            self.decide_evidence();
             return Soak::default();
         }
         let mut shortfalls = Vec::new();
@@ -192,6 +209,7 @@ impl Pass<'_> {
                 assess_member(observed, member, &self.own, now, &mut self.actions);
                 continue;
             }
+            member.status.symptoms.take_if(|_| self.own.changes.iter().all(|change| change.failed));
             health::set_resting_status(&mut member.status, member.workload.as_ref());
         }
         self.own.untested &= self
@@ -201,32 +219,43 @@ impl Pass<'_> {
         self.own.outage.take_if(|_| !observed.state.can_start);
     }
 
-    fn plan_moves(&mut self, may_start: bool, is_unwritable: bool) {
+    fn next_move(&mut self, may_start: bool, is_unwritable: bool) -> Option<Move> {
         let observed = self.observed;
         let retry = observed.owner.annotations().get(ROLLOUT_RETRY_ANNOTATION);
         // An urgent change would share the stages of an activation, and could hold it up.
         let can_start = observed.state.can_start && !(observed.tests_only_activations() && self.own.stage.is_some());
+        let has_undone = self.progress.pending_undos.is_empty();
         if self.failing().next().is_some() {
-            let cause = truncate(self.progress.failure.as_deref().unwrap_or_default(), MAX_MESSAGE_BYTES);
-            self.actions.steps = vec![Step::Move(RolloutStep::Blame {
-                changes: self.failing().collect(),
-                cause,
-            })];
-        } else if observed.state.starts_activation
-            || (can_start && observed.state.starts_urgent && self.progress.pending_undos.is_empty())
-        {
-            self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
+            Some(Move::Blame)
+        } else if observed.state.starts_activation || (can_start && observed.state.starts_urgent && has_undone) {
+            Some(Move::Start)
         } else if retry.is_some() && retry != self.own.retry_annotation.as_ref() {
-            self.own.outage = None;
-            self.actions.steps.insert(0, Step::Move(RolloutStep::Retry));
+            Some(Move::Retry)
         } else if can_start {
-            if may_start && self.progress.pending_undos.is_empty() && self.is_ready_to_start() {
-                self.actions.steps.insert(0, Step::Move(RolloutStep::Start));
-            }
+            (may_start && has_undone && self.is_ready_to_start()).then_some(Move::Start)
         } else if self.is_bake_blocked_by_deploy() && self.members.iter().all(are_older_pods_healthy) {
-            self.finish();
-        } else if (self.is_bake_blocked_by_deploy() && !observed.is_urgent()) || self.should_make_way(is_unwritable) {
-            self.requeue("a newer change joins them");
+            Some(Move::Finish)
+        } else {
+            let is_in_the_way = (self.is_bake_blocked_by_deploy() && !observed.is_urgent()) || self.should_make_way(is_unwritable);
+            is_in_the_way.then_some(Move::MakeWay)
+        }
+    }
+
+    /// Only the first move of a pass is executed, and one that takes changes back makes all other steps obsolete.
+    fn make_move(&mut self, next: Move) {
+        match next {
+            Move::Blame => {
+                let cause = truncate(self.progress.failure.as_deref().unwrap_or_default(), MAX_MESSAGE_BYTES);
+                let changes = self.failing().collect();
+                self.actions.steps = vec![Step::Move(RolloutStep::Blame { changes, cause })];
+            }
+            Move::Start => self.actions.steps.insert(0, Step::Move(RolloutStep::Start)),
+            Move::Retry => {
+                self.own.outage = None;
+                self.actions.steps.insert(0, Step::Move(RolloutStep::Retry));
+            }
+            Move::Finish => self.finish(),
+            Move::MakeWay => self.requeue("a newer change joins them"),
         }
     }
 
@@ -281,7 +310,7 @@ impl Pass<'_> {
             let is_recovering = member
                 .pods()
                 .iter()
-                .any(|pod| pod.message == baseline::RECOVERING || pod.state == PodState::Starting);
+                .any(|pod| pod.is_recovering || pod.state == PodState::Starting);
             is_restarting || (is_recent && is_recovering && member.status.was_down)
         };
         // Changes that were queued again have breached no check, so there is nothing to recover from.

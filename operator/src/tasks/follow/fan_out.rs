@@ -73,7 +73,7 @@ impl FanOutState {
         tokio::time::sleep(DEBOUNCE_DELAY).await;
         while self.begin_pass(&path) {
             let next_pass = Instant::now() + MIN_PASS_INTERVAL;
-            self.run_pass(&path).await;
+            self.context.tenure.run(Box::pin(self.run_pass(&path))).await;
             tokio::time::sleep_until(next_pass).await;
         }
     }

@@ -66,6 +66,13 @@ pub(crate) struct Workload {
     pub(crate) min_default_soak_seconds: u32,
     /// Whether the workload's controller has observed the current generation, so that the counts are valid.
     pub(crate) is_generation_observed: bool,
+    /// How many pods its own rolling update may take away; `None` if it sets no limit.
+    pub(crate) max_unavailable: Option<usize>,
+    /// The seconds that its probes allow a pod to start.
+    pub(crate) declared_start_seconds: u32,
+    pub(crate) has_init_containers: bool,
+    /// What [`Self::set_lost_pods_aside`] has taken off `desired`.
+    pub(crate) lost_places: usize,
     /// Number of pods that the workload should have.
     pub(crate) desired: i32,
     /// Number of pods that exist, with any template.
@@ -106,8 +113,15 @@ impl Workload {
         let places = to_count(self.lost.iter().filter(keeps_place).count());
         // A `DaemonSet` may have stopped counting the node already.
         let others = to_count(self.pods().len()).max(1);
+        let declared = self.replicas();
         self.desired = (self.desired - places).max(others).min(self.desired);
+        self.lost_places = declared - self.replicas();
         self.total = (self.total - places).max(others).min(self.total);
+    }
+
+    /// Whether a pod cannot be created or scheduled, or is on a lost node.
+    pub(crate) fn lacks_room(&self) -> bool {
+        self.create_error.is_some() || self.lost_places > 0 || self.active_pods().any(|pod| pod.state == PodState::Waiting && !pod.is_scheduled)
     }
 
     /// The pods that run or may run again, which includes those on lost nodes.
@@ -127,6 +141,7 @@ impl Workload {
 }
 
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub(crate) struct Pod {
     pub(crate) name: String,
     pub(crate) uid: String,
@@ -138,6 +153,9 @@ pub(crate) struct Pod {
     pub(crate) config_maps: BTreeSet<String>,
     /// Whether its node has stopped reporting, or has long failed to terminate it.
     pub(crate) is_lost: bool,
+    /// Whether it has crashed only on values that were taken back.
+    pub(crate) is_recovering: bool,
+    pub(crate) is_scheduled: bool,
     pub(crate) state: PodState,
     /// Explains `state`; empty if the pod is ready.
     pub(crate) message: String,

@@ -34,6 +34,8 @@ const GRACEFUL_EXIT_CODES: [i32; 2] = [0, 143];
 const RESIZE_RECOVERY_PERIOD: SignedDuration = SignedDuration::from_mins(2);
 /// A pod that still exists this long after its grace period has ended is not being terminated by any kubelet.
 const MAX_TERMINATION_DELAY: SignedDuration = SignedDuration::from_secs(30);
+/// A kubelet reports a new pod before it pulls images or mounts volumes.
+const MAX_REPORT_DELAY: SignedDuration = SignedDuration::from_secs(30);
 /// Limit on a message from the kubelet, the scheduler or a controller that is quoted in the status.
 const MAX_DETAIL_BYTES: usize = 400;
 
@@ -72,7 +74,9 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
         addresses: own_addresses(pod, &status),
         restart_annotation: pod.annotations().get(ROLLOUT_RESTART_ANNOTATION).cloned(),
         config_maps: pod.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
-        is_lost: is_lost(pod, &status, now),
+        is_lost: is_lost(pod, &status, now) || is_unreported(&status, now),
+is_recovering: false,
+is_scheduled: pod.spec.iter().any(|spec| spec.node_name.is_some()),
         state,
         message,
         is_ready: is_true(ready),
@@ -103,6 +107,14 @@ fn is_lost(pod: &KubernetesPod, status: &PodStatus, now: Timestamp) -> bool {
     let deadline = pod.metadata.deletion_timestamp.as_ref();
     (is_marked && is_true(condition(status, "ContainersReady")))
         || deadline.is_some_and(|deadline| now.duration_since(deadline.0) > MAX_TERMINATION_DELAY)
+}
+
+/// Whether a pod was scheduled onto a node whose kubelet has not taken it up. The node controller never marks such a pod.
+fn is_unreported(status: &PodStatus, now: Timestamp) -> bool {
+    let scheduled = condition(status, "PodScheduled").filter(|scheduled| scheduled.status == "True");
+    let scheduled_at = scheduled.and_then(|scheduled| scheduled.last_transition_time.as_ref());
+    let is_silent = status.start_time.is_none() && condition(status, "Ready").is_none() && containers(status).next().is_none();
+    is_silent && scheduled_at.is_some_and(|at| now.duration_since(at.0) > MAX_REPORT_DELAY)
 }
 
 /// Returns the kubelet's message if it has evicted the pod for the pod's own storage limit.

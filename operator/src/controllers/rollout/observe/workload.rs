@@ -1,5 +1,7 @@
 //! Converts each kind of workload to the `Workload` that the planners use.
 
+mod strategy;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use confman_crds::{RELOAD_ANNOTATION, ROLLOUT_OPT_IN_ANNOTATION, ROLLOUT_RESTART_ANNOTATION};
@@ -9,8 +11,9 @@ use k8s_openapi::api::core::v1::{PodSpec, PodTemplateSpec, Probe};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
 use kube::core::{DynamicObject, Selector};
 use serde::Deserialize as _;
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use self::strategy::Rounding;
 use super::pod::{references, with_detail};
 use crate::controllers::rollout::model::facts::Workload;
 use crate::template_digest::without_restarts;
@@ -29,6 +32,7 @@ pub(super) fn from_deployment(object: Deployment) -> Workload {
     let replica_failure = conditions.find(|found| found.type_ == "ReplicaFailure" && found.status == "True");
     let observed_generation = status.observed_generation;
     Workload {
+        max_unavailable: strategy::of_deployment(&json!(spec.strategy), spec.replicas.unwrap_or(1)),
         create_error: replica_failure.map(|found| with_detail("ReplicaFailure", found.message.as_deref())),
         update_blocker: (spec.paused == Some(true)).then_some(PAUSED_MESSAGE),
         desired: spec.replicas.unwrap_or(1),
@@ -41,6 +45,7 @@ pub(super) fn from_deployment(object: Deployment) -> Workload {
 
 pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
+    let max_unavailable = strategy::of_set(&json!(spec.update_strategy), spec.replicas.unwrap_or(1), Rounding::Down);
     let strategy = spec.update_strategy.unwrap_or_default();
     let partition = strategy.rolling_update.and_then(|update| update.partition);
     let on_delete = (strategy.type_.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE);
@@ -48,6 +53,7 @@ pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     Workload {
         update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
         desired: spec.replicas.unwrap_or(1),
+max_unavailable: Some(max_unavailable.max(1)),
         is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
         total: status.replicas,
         updated: status.updated_replicas.unwrap_or(0),
@@ -58,10 +64,12 @@ pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
 
 pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
+    let max_unavailable = strategy::of_set(&json!(spec.update_strategy), status.desired_number_scheduled, Rounding::Up);
     let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
     let observed_generation = status.observed_generation;
     Workload {
         update_blocker: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE),
+max_unavailable: Some(max_unavailable),
         desired: status.desired_number_scheduled,
         total: status.current_number_scheduled,
         updated: status.updated_number_scheduled.unwrap_or(0),
@@ -86,6 +94,7 @@ pub(super) fn from_argo_rollout(object: &DynamicObject, referenced: Option<Deplo
     let observed_generation = status["observedGeneration"].as_str().and_then(|text| text.parse().ok());
     Workload {
         desired: count(&spec["replicas"]).unwrap_or(1),
+max_unavailable: Some(strategy::of_argo_rollout(&spec["strategy"], count(&spec["replicas"]).unwrap_or(1))),
         total: count(&status["replicas"]).unwrap_or(0),
         updated: count(&status["updatedReplicas"]).unwrap_or(0),
         available: count(&status["availableReplicas"]).unwrap_or(0),
@@ -118,6 +127,8 @@ fn common_fields(
             .and_then(|template_metadata| annotation(template_metadata, ROLLOUT_RESTART_ANNOTATION)),
         template_digest: without_restarts(template),
         min_default_soak_seconds: template.spec.as_ref().map_or(0, seconds_for_two_liveness_kills),
+declared_start_seconds: template.spec.as_ref().map_or(0, declared_start_seconds),
+has_init_containers: template.spec.iter().flat_map(|spec| &spec.init_containers).any(|list| !list.is_empty()),
         is_generation_observed: observed_generation >= metadata.generation,
         // The conversion cannot fail for a selector that the API server has validated. Even if the default matched too
         // many pods, they are also filtered by owner.
@@ -144,6 +155,23 @@ fn seconds_for_two_liveness_kills(spec: &PodSpec) -> u32 {
         let once = u32::try_from(seconds).unwrap_or(u32::MAX);
         once.saturating_add(CONTAINER_RESTART_SECONDS).saturating_mul(2)
     })
+}
+
+/// Adds up what the probes of all containers allow for a start, since sidecars start one after the other.
+fn declared_start_seconds(spec: &PodSpec) -> u32 {
+    let seconds = |value: Option<i32>, default: u32| value.map_or(default, i32::unsigned_abs);
+    let mut parts = Vec::new();
+    for container in spec.containers.iter().chain(spec.init_containers.iter().flatten()) {
+        if let Some(probe) = &container.startup_probe {
+            parts.push(seconds(probe.period_seconds, 10).saturating_mul(seconds(probe.failure_threshold, 3)));
+            parts.push(seconds(probe.initial_delay_seconds, 0));
+        }
+        if let Some(probe) = &container.readiness_probe {
+            parts.push(seconds(probe.period_seconds, 10).saturating_mul(seconds(probe.success_threshold, 1)));
+            parts.push(seconds(probe.initial_delay_seconds, 0));
+        }
+    }
+    parts.into_iter().fold(0, u32::saturating_add)
 }
 
 fn visible_keys(references: &[Reference]) -> BTreeMap<String, BTreeSet<String>> {

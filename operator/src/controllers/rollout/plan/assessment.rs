@@ -1,9 +1,9 @@
 //! Judges one workload by those of its pods that have the running changes.
 
-use confman_api::safeguards::DEFAULT_HEALTH_DEADLINE;
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
 
+use super::{deadline, symptoms};
 use super::evidence::is_recent;
 use super::health::{self, ChangeScope, HealthSignal};
 use super::members::{Evidence, Member};
@@ -32,7 +32,7 @@ pub(super) fn assess_member(
             .map(String::as_str)
             .filter(|_| exposure != Exposure::Selected && is_written),
         has_reloaded: &|pod| member.evidence(pod) == Evidence::Restarted,
-        deadline: member.group.health.deadline.unwrap_or(DEFAULT_HEALTH_DEADLINE),
+        deadline: deadline::of(member),
         now,
     };
     let exposed = member
@@ -67,9 +67,11 @@ pub(super) fn assess_member(
         status.updated = updated.min(status.desired);
     }
     let awaited = awaited_update(member).filter(|_| exposure != Exposure::Selected);
-    if let Some(outage) = find_outage(observed, member, own, now).filter(|_| status.state != DeliveryState::Failed) {
-        status.state = DeliveryState::Failed;
-        status.message = Some(outage);
+    let outage = find_outage(observed, member, own, now).map(|outage| (DeliveryState::Failed, outage));
+    let verdict = outage.or(symptoms::judge(observed, member, own, &mut status, now));
+    if let Some((state, message)) = verdict.filter(|_| status.state != DeliveryState::Failed) {
+        status.state = state;
+        status.message = Some(message);
         signal = HealthSignal::Unhealthy;
     } else if status.state == DeliveryState::Soaking {
         if awaited.is_some() || (updated == 0 && (status.desired > 0 || !is_reached)) {

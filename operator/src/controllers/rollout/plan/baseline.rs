@@ -19,7 +19,7 @@ const RETURN_DELAY: SignedDuration = SignedDuration::from_secs(3);
 const MAX_BASELINE_DELAY: SignedDuration = SignedDuration::from_secs(15);
 /// Stands for the digest of a pod template that was replaced, so that rolling the image back does not shift the blame.
 pub(super) const REPLACED_TEMPLATE: &str = "replaced";
-pub(super) const RECOVERING: &str = "it is recovering from earlier values";
+const RECOVERING: &str = "it is recovering from earlier values";
 
 /// The last time at which a container could start with a change that was then taken back.
 fn returned_at(own: &ReaderProgress) -> Option<Timestamp> {
@@ -56,6 +56,7 @@ fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
             } else {
                 PodState::Waiting
             };
+pod.is_recovering = true;
             RECOVERING.clone_into(&mut pod.message);
         }
     }

@@ -141,3 +141,11 @@ pub(crate) fn record_undo(pending: &mut Vec<String>, failure: &mut Option<String
         *failure = format!("{failure}. Request {id} was not undone: {rejection}");
     }
 }
+
+/// Records that the nodes have answered the undo of the untested change `id`, so that it is not repeated.
+pub(crate) fn forget_untested(workloads: &mut [WorkloadStatus], id: &str) {
+    for untested in workloads.iter_mut().flat_map(|workload| &mut workload.untested) {
+        untested.undos.retain(|undo| undo.id != id);
+    }
+}
+

@@ -1,7 +1,7 @@
 //! Decides which values each pod has. Restarts, health, blame and the status all read the answers from here.
 //!
-//! [`track`] keeps the lasting records in the status, from a pod's spec, its reads or its containers' starts. Once the
-//! restarts of a pass are planned, [`decide`] turns them into the table in [`Member::evidence`].
+//! [`track`] keeps the lasting records in the status, from a pod's spec, its reads or its containers' starts. [`decide`]
+//! turns them into the table in [`Member::evidence`]: at the start of a pass, and again once its restarts have changed them.
 
 use confman_crds::{ReaderProgress, RestartStatus, SparedPods};
 use jiff::{SignedDuration, Timestamp};

@@ -3,7 +3,8 @@
 use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView};
 use confman_crds::DeliveryState;
 
-use super::baseline;
+use super::values::Exposure;
+use super::{baseline, health, unused};
 use super::blame::{self, HealthFailure, Source};
 use super::members::{Evidence, Member};
 use super::pass::Pass;
@@ -109,6 +110,13 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
     } else {
         observed.tested().collect()
     };
+    let failed: Vec<_> = pass.members.iter().filter(|member| failure.is_of_pods && has_failed_on_changes(member)).collect();
+    let is_read = |change: &&RolloutChangeView| failed.iter().any(|member| unused::may_reach(&pass.own, change, &member.name));
+    if suspects.iter().any(is_read) {
+        suspects.retain(is_read);
+    } else if observed.running().any(|change| is_read(&change)) {
+        suspects = observed.running().filter(is_read).collect();
+    }
     let rank = |change: &RolloutChangeView| {
         let reaches_no_pod = pass.own.secret.contains(&saturating_i64(change.index));
         (reaches_no_pod, change.is_activation, change.is_urgent)
@@ -116,6 +124,11 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
     let first = suspects.iter().map(|change| rank(change)).min();
     suspects.retain(|change| Some(rank(change)) == first);
     suspects
+}
+
+fn has_failed_on_changes(member: &Member<'_>) -> bool {
+    let is_blamed = member.workload.iter().any(|workload| health::find_other_cause(&member.status, workload).is_none());
+    member.status.state == DeliveryState::Failed && member.exposure() != Exposure::None && is_blamed
 }
 
 /// Whether some pods lack the tested changes, and all of those pods are healthy. If so, a change that every pod has is

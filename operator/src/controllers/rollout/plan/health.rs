@@ -129,6 +129,8 @@ pub(crate) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         restart: None,
         reading_template: None,
         marks: [].into(),
+symptoms: None,
+untested: None,
         unread_since: None,
     })
 }
@@ -261,7 +263,7 @@ pub(crate) fn assess_workload(
     }
 }
 
-fn is_unready(pod: &Pod) -> bool {
+pub(super) fn is_unready(pod: &Pod) -> bool {
     matches!(pod.state, PodState::Starting | PodState::LostReadiness)
 }
 

@@ -45,7 +45,7 @@ pub(super) struct Member<'a> {
     pub(super) values: Option<Values>,
     /// How many pods the stages so far choose.
     pub(super) quota: usize,
-    /// Which pods have the running changes, by UID. It is decided once in each pass, by [`super::evidence`].
+    /// Which pods have the running changes, by UID. It is decided by [`super::evidence`].
     pub(super) evidence: BTreeMap<String, Evidence>,
 }
 

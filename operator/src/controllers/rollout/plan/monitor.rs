@@ -17,7 +17,7 @@ use super::restarts::Shortfall;
 use super::selection::{self, UNKNOWN_POD_HINT};
 use super::values::Exposure;
 use super::{checks, failure};
-use crate::controllers::rollout::model::facts::{PodState, Step, elapsed_or_start, parse_time, to_duration, to_time};
+use crate::controllers::rollout::model::facts::{Workload, PodState, Step, elapsed_or_start, parse_time, to_duration, to_time};
 use crate::controllers::rollout::model::groups::Group;
 use crate::controllers::rollout::model::observed::Canary;
 use crate::runtime::conditions::DeliveryReason;
@@ -111,7 +111,7 @@ impl<'a> Pass<'a> {
         };
         let is_overdue = attempt.stage.is_some() && self.facts.now.duration_since(to_time(attempt.since)) > limit;
         if is_overdue && attempt.is_urgent && canary_signal == HealthSignal::Healthy {
-            if is_activation {
+            if is_activation || self.lacks_only_room_for_canary() {
                 self.own.overdue_attempt = Some(self.own.attempt);
                 self.actions.steps.insert(0, Step::Move(RolloutStep::Advance));
             } else if signal != HealthSignal::Healthy && observed.tested().any(|change| change.is_activation) {
@@ -120,6 +120,21 @@ impl<'a> Pass<'a> {
             }
         }
         self.advance(attempt, signal)
+    }
+
+    /// Whether a workload is short of pods, so that no canary of it has started, and all other canaries are ready.
+    fn lacks_only_room_for_canary(&self) -> bool {
+        let selected = self.members.iter().filter(|member| member.values.iter().any(|values| values.exposure == Exposure::Selected));
+        let mut lacks_room = false;
+        for member in selected {
+            let started = member.pods().iter().filter(|pod| member.has_change(pod) && pod.started_at.is_some());
+            match started.map(|pod| pod.state == PodState::Ready).min() {
+                Some(false) => return false,
+                Some(true) => {}
+                None => lacks_room |= member.workload.iter().any(Workload::lacks_room),
+            }
+        }
+        lacks_room
     }
 
     fn members_of<'s>(&'s self, group: &'s Group) -> impl Iterator<Item = &'s Member<'a>> + Clone {
@@ -392,11 +407,14 @@ impl<'a> Pass<'a> {
     }
 
     pub(super) fn finish(&mut self) {
+        self.remember_untested();
         self.progress.undone = false;
         let is_unaffected = |member: &Member<'_>| member.values.is_some() && member.exposure() == Exposure::None;
         let is_unprojected = !self.members.is_empty() && self.members.iter().all(is_unaffected);
-        let ran_no_pod =
-            |group: &Group| !group.workloads.is_empty() && self.members_of(group).all(|member| member.replicas() == 0);
+        let ran_no_pod = |group: &Group| {
+let mut affected = self.members_of(group).filter(|member| !is_unaffected(member)).peekable();
+!group.workloads.is_empty() && affected.peek().is_some() && affected.all(|member| member.replicas() == 0)
+};
         self.own.untested = !is_unprojected && self.observed.groups.iter().any(ran_no_pod);
         let mut results = Vec::new();
         for change in self.own.changes.iter().filter(|change| change.running) {

@@ -4,6 +4,7 @@
 //! withdrawn, only the pods that may have them are replaced. [`steps`] turns the resulting status into writes.
 
 mod canaries;
+mod capacity;
 mod steps;
 
 use std::time::Duration;
@@ -88,7 +89,9 @@ pub(super) fn plan(
     restarts.bypass_refusals(member.status.denial.is_some());
     let steps = restarts.steps();
     // A denied step is retried, and the denial stays in the status until no step is left.
-    member.status.denial.take_if(|_| steps.is_empty());
+    if steps.is_empty() {
+member.status.denial = restarts.find_shortage();
+}
     let is_busy =
         matches!(shortfall, Some(Shortfall::Waiting(_))) || !status.evicting.is_empty() || !status.outdated.is_empty();
     if is_busy && member.status.denial.is_none() {
@@ -381,9 +384,7 @@ impl Restarts<'_> {
             return;
         }
         let waited = elapsed_or_start(&mut self.status.refused_since, self.now);
-        // A program that reloads recovers by itself, since its copy has the last good values again.
-        let is_pressing = self.observed.is_urgent() || (self.status.returning && !self.reloads());
-        if waited > MAX_REFUSAL && is_pressing && self.can_roll() {
+        if waited > MAX_REFUSAL && self.is_pressing() && self.can_roll() {
             self.restart_all();
         }
     }

@@ -420,6 +420,7 @@ impl Nodes {
             is_undo: change.is_undo,
             is_undone: false,
             is_replaced: top.index > change.index,
+            deleted_keys: Vec::new(),
             hidden_keys: usize::from(top.index > change.index && permanent.index == change.index),
             replaced_keys: usize::from(top.index > change.index),
             is_urgent: change.is_urgent,

@@ -151,6 +151,7 @@ impl World {
             is_replaced: false,
             replaced_keys: 0,
             waits_for_ancestor: false,
+            deleted_keys: Vec::new(),
             hidden_keys: 0,
             is_urgent: false,
             is_activation: false,

@@ -5,9 +5,10 @@ use std::cmp::Reverse;
 use confman_crds::{CanaryOffer, WorkloadKind};
 use jiff::{SignedDuration, Timestamp};
 
+use super::capacity::is_serving;
 use super::{EVICTION_DIVISOR, Restarts, Shortfall};
 use crate::controllers::rollout::model::facts::{Pod, PodState, parse_time};
-use crate::controllers::rollout::plan::health::{describe_pod, is_down, is_failing, is_stuck};
+use crate::controllers::rollout::plan::health::{describe_pod, is_failing, is_stuck};
 use crate::controllers::rollout::plan::selection::UNKNOWN_POD_HINT;
 use crate::controllers::rollout::plan::values::Source;
 
@@ -18,6 +19,8 @@ const RETRY_DELAY: SignedDuration = SignedDuration::from_secs(20);
 const OFFER_LIFETIME: SignedDuration = SignedDuration::from_secs(30);
 /// An offer is replaced once it has this much time left.
 const OFFER_RENEWAL: SignedDuration = SignedDuration::from_secs(10);
+const OFFER_RENEWAL_UNDER_QUOTA: SignedDuration = SignedDuration::from_secs(29);
+const PLACES_UNDER_QUOTA: i32 = 10_000;
 const ADMISSION_MISSED: &str = "admission has missed the last replacement pod, which has the last good values. Check that \
     the Deployment confman-admission is available, and that the Kubernetes namespace has the label confman.io/canary=true";
 
@@ -110,6 +113,9 @@ impl Restarts<'_> {
         if let Some(pod) = others.iter().find(may_become_canary).or(unready) {
             return Some(Shortfall::Waiting(describe_pod(pod)));
         }
+        if let Some(stranded) = self.workload.undeleted_pods().find(|pod| pod.is_lost && pod.started_at.is_none() && pod.is_in(&status.exposed)) {
+            return Some(Shortfall::Waiting(format!("pod {} is on a lost node", stranded.name)));
+        }
         let stops_restart =
             |pod: &Pod| is_stuck(pod, self.workload, self.now) && pod.restart_annotation == status.annotation;
         let is_rolling = status.annotation.is_some() && !self.workload.active_pods().any(stops_restart);
@@ -130,10 +136,10 @@ impl Restarts<'_> {
         if self.values.source == Source::Copies {
             let waited = parse_time(status.tried_at.as_ref()).map(|at| self.now.duration_since(at));
             let delay = RETRY_DELAY * (1 << (status.tries - 1).clamp(0, 5));
-            // Each try can cost a single replica some downtime.
-            if status.tries >= MAX_TRIES && self.workload.replicas() == 1 {
+            // Each try can cost a single replica some downtime, and with a surge it restarts all pods.
+            if status.tries >= MAX_TRIES && (self.workload.replicas() == 1 || self.should_surge()) {
                 return Some(Shortfall::Blocked(format!(
-                    "{ADMISSION_MISSED}. Delete the pod to try again"
+                    "{ADMISSION_MISSED}. Delete a pod to try again"
                 )));
             }
             let must_wait = status.tries > 0 && !is_urgent && waited < Some(delay);
@@ -148,7 +154,7 @@ impl Restarts<'_> {
     }
 
     /// Begins to replace up to `open` of `others`.
-    fn make_room(&mut self, mut others: Vec<&Pod>, open: usize) -> Shortfall {
+    fn make_room(&mut self, others: Vec<&Pod>, open: usize) -> Shortfall {
         // A rolling restart would also replace the canaries so far, for which an offer has no place.
         let canaries = self.workload.active_pods().count() - others.len();
         let places = if self.values.source == Source::Copies {
@@ -156,31 +162,40 @@ impl Restarts<'_> {
         } else {
             open + canaries
         };
-        let is_for_all = places >= self.workload.replicas() && self.workload.lost.is_empty() && self.can_roll();
-        others.retain(|pod| pod.started_at.is_some() || self.is_recent(pod.created_at) || is_down(self.workload));
-        if self.name.kind == WorkloadKind::StatefulSet {
-            // The lowest ordinal is the primary by convention, so Kubernetes updates the highest first.
-            others.retain(|pod| self.is_recreated(pod));
-            others.sort_by_key(|pod| (pod.is_ready, Reverse(pod.ordinal())));
+        let is_replaced = |pod: &Pod| pod.state == PodState::Terminating && self.replaces_lost_pods();
+let is_for_all = places >= self.workload.replicas() && self.workload.lost.iter().all(is_replaced) && self.can_roll();
+        if is_for_all || (canaries == 0 && self.should_surge()) {
+            self.restart_all();
         } else {
-            // An unready pod costs no capacity, and the newest one is the replacement that has missed the change.
-            others.sort_by_key(|pod| (pod.is_ready, Reverse(pod.created_at), Reverse(&pod.name)));
-        }
-        others.truncate(open.min(self.workload.replicas().div_ceil(EVICTION_DIVISOR)));
-        if let Some(lost) = self.workload.lost.first().filter(|_| others.is_empty()) {
-            return Shortfall::Blocked(format!(
-                "no pod can be replaced while pod {} is on a lost node. Restore that node, or delete the Node",
-                lost.name
-            ));
+            let chosen = self.choose_pods_to_replace(others, open);
+            if chosen.is_empty() {
+                return Shortfall::Blocked(self.describe_shortage());
+            }
+            self.status.evicting = chosen;
         }
         self.status.tries += 1;
         self.status.tried_at = Some(self.now.to_string());
-        if is_for_all {
-            self.restart_all();
-        } else {
-            self.status.evicting = others.into_iter().map(Pod::short_uid).collect();
-        }
         replacing(None)
+    }
+
+    fn choose_pods_to_replace<'p>(&'p self, mut others: Vec<&'p Pod>, open: usize) -> Vec<String> {
+        let spare = self.spare_pods();
+        if spare == 0 && self.replaces_lost_pods() {
+            others.extend(self.workload.undeleted_pods().filter(|pod| pod.is_lost));
+        }
+        // The replacement of a pod that cannot start may not start either, so it is the last resort.
+        others.retain(|pod| pod.started_at.is_some() || self.is_recent(pod.created_at) || spare == 0);
+        if self.name.kind == WorkloadKind::StatefulSet {
+            // The lowest ordinal is the primary by convention, so Kubernetes updates the highest first.
+            others.retain(|pod| self.is_recreated(pod));
+            others.sort_by_key(|pod| (is_serving(pod), Reverse(pod.ordinal())));
+        } else {
+            // An unready pod costs no capacity, and the newest one is the replacement that has missed the change.
+            others.sort_by_key(|pod| (is_serving(pod), Reverse(pod.created_at), Reverse(&pod.name)));
+        }
+        let affordable = others.iter().filter(|pod| !is_serving(pod)).count() + spare;
+        let count = open.min(affordable).min(self.workload.replicas().div_ceil(EVICTION_DIVISOR));
+        others.into_iter().take(count).map(Pod::short_uid).collect()
     }
 
     /// Returns the offer for `open` places. Admission counts the takers of each offer, so a new one opens them all again.
@@ -206,12 +221,20 @@ impl Restarts<'_> {
                 return None;
             }
         }
-        if remaining > Some(OFFER_RENEWAL) {
+        // Admission comes before a quota, so each refused creation takes a place. No more pods arrive than are missing.
+        let missing = self.workload.replicas().saturating_sub(self.workload.active_pods().count());
+        let is_refused = self.workload.create_error.is_some();
+        let may_surge = self.status.annotation.is_some() && self.workload.replicas() > open;
+        let places = if is_refused && missing <= open && !may_surge { PLACES_UNDER_QUOTA } else { i32::try_from(open).unwrap_or(i32::MAX) };
+        let had_all_places = offer.iter().any(|offer| offer.pods == PLACES_UNDER_QUOTA);
+        // If more can arrive, a new offer frees the places instead.
+        let renewal = if is_refused && places != PLACES_UNDER_QUOTA { OFFER_RENEWAL_UNDER_QUOTA } else { OFFER_RENEWAL };
+        if remaining > Some(renewal) && had_all_places == (places == PLACES_UNDER_QUOTA) {
             return offer;
         }
         Some(CanaryOffer {
             config_maps: self.values.copied.clone(),
-            pods: i32::try_from(open).unwrap_or(i32::MAX),
+            pods: places,
             pod_names,
             expires_at: self.now.checked_add(OFFER_LIFETIME).ok()?.to_string(),
         })

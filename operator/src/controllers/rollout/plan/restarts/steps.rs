@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use confman_crds::WorkloadKind;
 
+use super::capacity::is_serving;
 use super::{EVICTION_DIVISOR, Restarts};
 use crate::controllers::rollout::model::facts::{Pod, PodState, Step};
 use crate::controllers::rollout::plan::health::is_failing;
@@ -25,12 +26,30 @@ impl Restarts<'_> {
             name: pod.name.clone(),
             uid: pod.uid.clone(),
         });
-        let evictions = self.pods_to_evict().into_iter().map(|pod| Step::Evict {
+        let evictions = self.pods_to_evict(self.spare_pods()).into_iter().map(|pod| Step::Evict {
             workload: self.name.clone(),
             name: pod.name.clone(),
             uid: pod.uid.clone(),
         });
         deletion.into_iter().chain(evictions).collect()
+    }
+
+    /// Says why evictions that are due must wait, unless a pod is on its way.
+    pub(super) fn find_shortage(&self) -> Option<String> {
+        let is_changing = |pod: &Pod| matches!(pod.state, PodState::Starting | PodState::Terminating) && !is_failing(pod, self.now);
+        let is_short = self.spare_pods() == 0 && !self.pods_to_evict(1).is_empty();
+        (is_short && !self.workload.pods().iter().any(is_changing)).then(|| self.describe_shortage())
+    }
+
+    /// Whether `pod` is a replacement that was scheduled onto a lost node, where it holds up a restart or canary.
+    fn is_stranded(&self, pod: &Pod) -> bool {
+        let is_awaited = self.is_rolling() || pod.is_in(&self.status.exposed);
+        pod.is_lost && pod.started_at.is_none() && is_awaited && self.replaces_lost_pods() && self.observed.plan.has_restart_stage()
+    }
+
+    /// A `ReplicaSet` does not wait for a pod to terminate.
+    pub(super) fn replaces_lost_pods(&self) -> bool {
+        matches!(self.name.kind, WorkloadKind::Deployment | WorkloadKind::Rollout)
     }
 
     /// Whether the workload would create `pod` again at once, which an ordered `StatefulSet` does only while all lower
@@ -54,7 +73,7 @@ impl Restarts<'_> {
     }
 
     /// Ready pods are evicted only as fast as their replacements start or, if those get new values, become ready.
-    fn pods_to_evict(&self) -> Vec<&Pod> {
+    fn pods_to_evict(&self, max_serving: usize) -> Vec<&Pod> {
         let workload = self.workload;
         // One lost pod can use up all that these kinds may have unavailable, which stops their rolling restart.
         let is_stalled = self.is_rolling() && !workload.lost.is_empty() && self.name.kind != WorkloadKind::Deployment;
@@ -89,14 +108,15 @@ impl Restarts<'_> {
             present = present.min(workload.replicas().saturating_sub(workload.pods().len() - present));
         }
         let mut spare = (present + workload.replicas().div_ceil(EVICTION_DIVISOR)).saturating_sub(workload.replicas());
+        spare = spare.min(max_serving);
         let mut due: Vec<_> = workload
             .undeleted_pods()
-            .filter(|pod| pod.is_in(&self.status.evicting) || is_outdated(pod) || holds_up(pod))
+            .filter(|pod| pod.is_in(&self.status.evicting) || is_outdated(pod) || holds_up(pod) || self.is_stranded(pod))
             .collect();
         due.sort_by_key(|pod| (pod.is_ready, Reverse(pod.ordinal())));
         let mut evicted = Vec::new();
         for pod in due {
-            if pod.state != PodState::Ready || spare > 0 {
+            if !is_serving(pod) || spare > 0 {
                 spare = spare.saturating_sub(usize::from(!pod.is_lost));
                 evicted.push(pod);
             }

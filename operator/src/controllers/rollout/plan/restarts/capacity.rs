@@ -1,0 +1,57 @@
+//! Limits evictions to what a workload's own update strategy would take away. The Eviction API honours only budgets.
+
+use super::Restarts;
+use crate::controllers::rollout::model::facts::{Pod, PodState};
+use crate::controllers::rollout::plan::health::describe_pod;
+use crate::controllers::rollout::plan::values::Source;
+
+pub(super) fn is_serving(pod: &Pod) -> bool {
+    pod.state == PodState::Ready && !pod.is_lost
+}
+
+impl Restarts<'_> {
+    fn serving(&self) -> usize {
+        self.workload.active_pods().filter(|pod| is_serving(pod)).count()
+    }
+
+    fn declared_replicas(&self) -> usize {
+        self.workload.replicas() + self.workload.lost_places
+    }
+
+    /// Whether this is an urgent change or an undo. A program that reloads needs no restart for an undo.
+    pub(super) fn is_pressing(&self) -> bool {
+        self.observed.is_urgent() || (self.status.returning && !self.reloads())
+    }
+
+    /// How many serving pods may be evicted now.
+    pub(super) fn spare_pods(&self) -> usize {
+        let declared = self.declared_replicas();
+        let needed = if self.is_pressing() {
+            // Only an eviction can replace the single pod of an Argo `Rollout`.
+            usize::from(self.can_roll() || declared > 1)
+        } else {
+            let allowed = self.workload.max_unavailable.unwrap_or(declared).max(1);
+            declared.saturating_sub(allowed).max(1)
+        };
+        self.serving().saturating_sub(needed)
+    }
+
+    /// Whether the canary should be the first pod of a rolling restart, which adds it before a healthy pod goes. That also
+    /// replaces the other pods, for which an urgent change has no time, and which a program that reloads is to be spared.
+    pub(super) fn should_surge(&self) -> bool {
+        let workload = self.workload;
+        let can_surge = self.can_roll() && workload.update_blocker.is_none() && self.values.source == Source::Copies;
+        let is_whole = self.serving() >= self.declared_replicas();
+        workload.max_unavailable == Some(0) && can_surge && is_whole && !self.observed.is_urgent() && !self.reloads()
+    }
+
+    /// Says why no pod is spare, and how to go on.
+    pub(super) fn describe_shortage(&self) -> String {
+        let advice = match (self.workload.lost.first(), self.workload.active_pods().find(|pod| !is_serving(pod))) {
+            (Some(lost), _) => format!("Pod {} is on a lost node. Restore that node, or delete the Node", lost.name),
+            (None, Some(unready)) => format!("It goes on once all are ready; {}", describe_pod(unready)),
+            (None, None) => "Add a replica, or delete a pod yourself".to_owned(),
+        };
+        format!("no pod can be replaced while {} of {} serve. {advice}", self.serving(), self.declared_replicas())
+    }
+}
