@@ -89,7 +89,8 @@ pub use review_rules::{ApproverRule, PullRequestSource, PullRequestStatus};
 pub use rollout::{Check, Prometheus, Rollout, RolloutStage, Watch, WorkloadRef};
 pub use rollout_status::{
     CanaryOffer, CheckState, CheckStatus, Delivery, DeliveryState, FailedChange, GoodContent, PendingOutcome,
-    ProjectionProblem, ReadyPods, RestartStatus, RolloutStatus, SparedPods, StageStatus, Symptoms, UntestedChanges, UntestedUndo, WatchProgress, WorkloadStatus,
+    ProjectionProblem, ReadyPods, RestartStatus, RolloutStatus, SparedPods, StageStatus, Symptoms, UntestedChanges,
+    UntestedUndo, WatchProgress, WorkloadStatus,
 };
 pub use terms::Terms;
 pub use tls::{IssuerRef, SecretRef, Tls, TlsMode};

@@ -209,7 +209,10 @@ impl Pass<'_> {
                 assess_member(observed, member, &self.own, now, &mut self.actions);
                 continue;
             }
-            member.status.symptoms.take_if(|_| self.own.changes.iter().all(|change| change.failed));
+            member
+                .status
+                .symptoms
+                .take_if(|_| self.own.changes.iter().all(|change| change.failed));
             health::set_resting_status(&mut member.status, member.workload.as_ref());
         }
         self.own.untested &= self
@@ -236,7 +239,8 @@ impl Pass<'_> {
         } else if self.is_bake_blocked_by_deploy() && self.members.iter().all(are_older_pods_healthy) {
             Some(Move::Finish)
         } else {
-            let is_in_the_way = (self.is_bake_blocked_by_deploy() && !observed.is_urgent()) || self.should_make_way(is_unwritable);
+            let is_in_the_way =
+                (self.is_bake_blocked_by_deploy() && !observed.is_urgent()) || self.should_make_way(is_unwritable);
             is_in_the_way.then_some(Move::MakeWay)
         }
     }

@@ -121,7 +121,11 @@ impl Workload {
 
     /// Whether a pod cannot be created or scheduled, or is on a lost node.
     pub(crate) fn lacks_room(&self) -> bool {
-        self.create_error.is_some() || self.lost_places > 0 || self.active_pods().any(|pod| pod.state == PodState::Waiting && !pod.is_scheduled)
+        self.create_error.is_some()
+            || self.lost_places > 0
+            || self
+                .active_pods()
+                .any(|pod| pod.state == PodState::Waiting && !pod.is_scheduled)
     }
 
     /// The pods that run or may run again, which includes those on lost nodes.

@@ -75,8 +75,8 @@ pub(super) fn from_kubernetes(workload: &WorkloadRef, pod: &KubernetesPod, now: 
         restart_annotation: pod.annotations().get(ROLLOUT_RESTART_ANNOTATION).cloned(),
         config_maps: pod.spec.as_ref().map(referenced_config_maps).unwrap_or_default(),
         is_lost: is_lost(pod, &status, now) || is_unreported(&status, now),
-is_recovering: false,
-is_scheduled: pod.spec.iter().any(|spec| spec.node_name.is_some()),
+        is_recovering: false,
+        is_scheduled: pod.spec.iter().any(|spec| spec.node_name.is_some()),
         state,
         message,
         is_ready: is_true(ready),
@@ -113,7 +113,8 @@ fn is_lost(pod: &KubernetesPod, status: &PodStatus, now: Timestamp) -> bool {
 fn is_unreported(status: &PodStatus, now: Timestamp) -> bool {
     let scheduled = condition(status, "PodScheduled").filter(|scheduled| scheduled.status == "True");
     let scheduled_at = scheduled.and_then(|scheduled| scheduled.last_transition_time.as_ref());
-    let is_silent = status.start_time.is_none() && condition(status, "Ready").is_none() && containers(status).next().is_none();
+    let is_silent =
+        status.start_time.is_none() && condition(status, "Ready").is_none() && containers(status).next().is_none();
     is_silent && scheduled_at.is_some_and(|at| now.duration_since(at.0) > MAX_REPORT_DELAY)
 }
 

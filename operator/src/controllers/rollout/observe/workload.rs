@@ -53,7 +53,7 @@ pub(super) fn from_stateful_set(object: StatefulSet) -> Workload {
     Workload {
         update_blocker: on_delete.or((partition > Some(0)).then_some(PARTITIONED_MESSAGE)),
         desired: spec.replicas.unwrap_or(1),
-max_unavailable: Some(max_unavailable.max(1)),
+        max_unavailable: Some(max_unavailable.max(1)),
         is_ordered: spec.pod_management_policy.as_deref() != Some("Parallel"),
         total: status.replicas,
         updated: status.updated_replicas.unwrap_or(0),
@@ -64,12 +64,16 @@ max_unavailable: Some(max_unavailable.max(1)),
 
 pub(super) fn from_daemon_set(object: DaemonSet) -> Workload {
     let (spec, status) = (object.spec.unwrap_or_default(), object.status.unwrap_or_default());
-    let max_unavailable = strategy::of_set(&json!(spec.update_strategy), status.desired_number_scheduled, Rounding::Up);
+    let max_unavailable = strategy::of_set(
+        &json!(spec.update_strategy),
+        status.desired_number_scheduled,
+        Rounding::Up,
+    );
     let strategy = spec.update_strategy.and_then(|strategy| strategy.type_);
     let observed_generation = status.observed_generation;
     Workload {
         update_blocker: (strategy.as_deref() == Some("OnDelete")).then_some(ON_DELETE_MESSAGE),
-max_unavailable: Some(max_unavailable),
+        max_unavailable: Some(max_unavailable),
         desired: status.desired_number_scheduled,
         total: status.current_number_scheduled,
         updated: status.updated_number_scheduled.unwrap_or(0),
@@ -94,7 +98,10 @@ pub(super) fn from_argo_rollout(object: &DynamicObject, referenced: Option<Deplo
     let observed_generation = status["observedGeneration"].as_str().and_then(|text| text.parse().ok());
     Workload {
         desired: count(&spec["replicas"]).unwrap_or(1),
-max_unavailable: Some(strategy::of_argo_rollout(&spec["strategy"], count(&spec["replicas"]).unwrap_or(1))),
+        max_unavailable: Some(strategy::of_argo_rollout(
+            &spec["strategy"],
+            count(&spec["replicas"]).unwrap_or(1),
+        )),
         total: count(&status["replicas"]).unwrap_or(0),
         updated: count(&status["updatedReplicas"]).unwrap_or(0),
         available: count(&status["availableReplicas"]).unwrap_or(0),
@@ -127,8 +134,12 @@ fn common_fields(
             .and_then(|template_metadata| annotation(template_metadata, ROLLOUT_RESTART_ANNOTATION)),
         template_digest: without_restarts(template),
         min_default_soak_seconds: template.spec.as_ref().map_or(0, seconds_for_two_liveness_kills),
-declared_start_seconds: template.spec.as_ref().map_or(0, declared_start_seconds),
-has_init_containers: template.spec.iter().flat_map(|spec| &spec.init_containers).any(|list| !list.is_empty()),
+        declared_start_seconds: template.spec.as_ref().map_or(0, declared_start_seconds),
+        has_init_containers: template
+            .spec
+            .iter()
+            .flat_map(|spec| &spec.init_containers)
+            .any(|list| !list.is_empty()),
         is_generation_observed: observed_generation >= metadata.generation,
         // The conversion cannot fail for a selector that the API server has validated. Even if the default matched too
         // many pods, they are also filtered by owner.

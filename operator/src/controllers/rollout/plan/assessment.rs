@@ -3,11 +3,11 @@
 use confman_crds::{DeliveryState, ReaderProgress};
 use jiff::{SignedDuration, Timestamp};
 
-use super::{deadline, symptoms};
 use super::evidence::is_recent;
 use super::health::{self, ChangeScope, HealthSignal};
 use super::members::{Evidence, Member};
 use super::values::Exposure;
+use super::{deadline, symptoms};
 use crate::controllers::rollout::model::facts::{Actions, Pod, PodState, Workload, to_time};
 use crate::controllers::rollout::model::observed::Observed;
 

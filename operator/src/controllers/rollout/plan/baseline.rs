@@ -56,7 +56,7 @@ fn forgive_crashes(member: &mut Member<'_>, until: Option<Timestamp>) {
             } else {
                 PodState::Waiting
             };
-pod.is_recovering = true;
+            pod.is_recovering = true;
             RECOVERING.clone_into(&mut pod.message);
         }
     }

@@ -148,4 +148,3 @@ pub(crate) fn forget_untested(workloads: &mut [WorkloadStatus], id: &str) {
         untested.undos.retain(|undo| undo.id != id);
     }
 }
-

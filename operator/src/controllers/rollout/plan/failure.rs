@@ -3,11 +3,11 @@
 use confman_api::rollout::{AttemptView, RolloutChangeState, RolloutChangeView};
 use confman_crds::DeliveryState;
 
-use super::values::Exposure;
-use super::{baseline, health, unused};
 use super::blame::{self, HealthFailure, Source};
 use super::members::{Evidence, Member};
 use super::pass::Pass;
+use super::values::Exposure;
+use super::{baseline, health, unused};
 use crate::controllers::rollout::model::facts::PodState;
 use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
@@ -110,8 +110,16 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
     } else {
         observed.tested().collect()
     };
-    let failed: Vec<_> = pass.members.iter().filter(|member| failure.is_of_pods && has_failed_on_changes(member)).collect();
-    let is_read = |change: &&RolloutChangeView| failed.iter().any(|member| unused::may_reach(&pass.own, change, &member.name));
+    let failed: Vec<_> = pass
+        .members
+        .iter()
+        .filter(|member| failure.is_of_pods && has_failed_on_changes(member))
+        .collect();
+    let is_read = |change: &&RolloutChangeView| {
+        failed
+            .iter()
+            .any(|member| unused::may_reach(&pass.own, change, &member.name))
+    };
     if suspects.iter().any(is_read) {
         suspects.retain(is_read);
     } else if observed.running().any(|change| is_read(&change)) {
@@ -127,7 +135,10 @@ pub(super) fn find_suspects<'a>(pass: &Pass<'a>, failure: &HealthFailure) -> Vec
 }
 
 fn has_failed_on_changes(member: &Member<'_>) -> bool {
-    let is_blamed = member.workload.iter().any(|workload| health::find_other_cause(&member.status, workload).is_none());
+    let is_blamed = member
+        .workload
+        .iter()
+        .any(|workload| health::find_other_cause(&member.status, workload).is_none());
     member.status.state == DeliveryState::Failed && member.exposure() != Exposure::None && is_blamed
 }
 

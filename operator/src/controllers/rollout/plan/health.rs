@@ -129,8 +129,8 @@ pub(crate) fn stored_or_new_status(all: &[WorkloadStatus], name: &WorkloadRef) -
         restart: None,
         reading_template: None,
         marks: [].into(),
-symptoms: None,
-untested: None,
+        symptoms: None,
+        untested: None,
         unread_since: None,
     })
 }

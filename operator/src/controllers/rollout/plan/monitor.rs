@@ -17,7 +17,9 @@ use super::restarts::Shortfall;
 use super::selection::{self, UNKNOWN_POD_HINT};
 use super::values::Exposure;
 use super::{checks, failure};
-use crate::controllers::rollout::model::facts::{Workload, PodState, Step, elapsed_or_start, parse_time, to_duration, to_time};
+use crate::controllers::rollout::model::facts::{
+    PodState, Step, Workload, elapsed_or_start, parse_time, to_duration, to_time,
+};
 use crate::controllers::rollout::model::groups::Group;
 use crate::controllers::rollout::model::observed::Canary;
 use crate::runtime::conditions::DeliveryReason;
@@ -124,10 +126,16 @@ impl<'a> Pass<'a> {
 
     /// Whether a workload is short of pods, so that no canary of it has started, and all other canaries are ready.
     fn lacks_only_room_for_canary(&self) -> bool {
-        let selected = self.members.iter().filter(|member| member.values.iter().any(|values| values.exposure == Exposure::Selected));
+        let selected = self
+            .members
+            .iter()
+            .filter(|member| member.values.iter().any(|values| values.exposure == Exposure::Selected));
         let mut lacks_room = false;
         for member in selected {
-            let started = member.pods().iter().filter(|pod| member.has_change(pod) && pod.started_at.is_some());
+            let started = member
+                .pods()
+                .iter()
+                .filter(|pod| member.has_change(pod) && pod.started_at.is_some());
             match started.map(|pod| pod.state == PodState::Ready).min() {
                 Some(false) => return false,
                 Some(true) => {}
@@ -412,9 +420,12 @@ impl<'a> Pass<'a> {
         let is_unaffected = |member: &Member<'_>| member.values.is_some() && member.exposure() == Exposure::None;
         let is_unprojected = !self.members.is_empty() && self.members.iter().all(is_unaffected);
         let ran_no_pod = |group: &Group| {
-let mut affected = self.members_of(group).filter(|member| !is_unaffected(member)).peekable();
-!group.workloads.is_empty() && affected.peek().is_some() && affected.all(|member| member.replicas() == 0)
-};
+            let mut affected = self
+                .members_of(group)
+                .filter(|member| !is_unaffected(member))
+                .peekable();
+            !group.workloads.is_empty() && affected.peek().is_some() && affected.all(|member| member.replicas() == 0)
+        };
         self.own.untested = !is_unprojected && self.observed.groups.iter().any(ran_no_pod);
         let mut results = Vec::new();
         for change in self.own.changes.iter().filter(|change| change.running) {

@@ -90,8 +90,8 @@ pub(super) fn plan(
     let steps = restarts.steps();
     // A denied step is retried, and the denial stays in the status until no step is left.
     if steps.is_empty() {
-member.status.denial = restarts.find_shortage();
-}
+        member.status.denial = restarts.find_shortage();
+    }
     let is_busy =
         matches!(shortfall, Some(Shortfall::Waiting(_))) || !status.evicting.is_empty() || !status.outdated.is_empty();
     if is_busy && member.status.denial.is_none() {

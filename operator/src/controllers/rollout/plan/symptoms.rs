@@ -4,10 +4,10 @@
 use confman_crds::{DeliveryState, ReaderProgress, Symptoms, WorkloadStatus};
 use jiff::Timestamp;
 
-use super::{deadline, unused};
 use super::health::{describe_pod, is_unready};
 use super::members::Member;
 use super::values::Exposure;
+use super::{deadline, unused};
 use crate::controllers::rollout::model::facts::{Pod, PodState, to_time};
 use crate::controllers::rollout::model::observed::Observed;
 use crate::rollout_phase::saturating_i64;
@@ -18,24 +18,56 @@ const MAX_EXITS: i32 = 2;
 const STEP_SECONDS: i64 = 5;
 
 /// Updates the symptoms in `status`, and returns the state and message that they call for, if any.
-pub(super) fn judge(observed: &Observed<'_>, member: &Member<'_>, own: &ReaderProgress, status: &mut WorkloadStatus, now: Timestamp) -> Option<(DeliveryState, String)> {
-    let is_open = |revision| own.changes.iter().any(|change| change.revision == revision && !change.failed);
+pub(super) fn judge(
+    observed: &Observed<'_>,
+    member: &Member<'_>,
+    own: &ReaderProgress,
+    status: &mut WorkloadStatus,
+    now: Timestamp,
+) -> Option<(DeliveryState, String)> {
+    let is_open = |revision| {
+        own.changes
+            .iter()
+            .any(|change| change.revision == revision && !change.failed)
+    };
     status.symptoms.take_if(|symptoms| !is_open(symptoms.revision));
-    let tested: Vec<_> = observed.tested().filter(|change| unused::may_reach(own, change, &member.name)).map(|change| saturating_i64(change.index)).collect();
+    let tested: Vec<_> = observed
+        .tested()
+        .filter(|change| unused::may_reach(own, change, &member.name))
+        .map(|change| saturating_i64(change.index))
+        .collect();
     // Those of a change that was overtaken wait for its next attempt.
-    let are_of_other_change = status.symptoms.iter().any(|symptoms| !tested.contains(&symptoms.revision));
+    let are_of_other_change = status
+        .symptoms
+        .iter()
+        .any(|symptoms| !tested.contains(&symptoms.revision));
     if member.exposure() == Exposure::None || are_of_other_change {
         return None;
     }
     let workload = member.workload.as_ref().ok()?;
     let revision = *tested.iter().max()?;
     // A newer change may be the fix.
-    let stored = status.symptoms.take().filter(|symptoms| symptoms.revision == revision || workload.desired == 0);
-    let mut symptoms = stored.unwrap_or(Symptoms { revision, ..Symptoms::default() });
-    let pods: Vec<_> = workload.active_pods().filter(|pod| member.has_change(pod) && !pod.is_in(&own.excluded)).collect();
+    let stored = status
+        .symptoms
+        .take()
+        .filter(|symptoms| symptoms.revision == revision || workload.desired == 0);
+    let mut symptoms = stored.unwrap_or(Symptoms {
+        revision,
+        ..Symptoms::default()
+    });
+    let pods: Vec<_> = workload
+        .active_pods()
+        .filter(|pod| member.has_change(pod) && !pod.is_in(&own.excluded))
+        .collect();
     let since = to_time(observed.attempt()?.since);
     let unwell = follow(&mut symptoms, &pods, since, now);
-    let Symptoms { unready_seconds, exits, pod_unready_seconds, pod_has_exited, .. } = symptoms;
+    let Symptoms {
+        unready_seconds,
+        exits,
+        pod_unready_seconds,
+        pod_has_exited,
+        ..
+    } = symptoms;
     let has_earlier = unready_seconds > 0 || exits > 0;
     status.symptoms = (has_earlier || unwell.is_some()).then_some(symptoms);
     let deadline = deadline::of(member);
@@ -59,8 +91,15 @@ pub(super) fn judge(observed: &Observed<'_>, member: &Member<'_>, own: &ReaderPr
 /// Follows one unwell pod among `pods` at a time, and returns it. Nothing counts from before `since`.
 fn follow<'p>(symptoms: &mut Symptoms, pods: &[&'p Pod], since: Timestamp, now: Timestamp) -> Option<&'p Pod> {
     let is_followed = |pod: &Pod| symptoms.pod == Some(pod.short_uid());
-    let has_exited = |pod: &Pod| pod.last_exit.iter().any(|exit| exit.started_at.as_second() >= since.as_second());
-    let unwell = pods.iter().copied().filter(|pod| is_unready(pod) || (has_exited(pod) && pod.state != PodState::Ready));
+    let has_exited = |pod: &Pod| {
+        pod.last_exit
+            .iter()
+            .any(|exit| exit.started_at.as_second() >= since.as_second())
+    };
+    let unwell = pods
+        .iter()
+        .copied()
+        .filter(|pod| is_unready(pod) || (has_exited(pod) && pod.state != PodState::Ready));
     let unwell = unwell.min_by_key(|pod| (!is_followed(pod), pod.changed_at));
     if !pods.iter().any(|pod| is_followed(pod)) {
         symptoms.unready_seconds += symptoms.pod_unready_seconds;

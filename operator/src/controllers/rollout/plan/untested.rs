@@ -17,18 +17,33 @@ impl Pass<'_> {
     /// Notes the changes that finish now in each workload that has no pod to test them.
     pub(super) fn remember_untested(&mut self) {
         let observed = self.observed;
-        for member in self.members.iter_mut().filter(|member| member.exposure() != Exposure::None) {
+        for member in self
+            .members
+            .iter_mut()
+            .filter(|member| member.exposure() != Exposure::None)
+        {
             let is_installed = self.facts.workloads.contains_key(&member.name);
-            let Some(workload) = member.workload.as_ref().ok().filter(|workload| is_installed && workload.desired == 0) else {
+            let Some(workload) = member
+                .workload
+                .as_ref()
+                .ok()
+                .filter(|workload| is_installed && workload.desired == 0)
+            else {
                 member.status.untested = None;
                 continue;
             };
-member.status.untested.take_if(|untested| untested.template != workload.template_digest);
+            member
+                .status
+                .untested
+                .take_if(|untested| untested.template != workload.template_digest);
             let untested = member.status.untested.get_or_insert_with(|| UntestedChanges {
                 template: workload.template_digest.clone(),
                 undos: Vec::new(),
             });
-            for change in observed.running().filter(|change| unused::may_reach(&self.own, change, &member.name)) {
+            for change in observed
+                .running()
+                .filter(|change| unused::may_reach(&self.own, change, &member.name))
+            {
                 for undo in observed.state.undos.iter().filter(|undo| undo.index == change.index) {
                     let (id, digest) = (undo.id.to_string(), undo.digest.to_string());
                     untested.undos.retain(|known| known.id != id);
@@ -43,7 +58,11 @@ member.status.untested.take_if(|untested| untested.template != workload.template
     pub(super) fn monitor_untested(&mut self) -> Vec<Step> {
         let now = self.facts.now;
         let mut steps = Vec::new();
-        for member in self.members.iter_mut().filter(|member| member.exposure() == Exposure::None && member.status.untested.is_some()) {
+        for member in self
+            .members
+            .iter_mut()
+            .filter(|member| member.exposure() == Exposure::None && member.status.untested.is_some())
+        {
             let Ok(workload) = &member.workload else { continue };
             let soak = to_duration(member.group.soak.unwrap_or(DEFAULT_SOAK));
             let has_soaked = |pod: &Pod| pod.state == PodState::Ready && now.duration_since(pod.changed_at) >= soak;
@@ -51,14 +70,33 @@ member.status.untested.take_if(|untested| untested.template != workload.template
                 member.status.untested = None;
                 continue;
             }
-self.actions.requeue_within(if workload.desired > 0 { SOAK_POLL_INTERVAL } else { STALLED_POLL_INTERVAL });
+            self.actions.requeue_within(if workload.desired > 0 {
+                SOAK_POLL_INTERVAL
+            } else {
+                STALLED_POLL_INTERVAL
+            });
             let deadline = to_duration(deadline::of(member));
-let has_failed = |pod: &Pod| pod.state == PodState::Crashing || (health::is_unready(pod) && now.duration_since(pod.changed_at) > deadline);
-            let Some(failing) = workload.active_pods().filter(|pod| has_failed(pod) || health::is_failing(pod, now)).min_by_key(|pod| pod.changed_at) else {
+            let has_failed = |pod: &Pod| {
+                pod.state == PodState::Crashing
+                    || (health::is_unready(pod) && now.duration_since(pod.changed_at) > deadline)
+            };
+            let Some(failing) = workload
+                .active_pods()
+                .filter(|pod| has_failed(pod) || health::is_failing(pod, now))
+                .min_by_key(|pod| pod.changed_at)
+            else {
                 continue;
             };
-            let cause = format!("{} failed when it first ran an untested change: {}", member.name, describe_pod(failing));
-            let is_blamed = member.status.untested.iter().any(|untested| untested.template == workload.template_digest);
+            let cause = format!(
+                "{} failed when it first ran an untested change: {}",
+                member.name,
+                describe_pod(failing)
+            );
+            let is_blamed = member
+                .status
+                .untested
+                .iter()
+                .any(|untested| untested.template == workload.template_digest);
             member.status.crash_loop = Some(describe_pod(failing));
             if workload.active_pods().any(has_failed) && is_blamed {
                 steps.extend(undo_steps(member, &cause));

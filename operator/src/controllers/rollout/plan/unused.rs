@@ -1,9 +1,9 @@
 //! Works out which workloads the keys of a change reach, through folders, `items`, `subPath` and `valueFrom`.
 
-use confman_api::rollout::RolloutChangeView;
 use confman_api::ids::ConfigKey;
 use confman_api::projection::Publication;
-use confman_crds::{ReaderProgress, WorkloadRef, Projection, ProjectionFormat, UnusedKeys};
+use confman_api::rollout::RolloutChangeView;
+use confman_crds::{Projection, ProjectionFormat, ReaderProgress, UnusedKeys, WorkloadRef};
 
 use super::members::Member;
 use crate::controllers::config_map::source::name_in;
@@ -39,10 +39,8 @@ pub(super) fn find(
     // Older nodes list no deletions, or no keys at all.
     let listed = change.keys.iter().chain(&change.deleted_keys);
     let is_listed = change.projected_keys > 0 && listed.clone().count() == change.projected_keys;
-    let gets_nothing = |member: &&Member<'_>| {
-        is_listed
-            && listed.clone().all(|key| reach(observed, member, key) != Reach::Used)
-    };
+    let gets_nothing =
+        |member: &&Member<'_>| is_listed && listed.clone().all(|key| reach(observed, member, key) != Reach::Used);
     let workloads: Vec<_> = readers()
         .filter(gets_nothing)
         .map(|member| member.name.to_string())
@@ -61,7 +59,10 @@ pub(super) fn find(
 
 /// Whether a key of the running `change` may reach `workload`.
 pub(super) fn may_reach(own: &ReaderProgress, change: &RolloutChangeView, workload: &WorkloadRef) -> bool {
-    let mut unused = own.unused.iter().filter(|unused| unused.revision == saturating_i64(change.index));
+    let mut unused = own
+        .unused
+        .iter()
+        .filter(|unused| unused.revision == saturating_i64(change.index));
     let is_merged = change.first_index.is_some_and(|first| first != change.index);
     is_merged || !unused.any(|unused| unused.workloads.contains(&workload.to_string()))
 }

@@ -377,7 +377,7 @@ impl World {
                 let result = self.nodes.undo_automatically(id.clone(), digest, cause.clone());
                 let rejection = result.err().map(|rejection| rejection.to_string());
                 self.note(&format!("> undo {id}, rejection {rejection:?}"));
-blame::forget_untested(&mut progress.workloads, id.as_str());
+                blame::forget_untested(&mut progress.workloads, id.as_str());
                 blame::record_undo(
                     &mut progress.pending_undos,
                     &mut progress.failure,

@@ -34,7 +34,9 @@ pub(super) fn of_set(strategy: &Value, replicas: i32, rounding: Rounding) -> usi
 
 pub(super) fn of_argo_rollout(strategy: &Value, replicas: i32) -> usize {
     let default = Value::from("25%");
-    let limit = strategy.pointer("/canary/maxUnavailable").or(strategy.pointer("/blueGreen/maxUnavailable"));
+    let limit = strategy
+        .pointer("/canary/maxUnavailable")
+        .or(strategy.pointer("/blueGreen/maxUnavailable"));
     to_pods(limit.unwrap_or(&default), replicas, Rounding::Down).unwrap_or(1)
 }
 
@@ -47,7 +49,10 @@ mod tests {
     #[test]
     fn percentages_round_as_in_kubernetes() {
         let quarter = json!({"rollingUpdate": {"maxUnavailable": "25%", "maxSurge": "25%"}});
-        assert_eq!([3, 4, 11].map(|replicas| of_deployment(&quarter, replicas)), [0, 1, 2].map(Some));
+        assert_eq!(
+            [3, 4, 11].map(|replicas| of_deployment(&quarter, replicas)),
+            [0, 1, 2].map(Some)
+        );
         assert_eq!(of_set(&quarter, 11, Rounding::Up), 3);
         let no_surge = json!({"rollingUpdate": {"maxUnavailable": "25%", "maxSurge": 0}});
         assert_eq!(of_deployment(&no_surge, 3), Some(1));

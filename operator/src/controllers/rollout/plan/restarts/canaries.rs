@@ -113,7 +113,11 @@ impl Restarts<'_> {
         if let Some(pod) = others.iter().find(may_become_canary).or(unready) {
             return Some(Shortfall::Waiting(describe_pod(pod)));
         }
-        if let Some(stranded) = self.workload.undeleted_pods().find(|pod| pod.is_lost && pod.started_at.is_none() && pod.is_in(&status.exposed)) {
+        if let Some(stranded) = self
+            .workload
+            .undeleted_pods()
+            .find(|pod| pod.is_lost && pod.started_at.is_none() && pod.is_in(&status.exposed))
+        {
             return Some(Shortfall::Waiting(format!("pod {} is on a lost node", stranded.name)));
         }
         let stops_restart =
@@ -163,7 +167,8 @@ impl Restarts<'_> {
             open + canaries
         };
         let is_replaced = |pod: &Pod| pod.state == PodState::Terminating && self.replaces_lost_pods();
-let is_for_all = places >= self.workload.replicas() && self.workload.lost.iter().all(is_replaced) && self.can_roll();
+        let is_for_all =
+            places >= self.workload.replicas() && self.workload.lost.iter().all(is_replaced) && self.can_roll();
         if is_for_all || (canaries == 0 && self.should_surge()) {
             self.restart_all();
         } else {
@@ -194,7 +199,9 @@ let is_for_all = places >= self.workload.replicas() && self.workload.lost.iter()
             others.sort_by_key(|pod| (is_serving(pod), Reverse(pod.created_at), Reverse(&pod.name)));
         }
         let affordable = others.iter().filter(|pod| !is_serving(pod)).count() + spare;
-        let count = open.min(affordable).min(self.workload.replicas().div_ceil(EVICTION_DIVISOR));
+        let count = open
+            .min(affordable)
+            .min(self.workload.replicas().div_ceil(EVICTION_DIVISOR));
         others.into_iter().take(count).map(Pod::short_uid).collect()
     }
 
@@ -222,13 +229,24 @@ let is_for_all = places >= self.workload.replicas() && self.workload.lost.iter()
             }
         }
         // Admission comes before a quota, so each refused creation takes a place. No more pods arrive than are missing.
-        let missing = self.workload.replicas().saturating_sub(self.workload.active_pods().count());
+        let missing = self
+            .workload
+            .replicas()
+            .saturating_sub(self.workload.active_pods().count());
         let is_refused = self.workload.create_error.is_some();
         let may_surge = self.status.annotation.is_some() && self.workload.replicas() > open;
-        let places = if is_refused && missing <= open && !may_surge { PLACES_UNDER_QUOTA } else { i32::try_from(open).unwrap_or(i32::MAX) };
+        let places = if is_refused && missing <= open && !may_surge {
+            PLACES_UNDER_QUOTA
+        } else {
+            i32::try_from(open).unwrap_or(i32::MAX)
+        };
         let had_all_places = offer.iter().any(|offer| offer.pods == PLACES_UNDER_QUOTA);
         // If more can arrive, a new offer frees the places instead.
-        let renewal = if is_refused && places != PLACES_UNDER_QUOTA { OFFER_RENEWAL_UNDER_QUOTA } else { OFFER_RENEWAL };
+        let renewal = if is_refused && places != PLACES_UNDER_QUOTA {
+            OFFER_RENEWAL_UNDER_QUOTA
+        } else {
+            OFFER_RENEWAL
+        };
         if remaining > Some(renewal) && had_all_places == (places == PLACES_UNDER_QUOTA) {
             return offer;
         }

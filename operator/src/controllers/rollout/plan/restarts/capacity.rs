@@ -47,11 +47,21 @@ impl Restarts<'_> {
 
     /// Says why no pod is spare, and how to go on.
     pub(super) fn describe_shortage(&self) -> String {
-        let advice = match (self.workload.lost.first(), self.workload.active_pods().find(|pod| !is_serving(pod))) {
-            (Some(lost), _) => format!("Pod {} is on a lost node. Restore that node, or delete the Node", lost.name),
+        let advice = match (
+            self.workload.lost.first(),
+            self.workload.active_pods().find(|pod| !is_serving(pod)),
+        ) {
+            (Some(lost), _) => format!(
+                "Pod {} is on a lost node. Restore that node, or delete the Node",
+                lost.name
+            ),
             (None, Some(unready)) => format!("It goes on once all are ready; {}", describe_pod(unready)),
             (None, None) => "Add a replica, or delete a pod yourself".to_owned(),
         };
-        format!("no pod can be replaced while {} of {} serve. {advice}", self.serving(), self.declared_replicas())
+        format!(
+            "no pod can be replaced while {} of {} serve. {advice}",
+            self.serving(),
+            self.declared_replicas()
+        )
     }
 }

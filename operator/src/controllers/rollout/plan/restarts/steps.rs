@@ -26,17 +26,21 @@ impl Restarts<'_> {
             name: pod.name.clone(),
             uid: pod.uid.clone(),
         });
-        let evictions = self.pods_to_evict(self.spare_pods()).into_iter().map(|pod| Step::Evict {
-            workload: self.name.clone(),
-            name: pod.name.clone(),
-            uid: pod.uid.clone(),
-        });
+        let evictions = self
+            .pods_to_evict(self.spare_pods())
+            .into_iter()
+            .map(|pod| Step::Evict {
+                workload: self.name.clone(),
+                name: pod.name.clone(),
+                uid: pod.uid.clone(),
+            });
         deletion.into_iter().chain(evictions).collect()
     }
 
     /// Says why evictions that are due must wait, unless a pod is on its way.
     pub(super) fn find_shortage(&self) -> Option<String> {
-        let is_changing = |pod: &Pod| matches!(pod.state, PodState::Starting | PodState::Terminating) && !is_failing(pod, self.now);
+        let is_changing =
+            |pod: &Pod| matches!(pod.state, PodState::Starting | PodState::Terminating) && !is_failing(pod, self.now);
         let is_short = self.spare_pods() == 0 && !self.pods_to_evict(1).is_empty();
         (is_short && !self.workload.pods().iter().any(is_changing)).then(|| self.describe_shortage())
     }
@@ -44,7 +48,11 @@ impl Restarts<'_> {
     /// Whether `pod` is a replacement that was scheduled onto a lost node, where it holds up a restart or canary.
     fn is_stranded(&self, pod: &Pod) -> bool {
         let is_awaited = self.is_rolling() || pod.is_in(&self.status.exposed);
-        pod.is_lost && pod.started_at.is_none() && is_awaited && self.replaces_lost_pods() && self.observed.plan.has_restart_stage()
+        pod.is_lost
+            && pod.started_at.is_none()
+            && is_awaited
+            && self.replaces_lost_pods()
+            && self.observed.plan.has_restart_stage()
     }
 
     /// A `ReplicaSet` does not wait for a pod to terminate.
@@ -111,7 +119,9 @@ impl Restarts<'_> {
         spare = spare.min(max_serving);
         let mut due: Vec<_> = workload
             .undeleted_pods()
-            .filter(|pod| pod.is_in(&self.status.evicting) || is_outdated(pod) || holds_up(pod) || self.is_stranded(pod))
+            .filter(|pod| {
+                pod.is_in(&self.status.evicting) || is_outdated(pod) || holds_up(pod) || self.is_stranded(pod)
+            })
             .collect();
         due.sort_by_key(|pod| (pod.is_ready, Reverse(pod.ordinal())));
         let mut evicted = Vec::new();
