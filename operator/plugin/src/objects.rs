@@ -1,6 +1,7 @@
 //! Finds, reads and patches Kubernetes objects, through `client`. Publish requests and governance, which build on
 //! this, have their own modules.
 
+pub(crate) mod canary_limits;
 pub(crate) mod conditions;
 pub(crate) mod delegation;
 pub(crate) mod deploys;

@@ -19,7 +19,7 @@ pub(crate) struct Standby {
     pub(crate) name: StandbyName,
     pub(crate) id: RequestId,
     pub(crate) namespace: NamespacePath,
-    keys: Vec<ConfigKey>,
+    pub(crate) keys: Vec<ConfigKey>,
     longest_activation: Period,
     /// `None` if it can no longer be activated.
     pub(crate) available_until: Option<Timestamp>,

@@ -15,6 +15,7 @@ mod imports;
 mod inheritance;
 mod leaving;
 mod login;
+mod moving;
 mod nested_keys;
 mod offboarding;
 mod on_call;

@@ -36,7 +36,7 @@ async fn create_application(team: &World) {
 }
 
 /// Runs the command that `screen` suggests as bob, and confirms up to three prompts.
-fn run_suggestion_as_bob(terminal: &Terminal, screen: &str) -> (String, Option<i32>) {
+pub(crate) fn run_suggestion_as_bob(terminal: &Terminal, screen: &str) -> (String, Option<i32>) {
     let command = screen
         .lines()
         .find(|line| line.ends_with("--approve"))
@@ -117,6 +117,8 @@ async fn two_commands_move_a_deployment_and_a_stalled_team_resumes() {
     let healthy = [
         "have their Kubernetes roles",
         "Deployment web mounts ConfigMap shop-live",
+        "minReadySeconds: 15",
+        "only crashes and the readiness probe count",
         "no rollout that has lost its ConfigNamespace",
     ];
     // It fails only because the operator and admission run without pods here.

@@ -2,7 +2,7 @@
 //! with `--reader`, lets it read over HTTP.
 //!
 //! Each run reads the objects involved (`observe`), computes what is missing (`planner`), and prints it (`print`) or writes
-//! it (`apply`). No progress is stored, so any run continues where the last one stopped. The order keeps the
+//! it (`apply`). Only a move stores progress, and any run continues where the last one stopped. The order keeps the
 //! application working throughout:
 //!
 //! ```text
@@ -32,6 +32,7 @@ mod consumers;
 mod extra_keys;
 mod input;
 mod observe;
+mod own_path;
 mod plan;
 mod planner;
 mod pod_admission;
@@ -71,23 +72,27 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     if writes && connection.options.output.is_machine_readable() {
         return Err(FailureKind::Usage.with_message("--apply and --approve print text only; leave out -o"));
     }
-    let mut input = Box::pin(observe::input(connection, args))
-        .await
-        .map_err(|failure| name_required_user(args, failure))?;
-    let state = Box::pin(observe::state(connection, &input))
-        .await
-        .map_err(|failure| name_required_user(args, failure))?;
+    let (mut input, mut state) = Box::pin(read(connection, args)).await?;
     let mut notes = checks::check_input(&input, &state)?;
     let mut plan = planner::plan(&input, &state)?;
+    if let Some((own, note)) = own_path::offer(&input, &state, &plan) {
+        print_notice(&sanitize(&note));
+        if is_interactive(connection) && confirm(&format!("Use {} instead?", own.path), "Name that path")? {
+            (input, state) = Box::pin(read(connection, &own)).await?;
+            notes = checks::check_input(&input, &state)?;
+            plan = planner::plan(&input, &state)?;
+        }
+    }
     if choose_deploys(connection, &state, &plan.undecided_maps)? {
         input.args.accept_deploys = Some(true);
         plan = planner::plan(&input, &state)?;
     }
-    if !writes {
+    if !writes && state.origin.is_none() {
         let sets = Box::pin(observe::visible_config_sets(connection)).await?;
         rebuild::add_config_sets(&input, &sets, &mut plan)?;
     }
     notes.extend(plan.notes.iter().cloned());
+    notes.extend(canary::limits(&input, &state, &plan));
     for note in notes {
         print_notice(&sanitize(&format!("note: {note}")));
     }
@@ -96,6 +101,17 @@ pub(crate) async fn run(connection: &Connection, args: &Onboard) -> Result<(), F
     } else {
         print::run(connection, &input, &state, &plan)
     }
+}
+
+async fn read(connection: &Connection, args: &Onboard) -> Result<(input::Input, observe::State), Failure> {
+    let explain = |failure| name_required_user(args, failure);
+    let input = Box::pin(observe::input(connection, args)).await.map_err(explain)?;
+    let state = Box::pin(observe::state(connection, &input)).await.map_err(explain)?;
+    Ok((input, state))
+}
+
+fn is_interactive(connection: &Connection) -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal() && !connection.options.output.is_machine_readable()
 }
 
 /// Asks at a terminal whether deploys may change `config_maps`. Elsewhere it only warns that they cannot.
@@ -109,9 +125,7 @@ fn choose_deploys(connection: &Connection, state: &observe::State, config_maps: 
          --accept-deploys=false keeps the review, without this warning",
         comma_separated(config_maps)
     )));
-    let is_interactive =
-        io::stdin().is_terminal() && io::stderr().is_terminal() && !connection.options.output.is_machine_readable();
-    if !is_interactive || !adopt::can_accept_deploys(state) {
+    if !is_interactive(connection) || !adopt::can_accept_deploys(state) {
         return Ok(false);
     }
     confirm("Accept deploys?", "Pass --accept-deploys or --accept-deploys=false")

@@ -18,7 +18,12 @@ use crate::reason::{Cause, Reason};
 /// Whether `owner` has adopted the `ConfigMap`. Its status remembers that, since a deploy can remove all marks while
 /// admission is down.
 pub(in crate::controllers) fn is_adopted_by(owner: &ConfigNamespace, map: &ObjectMeta) -> bool {
-    is_listed(owner, map.name.as_deref().unwrap_or_default())
+    let marked = map
+        .annotations
+        .as_ref()
+        .and_then(|all| all.get(PROJECTION_OWNER_ANNOTATION));
+    let is_handed_over = marked.is_some_and(|name| *name != owner.name_any());
+    (is_listed(owner, map.name.as_deref().unwrap_or_default()) && !is_handed_over)
         || (has_consented(owner, map) && adoption::is_adopted(map))
 }
 

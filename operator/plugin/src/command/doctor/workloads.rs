@@ -11,6 +11,7 @@ use super::finding::Finding;
 use crate::client::connection::Connection;
 use crate::command::onboard::label_command;
 use crate::failure::kube_failure;
+use crate::objects::canary_limits;
 use crate::objects::workloads::{inline_template, is_uninstalled, referenced_deployment, resource};
 use crate::output::suggestion::shell_quote;
 
@@ -54,12 +55,21 @@ fn list_workloads(object: &ConfigNamespace) -> Vec<(WorkloadRef, Delivery)> {
 
 pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) -> Vec<Finding> {
     let (mut findings, mut has_workloads) = (Vec::new(), false);
+    let mut limits = Vec::new();
     for object in objects {
-        for (workload, delivery) in &list_workloads(object) {
+        let listed = list_workloads(object);
+        let note = canary_limits::without_metric_check(&object.spec.path, Some(object)).filter(|_| !listed.is_empty());
+        limits.extend(note.map(|note| Finding::ok("canary", note)));
+        for (workload, delivery) in &listed {
             has_workloads = true;
             let result = Box::pin(get(connection, workload)).await;
             let readable = result.as_ref().ok().and_then(Option::as_ref);
             findings.extend(check_connection(object, workload, readable));
+            if let Some(found) = readable {
+                for limit in canary_limits::find(workload, found, !matches!(delivery, Delivery::Fetch)) {
+                    limits.push(Finding::warning("canary", limit.message).with_fix(limit.fix));
+                }
+            }
             match result {
                 Ok(found) => findings.extend(check_workload(object, delivery, workload, found.as_ref())),
                 Err(kube::Error::Api(status)) if status.code == 403 => {
@@ -78,6 +88,7 @@ pub(super) async fn check(connection: &Connection, objects: &[ConfigNamespace]) 
             "every workload of a rollout exists; those that restart have opted in",
         ));
     }
+    findings.extend(limits);
     findings
 }
 

@@ -13,6 +13,7 @@ mod reconnect;
 mod repository;
 mod rollout;
 mod selection;
+mod transfer;
 mod values;
 
 use std::collections::BTreeSet;
@@ -24,6 +25,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
 pub(super) use self::deploys::is_deployed;
+pub(super) use self::transfer::Origin;
 use super::input::Input;
 use super::observe::State;
 use super::plan::Plan;
@@ -45,6 +47,9 @@ pub(super) fn has_begun(input: &Input, state: &State) -> bool {
 /// Adds all but the `RoleBinding`s and the delegation to `plan`.
 pub(super) fn extend_plan(input: &Input, state: &State, workload: &Workload, plan: &mut Plan) -> Result<(), Failure> {
     require_cluster_version(input, state)?;
+    if let Some(origin) = &state.origin {
+        return transfer::extend_plan(input, state, workload, origin, plan);
+    }
     let selection = selection::select(input, state, workload, &mut plan.notes)?;
     let chosen = selection
         .connected
@@ -124,6 +129,8 @@ pub(super) fn can_accept_deploys(state: &State) -> bool {
 fn require_cluster_version(input: &Input, state: &State) -> Result<(), Failure> {
     let (flag, version) = if input.args.accept_deploys == Some(true) {
         ("--accept-deploys", Feature::Deploys.version())
+    } else if state.origin.is_some() {
+        ("the new path", Feature::Deploys.version())
     } else {
         ("--adopt", Feature::AdoptedConfigMaps.version())
     };

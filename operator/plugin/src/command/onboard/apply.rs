@@ -84,7 +84,7 @@ pub(super) async fn run(connection: &Connection, input: &Input) -> Result<(), Fa
             has_written = true;
         }
         if waiting_since.elapsed() > input.args.wait.timeout {
-            if plan.awaits_values() {
+            if plan.awaits_values() && plan.moves_from.is_none() {
                 message.push_str(".\nA key that a schema marks as sensitive is never projected; move it to a Secret");
             }
             return Err(kind.with_message(format!(
@@ -160,7 +160,11 @@ fn approvals_message(input: &Input, plan: &Plan, approval: &Approval) -> String 
         "Waiting for approval:".to_owned(),
         format!("  {}", approval.description),
     ];
-    if plan.awaits_values() && !approval.is_for_values {
+    if let Some(from) = &plan.moves_from {
+        lines.push(format!(
+            "Approve the edit of {from} only with the command below, which first compares the values."
+        ));
+    } else if plan.awaits_values() && !approval.is_for_values {
         let source = if plan.awaits_config_set() {
             format!("ConfigSet {}", input.name)
         } else {

@@ -12,9 +12,11 @@ use super::config_namespace::Undo;
 use super::config_namespace::turn_on_undo;
 use super::input::Input;
 use super::observe::State;
+use super::plan::Plan;
 use super::restarts::managed_references;
 use super::workload::Workload;
 use crate::failure::Failure;
+use crate::objects::canary_limits;
 use crate::objects::json_patch::{JsonPatch, add, test};
 
 // These are the limits of the CRD.
@@ -188,6 +190,28 @@ fn new_stage(input: &Input, earlier: &[ReaderStage], workload: WorkloadRef) -> R
         deadline: None,
         promote: None,
     }
+}
+
+/// Says what the canaries of the planned workload, and of those that share its adopted `ConfigMap`s, cannot detect or do.
+pub(super) fn limits(input: &Input, state: &State, plan: &Plan) -> Vec<String> {
+    let Some(workload) = plan.workload.as_ref().filter(|_| !input.args.approve) else {
+        return Vec::new();
+    };
+    let restarts = input.args.restarts() && !input.args.reload;
+    let mut limits = canary_limits::find(&workload.reference(), &workload.object, restarts);
+    let adopted: Vec<_> = plan.adoptions.iter().map(|it| it.config_map_name.clone()).collect();
+    for sharer in state.consumers.sharers(workload, &adopted) {
+        limits.extend(canary_limits::find(&sharer.reference(), &sharer.object, true));
+    }
+    let object = state
+        .origin
+        .as_ref()
+        .map(|it| &it.object)
+        .or(state.config_namespace.as_ref());
+    let notes = limits.iter().map(|limit| format!("{}; {}", limit.message, limit.fix));
+    notes
+        .chain(canary_limits::without_metric_check(input.args.path.as_str(), object))
+        .collect()
 }
 
 /// Says what the new canary of `workload` depends on. `sources` are the `ConfigMap`s that move to Confman.

@@ -31,7 +31,7 @@ pub(super) fn check_input(input: &Input, state: &State) -> Result<Vec<String>, F
             )));
         }
         None if input.args.approve => return Err(not_submitted(input)),
-        None if !input.args.reader && input.args.groups().next().is_none() => {
+        None if !input.args.reader && state.ancestors.is_empty() && input.args.groups().next().is_none() => {
             let message = "name the team's Kubernetes groups with --editors, --reviewers or --admins";
             return Err(FailureKind::Usage.with_message(message));
         }

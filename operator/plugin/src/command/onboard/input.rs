@@ -27,7 +27,8 @@ pub(crate) struct Onboard {
     workload: Option<WorkloadName>,
     /// Take the `ConfigMap`s over under their own names, so that no pod template changes and deploys keep the published
     /// values. Also accepts daemonset/NAME and rollout/NAME, labels the Kubernetes namespace for canaries, and
-    /// reconnects a workload that a deploy has pointed at its old `ConfigMap`.
+    /// reconnects a workload that a deploy has pointed at its old `ConfigMap`. With a new path below its present one, it
+    /// moves an adopted workload there.
     #[arg(long, requires = "target", conflicts_with = "reader")]
     pub(super) adopt: bool,
     /// Keep the `ConfigMap`s in Git: publish what a deploy changes in them, without a review in Confman. Default: ask at a
@@ -159,6 +160,7 @@ impl Onboard {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Input {
     pub(super) args: Onboard,
     /// The team's Kubernetes namespace.
@@ -183,12 +185,14 @@ pub(super) struct Input {
 }
 
 /// What the API server tells this user about the issuer of its ServiceAccount tokens.
+#[derive(Clone)]
 pub(super) enum TokenIssuer {
     Url(String),
     Unpublished,
     Unknown,
 }
 
+#[derive(Clone)]
 pub(super) struct ExistingPath {
     pub(super) path: NamespacePath,
     /// Kubernetes namespace and name of its `ConfigNamespace`; `None` if it is managed over HTTP.

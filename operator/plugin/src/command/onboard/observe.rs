@@ -17,6 +17,7 @@ use kube::api::{DynamicObject, ListParams};
 use kube::{Api, ResourceExt as _};
 use serde_json::Value;
 
+use super::adopt::Origin;
 use super::bindings;
 use super::consumers::{Consumers, WORKLOAD_KINDS};
 use super::input::{ExistingPath, Input, Onboard, TokenIssuer, WorkloadName, cluster_of, parse_name};
@@ -48,6 +49,10 @@ pub(super) struct State {
     /// The requests that `--accept-deploys` has submitted.
     pub(super) first_requests: Vec<PublishRequest>,
     pub(super) config_namespace: Option<ConfigNamespace>,
+    /// With `--adopt`, the objects of this Kubernetes namespace that declare a path above.
+    pub(super) ancestors: Vec<ConfigNamespace>,
+    /// The ancestor from which the workload moves.
+    pub(super) origin: Option<Box<Origin>>,
     pub(super) config_set: Option<ConfigSet>,
     /// The request for the last edit of the `ConfigSet`.
     pub(super) request: Option<PublishRequest>,
@@ -236,6 +241,8 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
         config_map_role: None,
         first_requests: Vec::new(),
         config_namespace: connection.find(&input.name).await?,
+        ancestors: Vec::new(),
+        origin: None,
         config_set: None,
         request: None,
         other_sets: Vec::new(),
@@ -282,6 +289,7 @@ pub(super) async fn state(connection: &Connection, input: &Input) -> Result<Stat
             state.config_maps.insert(name, found);
         }
     }
+    state.origin = Box::pin(Origin::read(connection, input, &state)).await?.map(Box::new);
     Ok(state)
 }
 
@@ -310,6 +318,11 @@ async fn find_request(connection: &Connection, set: &ConfigSet) -> Result<Option
 }
 
 async fn read_for_adoption(connection: &Connection, input: &Input, state: &mut State) -> Result<(), Failure> {
+    state.ancestors = connection.list().await?;
+    state.ancestors.retain(|object| {
+        input.is_cluster_of(object)
+            && NamespacePath::parse(&object.spec.path).is_ok_and(|path| input.args.path.is_below(&path))
+    });
     if input.args.binds_roles() {
         let name = bindings::config_map_role_name(&input.name);
         state.config_map_role = find_role(connection, &name).await?;

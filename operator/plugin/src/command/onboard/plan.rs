@@ -45,6 +45,8 @@ pub(super) struct Plan {
     pub(super) has_other_settings: bool,
     /// Whether the Kubernetes namespace has yet to opt in to pod admission.
     pub(super) labels_namespace: bool,
+    /// The path from which the workload moves here.
+    pub(super) moves_from: Option<String>,
     /// Whether Helm owns one of the adopted `ConfigMap`s.
     pub(super) is_owned_by_helm: bool,
     pub(super) notes: Vec<String>,

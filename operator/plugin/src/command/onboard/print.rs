@@ -22,6 +22,14 @@ use crate::output::{Format, to_yaml_file, write_raw};
 use crate::text::comma_separated;
 
 pub(super) fn run(connection: &Connection, input: &Input, state: &State, plan: &Plan) -> Result<(), Failure> {
+    if state.origin.is_some() {
+        let command = input.first_command("--apply");
+        let text = format!(
+            "# A move has no manifests that are safe to apply at once. Run:\n#   {}\n",
+            escape_unprintable(&command)
+        );
+        return connection.print(&json!({"manifests": [], "patches": [], "command": command}), || text);
+    }
     if connection.options.output == Format::Json {
         return connection.print(&to_json(input, state, plan), String::new);
     }

@@ -90,6 +90,13 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
     if let Some(first) = plan.awaited_requests.first() {
         return first_values_step(input, first);
     }
+    if let Some(origin) = &state.origin {
+        return if are_in_effect(object, plan) {
+            hand_over_step(input, &origin.object)
+        } else {
+            wait_for_operator(&subject)
+        };
+    }
     // Until the status shows the edit as published, it says nothing of its rollout, and new terms would replace it.
     let needs_status = !plan.sources.is_empty() || plan.switch.iter().any(|patch| patch.resource.kind == "ConfigSet");
     let set = current_set(input, state).map(|(set, _)| set);
@@ -103,6 +110,25 @@ pub(super) fn next_step(input: &Input, state: &State, plan: &Plan) -> Step {
         Step::Held(why)
     } else {
         Step::Switch
+    }
+}
+
+/// The last approval of a move lets `origin` give up the workload.
+fn hand_over_step(input: &Input, origin: &ConfigNamespace) -> Step {
+    let (subject, governance) = (
+        format!("ConfigNamespace {}", origin.name_any()),
+        origin.governance_state(),
+    );
+    match (governance.pending, find_true(governance.conditions, "Stalled")) {
+        (Some(pending), _) => {
+            let approvers = format!(
+                "another admin of {} and an admin above it (one person can be both)",
+                origin.spec.path
+            );
+            governance_step(input, origin, pending, &approvers)
+        }
+        (None, Some(stalled)) => Step::Stalled(format!("{subject}: {}", stalled.message)),
+        (None, None) => Step::Wait(format!("{subject} has yet to hand its ConfigMaps over")),
     }
 }
 

@@ -82,7 +82,7 @@ fn downtime_cause(workload: &Workload) -> Option<&'static str> {
     match workload.kind {
         WorkloadKind::Deployment if replicas > 0 && strategy["type"] == "Recreate" => Some("its strategy is Recreate"),
         WorkloadKind::Deployment => (replicas == 1 && lacks_surge).then_some("it has one replica and maxSurge is 0"),
-        WorkloadKind::StatefulSet | WorkloadKind::Rollout => (replicas == 1).then_some("it has one replica"),
-        WorkloadKind::DaemonSet => None,
+        WorkloadKind::StatefulSet => (replicas == 1).then_some("it has one replica"),
+        WorkloadKind::DaemonSet | WorkloadKind::Rollout => None,
     }
 }

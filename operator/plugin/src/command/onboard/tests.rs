@@ -144,6 +144,8 @@ impl Objects {
             config_map_role: self.all("Role").pop(),
             first_requests: self.all("PublishRequest"),
             config_namespace: self.all("ConfigNamespace").pop(),
+            ancestors: Vec::new(),
+            origin: None,
             config_set: sets.next(),
             other_sets: sets.map(|set| (set, None)).collect(),
             consumers,

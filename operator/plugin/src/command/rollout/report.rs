@@ -226,6 +226,9 @@ impl Report<'_> {
                 Cell::styled("does not exist", ERROR)
             } else if workload.is_returning {
                 Cell::styled("being replaced", WARNING)
+            } else if self.view.attempt.is_some() && workload.updated == 0 {
+                // The changes may not be meant for this workload at all.
+                Cell::styled(format!("{} unchanged", workload.desired), DIM)
             } else if self.view.attempt.is_some() {
                 Cell::from(format!("{} of {} have the changes", workload.updated, workload.desired))
             } else {

@@ -55,18 +55,16 @@ fn adopted_names(state: &State, plan: &Plan) -> BTreeSet<String> {
 
 /// The binding of `confman-edit` has the groups of earlier runs, but also those of other teams.
 fn team_groups(input: &Input, state: &State, declared: &ConfigNamespace) -> Vec<Subject> {
-    let Some(roles) = &declared.spec.roles else {
-        return Vec::new();
-    };
+    let inherited = state.ancestors.iter().filter(|_| declared.spec.inherit);
+    let roles = inherited.chain([declared]).flat_map(|it| &it.spec.roles);
+    let holders: Vec<_> = roles.flat_map(|it| [&it.editor, &it.publisher, &it.admin]).collect();
     let editing = state.bindings.iter().filter(|it| it.name_any() == EDIT_ROLE);
     let subjects = editing.flat_map(|it| it.subjects.iter().flatten());
     let bound = subjects.filter(|it| it.kind == "Group").map(|it| it.name.as_str());
     let mut names: BTreeSet<&str> = bound.chain(input.args.groups().map(|(_, name)| name)).collect();
     names.retain(|name| {
         let subject = Principal::group(name).to_string();
-        [&roles.editor, &roles.publisher, &roles.admin]
-            .iter()
-            .any(|holders| holders.contains(&subject))
+        holders.iter().any(|listed| listed.contains(&subject))
     });
     names.into_iter().map(bindings::group).collect()
 }

@@ -53,7 +53,10 @@ pub(super) fn extend_plan(input: &Input, state: &State, maps: &[&ConfigMap], pla
         .iter()
         .filter_map(|it| it.name_any().strip_prefix(&prefix)?.parse::<u16>().ok());
     let first_number = usize::from(taken.max().unwrap_or_default()) + 1;
-    for (changes, number) in split(entries).into_iter().zip(first_number..) {
+    for (changes, number) in split(entries.into_iter().map(to_change))
+        .into_iter()
+        .zip(first_number..)
+    {
         let spec = PublishRequestSpec::from_changes(
             NamespaceRef {
                 name: input.name.clone(),
@@ -122,21 +125,25 @@ fn requested_values(input: &Input, object: &PublishRequest, maps: &[&ConfigMap])
     Ok(same)
 }
 
-/// Groups `entries` so that each group fits into one request.
-fn split(entries: Vec<Entry>) -> Vec<Vec<KeyChange>> {
+fn to_change(entry: Entry) -> (Size, KeyChange) {
+    let change = KeyChange {
+        key: to_stored(&entry.key).into_owned(),
+        value: (!entry.is_binary).then(|| json!(entry.content)),
+        binary: entry.is_binary.then_some(entry.content),
+        ..KeyChange::default()
+    };
+    (entry.size, change)
+}
+
+/// Groups changes so that each group fits into one request.
+pub(super) fn split(all: impl IntoIterator<Item = (Size, KeyChange)>) -> Vec<Vec<KeyChange>> {
     let mut groups = Vec::<(Size, Vec<KeyChange>)>::new();
-    for entry in entries {
-        let change = KeyChange {
-            key: to_stored(&entry.key).into_owned(),
-            value: (!entry.is_binary).then(|| json!(entry.content)),
-            binary: entry.is_binary.then_some(entry.content),
-            ..KeyChange::default()
-        };
-        if let Some((size, changes)) = groups.iter_mut().find(|(size, _)| size.plus(entry.size).fits()) {
-            *size = size.plus(entry.size);
+    for (added, change) in all {
+        if let Some((size, changes)) = groups.iter_mut().find(|(size, _)| size.plus(added).fits()) {
+            *size = size.plus(added);
             changes.push(change);
         } else {
-            groups.push((entry.size, vec![change]));
+            groups.push((added, vec![change]));
         }
     }
     groups.into_iter().map(|(_, changes)| changes).collect()

@@ -283,7 +283,7 @@ fn restart_with_downtime_is_noted_unless_the_program_reloads() {
         ("Deployment", 1, Value::Null, false),
         ("StatefulSet", 1, Value::Null, true),
         ("StatefulSet", 2, Value::Null, false),
-        ("Rollout", 1, Value::Null, true),
+        ("Rollout", 1, Value::Null, false),
     ] {
         let mut objects = Objects::new().at_version_6();
         let web = objects.get("Deployment", "web");
