@@ -4,6 +4,7 @@ pub(super) mod adopted;
 pub(super) mod backup;
 pub(super) mod content;
 pub(super) mod first_values;
+mod hand_over;
 pub(super) mod hold;
 pub(super) mod plan;
 pub(super) mod source;
@@ -189,6 +190,13 @@ pub(super) async fn delete_unused(
     let users = users::find(&object.namespace().unwrap_or_default(), context).await?;
     for map in maps {
         let name = map.name_any();
+        if adoption::is_adopted(&map.metadata)
+            && Box::pin(hand_over::to_next_owner(&api, &name, &object.name_any(), context))
+                .await
+                .map_err(Error::kubernetes("hand a ConfigMap over"))?
+        {
+            continue;
+        }
         let reason = match users.as_ref().map(|users| users.get(&name)) {
             _ if adoption::is_adopted(&map.metadata) => "it was adopted".to_owned(),
             Some(Some(user)) => format!("{user} uses it"),

@@ -32,6 +32,8 @@ const ADOPTED_LABEL: &str = "confman.io/adopted";
 const ADDED_ANNOTATION: &str = "confman.io/added-options";
 /// The period in which the `ConfigMap` last had content that was not published, as `FROM/UNTIL`.
 pub const REPAIRED_ANNOTATION: &str = "confman.io/repaired";
+/// Names the `ConfigNamespace` that gets the `ConfigMap`, with its marks, once its owner no longer projects it.
+pub const NEXT_OWNER_ANNOTATION: &str = "confman.io/adopt-next";
 /// The manifest of a client-side apply. `kubectl apply --prune` deletes only objects that have it.
 pub const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
 /// Object names are limited to 253 characters, of which the suffix of a copy takes 20.
@@ -181,7 +183,7 @@ pub fn release(metadata: &mut ObjectMeta) {
     }
     for name in OWN_ANNOTATIONS
         .into_iter()
-        .chain([PAUSED_ANNOTATION, IGNORED_ANNOTATION])
+        .chain([PAUSED_ANNOTATION, IGNORED_ANNOTATION, NEXT_OWNER_ANNOTATION])
     {
         annotations.remove(name);
     }

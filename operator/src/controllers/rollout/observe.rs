@@ -153,7 +153,16 @@ impl<'a> RolloutOwner<'a> {
 
     async fn read_copies(&self, stored: &WatchProgress) -> Result<BTreeMap<String, ConfigMap>, Error> {
         let mut copies = BTreeMap::new();
-        for name in stored.rollout.iter().flat_map(|own| &own.copies) {
+        // A `ConfigMap` that was handed over brings copies that the status does not list.
+        let mut names = self.context.projections.owned_names(self.object).unwrap_or_default();
+        names.retain(|name| {
+            let mut projections = self.object.spec.projections.iter();
+            projections.any(|it| crate::canary::copied_values(&it.config_map_name, name).is_some())
+        });
+        names.extend(stored.rollout.iter().flat_map(|own| &own.copies).cloned());
+        names.sort();
+        names.dedup();
+        for name in &names {
             let found = config_map::read(self.object, name, self.context).await?;
             copies.extend(found.map(|map| (name.clone(), map)));
         }
