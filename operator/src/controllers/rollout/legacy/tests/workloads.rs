@@ -116,6 +116,8 @@ impl FakeWorkload {
             Some(_) => (PodState::Starting, "not ready"),
         };
         Pod {
+            is_recovering: false,
+            is_scheduled: true,
             config_maps: std::collections::BTreeSet::new(),
             is_lost: false,
             addresses: Vec::new(),
