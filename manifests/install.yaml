@@ -484,7 +484,9 @@ spec:
                           maxItems: 8
                           type: array
                         deadline:
-                          description: 'How long a pod that has the change may stay unready before the stage fails. Default: `10m`.'
+                          description: |-
+                            How long a pod that has the change may stay unready before the stage fails. Default: `10m`, or for a restarted
+                            canary three times what its siblings took to start, and at least `1m`.
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -1611,7 +1613,9 @@ spec:
                           maxItems: 8
                           type: array
                         deadline:
-                          description: 'How long a pod that has the change may stay unready before the stage fails. Default: `10m`.'
+                          description: |-
+                            How long a pod that has the change may stay unready before the stage fails. Default: `10m`, or for a restarted
+                            canary three times what its siblings took to start, and at least `1m`.
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -2224,6 +2228,40 @@ spec:
                                   - Delivered
                                   - Failed
                                   type: string
+                                symptoms:
+                                  description: What counts against a change so far, even if the pods that showed it are deleted.
+                                  nullable: true
+                                  properties:
+                                    exits:
+                                      description: How many earlier pods had a container exit.
+                                      format: int32
+                                      type: integer
+                                    pod:
+                                      description: Beginning of the UID of the pod that is unwell now.
+                                      nullable: true
+                                      type: string
+                                    podHasExited:
+                                      description: Whether a container of that pod has exited.
+                                      type: boolean
+                                    podUnreadySeconds:
+                                      description: Seconds for which that pod has been seen unready.
+                                      format: int64
+                                      type: integer
+                                    revision:
+                                      description: Log index of the newest change that they ran.
+                                      format: int64
+                                      type: integer
+                                    unreadySeconds:
+                                      description: Seconds for which earlier pods were unready.
+                                      format: int64
+                                      type: integer
+                                  required:
+                                  - exits
+                                  - podHasExited
+                                  - podUnreadySeconds
+                                  - revision
+                                  - unreadySeconds
+                                  type: object
                                 template:
                                   description: Digest of the workload's pod template before the restart.
                                   nullable: true
@@ -2236,6 +2274,32 @@ spec:
                                   description: Time since which the workload has been unready without making progress.
                                   nullable: true
                                   type: string
+                                untested:
+                                  description: Set while no pod has run the changes that were delivered at zero replicas.
+                                  nullable: true
+                                  properties:
+                                    template:
+                                      description: Identifies the pod template of that time.
+                                      type: string
+                                    undos:
+                                      description: Those that can be undone automatically, newest first.
+                                      items:
+                                        description: What the nodes need in order to undo a change.
+                                        properties:
+                                          digest:
+                                            description: Digest of its content.
+                                            type: string
+                                          id:
+                                            description: ID of its request.
+                                            type: string
+                                        required:
+                                        - digest
+                                        - id
+                                        type: object
+                                      type: array
+                                  required:
+                                  - template
+                                  type: object
                                 updated:
                                   description: Number of pods that have the content.
                                   format: int32
@@ -2930,6 +2994,40 @@ spec:
                           - Delivered
                           - Failed
                           type: string
+                        symptoms:
+                          description: What counts against a change so far, even if the pods that showed it are deleted.
+                          nullable: true
+                          properties:
+                            exits:
+                              description: How many earlier pods had a container exit.
+                              format: int32
+                              type: integer
+                            pod:
+                              description: Beginning of the UID of the pod that is unwell now.
+                              nullable: true
+                              type: string
+                            podHasExited:
+                              description: Whether a container of that pod has exited.
+                              type: boolean
+                            podUnreadySeconds:
+                              description: Seconds for which that pod has been seen unready.
+                              format: int64
+                              type: integer
+                            revision:
+                              description: Log index of the newest change that they ran.
+                              format: int64
+                              type: integer
+                            unreadySeconds:
+                              description: Seconds for which earlier pods were unready.
+                              format: int64
+                              type: integer
+                          required:
+                          - exits
+                          - podHasExited
+                          - podUnreadySeconds
+                          - revision
+                          - unreadySeconds
+                          type: object
                         template:
                           description: Digest of the workload's pod template before the restart.
                           nullable: true
@@ -2942,6 +3040,32 @@ spec:
                           description: Time since which the workload has been unready without making progress.
                           nullable: true
                           type: string
+                        untested:
+                          description: Set while no pod has run the changes that were delivered at zero replicas.
+                          nullable: true
+                          properties:
+                            template:
+                              description: Identifies the pod template of that time.
+                              type: string
+                            undos:
+                              description: Those that can be undone automatically, newest first.
+                              items:
+                                description: What the nodes need in order to undo a change.
+                                properties:
+                                  digest:
+                                    description: Digest of its content.
+                                    type: string
+                                  id:
+                                    description: ID of its request.
+                                    type: string
+                                required:
+                                - digest
+                                - id
+                                type: object
+                              type: array
+                          required:
+                          - template
+                          type: object
                         updated:
                           description: Number of pods that have the content.
                           format: int32
@@ -6955,15 +7079,15 @@ rules:
       - confman-stamp-keys
       - confman-login
       - confman-rollout
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-admission]
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames: [confignamespaces.confman.io, configsets.confman.io, publishrequests.confman.io]
-    verbs: [get]
+    verbs: [get, watch]
 ---
 # Source: confman/templates/admission-rbac.yaml
 # What a team binds to admission where a projection has acceptDeploys, to give new pods a copy of the deployed ConfigMap.
@@ -7058,15 +7182,15 @@ rules:
       - confman-stamp-keys
       - confman-login
       - confman-rollout
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: [admissionregistration.k8s.io]
     resources: [mutatingwebhookconfigurations]
     resourceNames: [confman-admission]
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames: [confignamespaces.confman.io, configsets.confman.io, publishrequests.confman.io]
-    verbs: [get]
+    verbs: [get, watch]
   - apiGroups: ["", events.k8s.io]
     resources: [events]
     verbs: [create, patch]
@@ -7617,7 +7741,7 @@ spec:
             limits:
               memory: 256Mi
             requests:
-              cpu: 20m
+              cpu: 50m
               memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false
@@ -7685,6 +7809,8 @@ spec:
             initialDelaySeconds: 10
             periodSeconds: 10
             timeoutSeconds: 5
+            # A restart does not help a starved operator, and the standby replaces one that has stopped.
+            failureThreshold: 12
           readinessProbe:
             httpGet:
               path: /readyz
@@ -7695,7 +7821,7 @@ spec:
             limits:
               memory: 256Mi
             requests:
-              cpu: 20m
+              cpu: 200m
               memory: 32Mi
           securityContext:
             allowPrivilegeEscalation: false

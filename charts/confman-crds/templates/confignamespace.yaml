@@ -471,7 +471,9 @@ spec:
                           maxItems: 8
                           type: array
                         deadline:
-                          description: 'How long a pod that has the change may stay unready before the stage fails. Default: `10m`.'
+                          description: |-
+                            How long a pod that has the change may stay unready before the stage fails. Default: `10m`, or for a restarted
+                            canary three times what its siblings took to start, and at least `1m`.
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -1598,7 +1600,9 @@ spec:
                           maxItems: 8
                           type: array
                         deadline:
-                          description: 'How long a pod that has the change may stay unready before the stage fails. Default: `10m`.'
+                          description: |-
+                            How long a pod that has the change may stay unready before the stage fails. Default: `10m`, or for a restarted
+                            canary three times what its siblings took to start, and at least `1m`.
                           maxLength: 32
                           nullable: true
                           pattern: ^([0-9]+[dhms])+$
@@ -2211,6 +2215,40 @@ spec:
                                   - Delivered
                                   - Failed
                                   type: string
+                                symptoms:
+                                  description: What counts against a change so far, even if the pods that showed it are deleted.
+                                  nullable: true
+                                  properties:
+                                    exits:
+                                      description: How many earlier pods had a container exit.
+                                      format: int32
+                                      type: integer
+                                    pod:
+                                      description: Beginning of the UID of the pod that is unwell now.
+                                      nullable: true
+                                      type: string
+                                    podHasExited:
+                                      description: Whether a container of that pod has exited.
+                                      type: boolean
+                                    podUnreadySeconds:
+                                      description: Seconds for which that pod has been seen unready.
+                                      format: int64
+                                      type: integer
+                                    revision:
+                                      description: Log index of the newest change that they ran.
+                                      format: int64
+                                      type: integer
+                                    unreadySeconds:
+                                      description: Seconds for which earlier pods were unready.
+                                      format: int64
+                                      type: integer
+                                  required:
+                                  - exits
+                                  - podHasExited
+                                  - podUnreadySeconds
+                                  - revision
+                                  - unreadySeconds
+                                  type: object
                                 template:
                                   description: Digest of the workload's pod template before the restart.
                                   nullable: true
@@ -2223,6 +2261,32 @@ spec:
                                   description: Time since which the workload has been unready without making progress.
                                   nullable: true
                                   type: string
+                                untested:
+                                  description: Set while no pod has run the changes that were delivered at zero replicas.
+                                  nullable: true
+                                  properties:
+                                    template:
+                                      description: Identifies the pod template of that time.
+                                      type: string
+                                    undos:
+                                      description: Those that can be undone automatically, newest first.
+                                      items:
+                                        description: What the nodes need in order to undo a change.
+                                        properties:
+                                          digest:
+                                            description: Digest of its content.
+                                            type: string
+                                          id:
+                                            description: ID of its request.
+                                            type: string
+                                        required:
+                                        - digest
+                                        - id
+                                        type: object
+                                      type: array
+                                  required:
+                                  - template
+                                  type: object
                                 updated:
                                   description: Number of pods that have the content.
                                   format: int32
@@ -2917,6 +2981,40 @@ spec:
                           - Delivered
                           - Failed
                           type: string
+                        symptoms:
+                          description: What counts against a change so far, even if the pods that showed it are deleted.
+                          nullable: true
+                          properties:
+                            exits:
+                              description: How many earlier pods had a container exit.
+                              format: int32
+                              type: integer
+                            pod:
+                              description: Beginning of the UID of the pod that is unwell now.
+                              nullable: true
+                              type: string
+                            podHasExited:
+                              description: Whether a container of that pod has exited.
+                              type: boolean
+                            podUnreadySeconds:
+                              description: Seconds for which that pod has been seen unready.
+                              format: int64
+                              type: integer
+                            revision:
+                              description: Log index of the newest change that they ran.
+                              format: int64
+                              type: integer
+                            unreadySeconds:
+                              description: Seconds for which earlier pods were unready.
+                              format: int64
+                              type: integer
+                          required:
+                          - exits
+                          - podHasExited
+                          - podUnreadySeconds
+                          - revision
+                          - unreadySeconds
+                          type: object
                         template:
                           description: Digest of the workload's pod template before the restart.
                           nullable: true
@@ -2929,6 +3027,32 @@ spec:
                           description: Time since which the workload has been unready without making progress.
                           nullable: true
                           type: string
+                        untested:
+                          description: Set while no pod has run the changes that were delivered at zero replicas.
+                          nullable: true
+                          properties:
+                            template:
+                              description: Identifies the pod template of that time.
+                              type: string
+                            undos:
+                              description: Those that can be undone automatically, newest first.
+                              items:
+                                description: What the nodes need in order to undo a change.
+                                properties:
+                                  digest:
+                                    description: Digest of its content.
+                                    type: string
+                                  id:
+                                    description: ID of its request.
+                                    type: string
+                                required:
+                                - digest
+                                - id
+                                type: object
+                              type: array
+                          required:
+                          - template
+                          type: object
                         updated:
                           description: Number of pods that have the content.
                           format: int32

@@ -124,7 +124,7 @@ impl<'a> Pass<'a> {
         self.advance(attempt, signal)
     }
 
-    /// Whether a workload is short of pods, so that no canary of it has started, and all other canaries are ready.
+    /// Whether a workload is short of pods, so that no canary of it has a node, and all other canaries are ready.
     fn lacks_only_room_for_canary(&self) -> bool {
         let selected = self
             .members
@@ -132,14 +132,15 @@ impl<'a> Pass<'a> {
             .filter(|member| member.values.iter().any(|values| values.exposure == Exposure::Selected));
         let mut lacks_room = false;
         for member in selected {
-            let started = member
+            let scheduled = member
                 .pods()
                 .iter()
-                .filter(|pod| member.has_change(pod) && pod.started_at.is_some());
-            match started.map(|pod| pod.state == PodState::Ready).min() {
-                Some(false) => return false,
+                .filter(|pod| member.has_change(pod) && (pod.is_scheduled || pod.started_at.is_some()));
+            match scheduled.map(|pod| pod.state == PodState::Ready).min() {
                 Some(true) => {}
-                None => lacks_room |= member.workload.iter().any(Workload::lacks_room),
+                None if member.quota == 0 => {}
+                None if member.workload.iter().any(Workload::lacks_room) => lacks_room = true,
+                Some(false) | None => return false,
             }
         }
         lacks_room

@@ -184,7 +184,15 @@ impl Restarts<'_> {
         let is_replaced = |pod: &Pod| pod.state == PodState::Ready && pod.restart_annotation == self.status.annotation;
         let is_rolled = self.workload.restart_annotation == self.status.annotation && is_fully_updated(self.workload);
         if is_rolled && is_whole && self.workload.active_pods().all(is_replaced) {
-            self.status.annotation = None;
+            let finished = self.status.annotation.take();
+            // A restart that has added a canary has given the other pods the last good values, so an undo can return to them.
+            if self.values.source == Source::Copies
+                && self.status.canary_values.is_some()
+                && self.workload.replicas() > 1
+                && let Some((spared, annotation)) = self.status.spared.as_mut().zip(finished)
+            {
+                spared.annotation = annotation;
+            }
         }
         if !has_old_pods(self.status) {
             self.status.returning = false;
@@ -316,7 +324,7 @@ impl Restarts<'_> {
             None => false,
             Some(copied) if Some(copied) == values.canary.as_deref() => false,
             // No later change would restart it, so it returns to the shared `ConfigMap` now.
-            Some(_) if self.reloads() => self.workload.replicas() > 1,
+            Some(_) if self.reloads() => self.workload.replicas() > 1 && (self.spare_pods() > 0 || !pod.is_ready),
             Some(copied) => copied != values.all,
         });
         self.status.returning |= !former.is_empty() && values.exposure != Exposure::All;

@@ -1,6 +1,7 @@
 //! Monitors the first pods that run a change which was delivered while their workload had no replicas.
 
 use confman_api::ids::RequestId;
+use confman_api::rollout::RolloutChangeView;
 use confman_api::safeguards::DEFAULT_SOAK;
 use confman_crds::{UntestedChanges, UntestedUndo};
 
@@ -17,6 +18,16 @@ impl Pass<'_> {
     /// Notes the changes that finish now in each workload that has no pod to test them.
     pub(super) fn remember_untested(&mut self) {
         let observed = self.observed;
+        // A change that other pods have run is not undone beneath them.
+        let has_tested = |change: &RolloutChangeView, member: &Member<'_>| {
+            member.replicas() > 0
+                && member.exposure() != Exposure::None
+                && unused::may_reach(&self.own, change, &member.name)
+        };
+        let changes: Vec<_> = observed
+            .running()
+            .filter(|change| !self.members.iter().any(|member| has_tested(change, member)))
+            .collect();
         for member in self
             .members
             .iter_mut()
@@ -40,8 +51,8 @@ impl Pass<'_> {
                 template: workload.template_digest.clone(),
                 undos: Vec::new(),
             });
-            for change in observed
-                .running()
+            for change in changes
+                .iter()
                 .filter(|change| unused::may_reach(&self.own, change, &member.name))
             {
                 for undo in observed.state.undos.iter().filter(|undo| undo.index == change.index) {
@@ -98,7 +109,7 @@ impl Pass<'_> {
                 .iter()
                 .any(|untested| untested.template == workload.template_digest);
             member.status.crash_loop = Some(describe_pod(failing));
-            if workload.active_pods().any(has_failed) && is_blamed {
+            if workload.active_pods().any(has_failed) && is_blamed && health::is_down(workload) {
                 steps.extend(undo_steps(member, &cause));
             }
         }

@@ -14,8 +14,9 @@ impl Restarts<'_> {
         self.workload.active_pods().filter(|pod| is_serving(pod)).count()
     }
 
+    /// Plain Kubernetes gives a file to a program that reloads even while a node is lost, so that must not block it.
     fn declared_replicas(&self) -> usize {
-        self.workload.replicas() + self.workload.lost_places
+        self.workload.replicas() + if self.reloads() { 0 } else { self.workload.lost_places }
     }
 
     /// Whether this is an urgent change or an undo. A program that reloads needs no restart for an undo.
