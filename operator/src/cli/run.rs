@@ -66,6 +66,8 @@ async fn acquire_lease_and_run(
     let RunConfig { args, node_image } = run_config;
     let client = request_client(config).context("make a client for calls")?;
     let watch_client = watches::build_client(config).context("make a client for watches")?;
+    let follow_client = watches::build_client_for(config, watches::CONFIG_MAP_WATCH_SECONDS)
+        .context("make a client for the watches of ConfigMaps")?;
     // The watches of the guards are silent for minutes, so their client has no read timeout.
     let guard_client = Client::try_from(config.clone()).context("make a client for the guards")?;
     let mut context = Context::new(throttle::throttled(client.clone()), args)?;
@@ -88,7 +90,13 @@ async fn acquire_lease_and_run(
         LeaseLock::renew_in_background(config, &args.namespace, &args.identity, stop_renewal.clone())
             .context("start to renew the lease")?;
     context.tenure = tenure.clone();
-    let controllers = Box::pin(run_controllers(watch_client, guard_client, context, stop.child_token()));
+    let controllers = Box::pin(run_controllers(
+        watch_client,
+        follow_client,
+        guard_client,
+        context,
+        stop.child_token(),
+    ));
     let work = async {
         tokio::select! {
             biased;
@@ -141,7 +149,13 @@ async fn run_as_leader(
     Ok(LeadershipEnd::Shutdown)
 }
 
-async fn run_controllers(watch_client: Client, guard_client: Client, mut context: Context, stop: CancellationToken) {
+async fn run_controllers(
+    watch_client: Client,
+    follow_client: Client,
+    guard_client: Client,
+    mut context: Context,
+    stop: CancellationToken,
+) {
     let clusters = cluster::build_controller(&watch_client, &context);
     let (namespace_tx, namespace_rx) = mpsc::unbounded();
     let (request_tx, request_rx) = mpsc::unbounded();
@@ -173,7 +187,7 @@ async fn run_controllers(watch_client: Client, guard_client: Client, mut context
                 .watch(&guard_client, &context.metrics, stop.clone())
                 .boxed(),
             context.request_queue().run_dispatcher(request_tx, stop.clone()).boxed(),
-            follow::run(guard_client.clone(), triggers, context.clone(), stop.clone()).boxed(),
+            follow::run(follow_client, triggers, context.clone(), stop.clone()).boxed(),
             sweep::run(context.clone(), stop.clone()).boxed(),
             cluster::cut_off::run(context.clone(), stop.clone()).boxed(),
             cluster::run(clusters, context.clone(), stop.clone()).boxed(),
@@ -205,6 +219,7 @@ mod tests {
         let (context, _api_server) = context_with_unresponsive_api();
         let stop = CancellationToken::new();
         let mut running = Box::pin(run_controllers(
+            context.client.clone(),
             context.client.clone(),
             context.client.clone(),
             context,

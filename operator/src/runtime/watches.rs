@@ -12,16 +12,23 @@ use kube::{Client, Config, Resource};
 
 /// Server-side timeout of a watch.
 const WATCH_TIMEOUT_SECONDS: u32 = 30;
-/// A watch or list is abandoned after receiving no data for this long.
-const READ_TIMEOUT: Duration = Duration::from_secs(40);
+/// Server-side timeout of a watch of `ConfigMap`s, of which each Kubernetes namespace has its own.
+pub(crate) const CONFIG_MAP_WATCH_SECONDS: u32 = 120;
+/// A watch or list is abandoned after receiving no data for this much longer than the server-side timeout.
+const READ_MARGIN: Duration = Duration::from_secs(10);
 /// How long a controller pauses after one of its watches fails.
 const WATCH_RETRY_DELAY: Duration = Duration::from_secs(2);
 
 /// Builds the client for watches and their initial lists.
 pub fn build_client(config: &Config) -> kube::Result<Client> {
+    build_client_for(config, WATCH_TIMEOUT_SECONDS)
+}
+
+/// Builds a client for watches that the server ends after `watch_seconds`.
+pub(crate) fn build_client_for(config: &Config, watch_seconds: u32) -> kube::Result<Client> {
     let mut config = config.clone();
     config.connect_timeout = Some(Duration::from_secs(5));
-    config.read_timeout = Some(READ_TIMEOUT);
+    config.read_timeout = Some(Duration::from_secs(watch_seconds.into()) + READ_MARGIN);
     Client::try_from(config)
 }
 

@@ -22,9 +22,6 @@ use crate::runtime::caches::projections::OwnerIndex;
 use crate::runtime::context::Context;
 use crate::runtime::watches;
 
-/// Longer than that of other watches, because each Kubernetes namespace has one.
-const WATCH_TIMEOUT_SECONDS: u32 = 120;
-
 type Metadata = PartialObjectMeta<ConfigMap>;
 
 pub(super) struct ConfigMapWatch<'a> {
@@ -38,7 +35,7 @@ pub(super) struct ConfigMapWatch<'a> {
 impl ConfigMapWatch<'_> {
     pub(super) async fn run(&self, client: Client) {
         let api = Api::<Metadata>::namespaced(client, self.namespace);
-        let mut events = watcher(api, watches::config().timeout(WATCH_TIMEOUT_SECONDS))
+        let mut events = watcher(api, watches::config().timeout(watches::CONFIG_MAP_WATCH_SECONDS))
             .default_backoff()
             .boxed();
         let (mut versions, mut index) = (BTreeMap::new(), OwnerIndex::default());
