@@ -102,7 +102,9 @@ async fn reconcile(cached: Arc<ConfigNamespace>, context: Arc<Context>, resting:
     }
     let started = Instant::now();
     let work = Box::pin(reconcile_rollouts(&cached, &context, &resting));
-    let result = context.tenure.run(work).await;
+    let Some(result) = context.tenure.run_or_drop(work).await else {
+        return Ok(Action::requeue(MIN_REQUEUE_DELAY));
+    };
     context
         .metrics
         .record_reconcile(ControllerKind::Rollout, result.is_ok(), started.elapsed());

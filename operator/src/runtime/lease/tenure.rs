@@ -18,7 +18,7 @@ impl Tenure {
         (Self(Some(receiver)), sender)
     }
 
-    /// Polls `work` only before the deadline. Every spawned task that writes must run through this.
+    /// Polls `work` only before the deadline. Every spawned task that writes must run through this or `run_or_drop`.
     ///
     /// Each poll reads the clock, because a process that wakes from a stall runs its overdue timers in any order.
     pub(crate) async fn run<F: Future + Unpin>(&self, mut work: F) -> F::Output {
@@ -33,6 +33,31 @@ impl Tenure {
             });
             if let Some(output) = until_overdue.await {
                 return output;
+            }
+        }
+    }
+
+    /// Like `run`, but drops `work` and returns `None` once the tenure is overdue, so that no old plan is resumed.
+    pub(crate) async fn run_or_drop<F: Future + Unpin>(&self, mut work: F) -> Option<F::Output> {
+        let Some(mut renewals) = self.0.clone() else {
+            return Some(work.await);
+        };
+        self.wait_until_valid().await;
+        loop {
+            // After a stall, a renewal may come before the next poll, so compare with the deadline from before it.
+            let deadline = *renewals.borrow_and_update();
+            let until_overdue = poll_fn(|task| {
+                if Instant::now() < deadline && self.is_valid() {
+                    work.poll_unpin(task).map(Some)
+                } else {
+                    Poll::Ready(None)
+                }
+            });
+            tokio::select! {
+                biased;
+                output = until_overdue => return output,
+                () = tokio::time::sleep_until(deadline.into()) => return None,
+                Ok(()) = renewals.changed() => {}
             }
         }
     }
@@ -82,5 +107,22 @@ mod tests {
         assert!(futures::poll!(&mut running).is_pending());
         deadline.send_replace(later);
         assert_eq!(running.await, Ok(7));
+    }
+
+    #[tokio::test]
+    async fn work_is_dropped_only_after_a_late_renewal() {
+        for (term, expected) in [
+            (Duration::from_hours(1), Some(Ok(7))),
+            (Duration::from_millis(500), None),
+        ] {
+            let (tenure, deadline) = Tenure::until(Instant::now() + term);
+            let (finish, work) = tokio::sync::oneshot::channel();
+            let mut running = Box::pin(tenure.run_or_drop(work));
+            assert!(futures::poll!(&mut running).is_pending());
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            deadline.send_replace(Instant::now() + Duration::from_hours(1));
+            finish.send(7).expect("the work waits");
+            assert_eq!(running.await, expected);
+        }
     }
 }
