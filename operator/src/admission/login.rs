@@ -73,7 +73,11 @@ pub(super) async fn on_create(admission: &Admission, request: &AdmissionRequest<
 pub(super) async fn on_status_update(admission: &Admission, request: &AdmissionRequest<'_>) -> AdmissionResult {
     let stored = admission.lookup.get_object(&request.namespace, &request.name).await?;
     let object: ConfmanLogin = stored.ok_or_else(|| Denial::conflict("Kubernetes has not stored this ConfmanLogin"))?;
-    admission.guards.refresh(&admission.lookup.client).await;
+    admission
+        .guards
+        .refresh(&admission.lookup.client)
+        .await
+        .map_err(Denial::internal)?;
     admission.check_guards(&request.namespace)?;
     validate("spec", &object.spec)?;
     let not_stamped = || Denial::invalid("spec.user was not written by admission");

@@ -51,7 +51,8 @@ pub struct AdmissionGuards {
     pub(crate) violations: Arc<RwLock<Vec<String>>>,
     /// Kubernetes namespaces that the platform has excluded from the webhook.
     pub(crate) excluded_namespaces: Arc<RwLock<BTreeSet<String>>>,
-    /// When the latest check ended. It is locked during a check, so that an older result never replaces a newer one.
+    /// When the latest successful check ended. It is locked during a check, so that an older result never replaces a
+    /// newer one.
     pub(crate) checked_at: Arc<tokio::sync::Mutex<Option<Instant>>>,
 }
 

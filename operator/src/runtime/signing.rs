@@ -8,7 +8,6 @@ use confman_translate::text::truncate;
 use kube::{Resource, ResourceExt as _};
 
 use super::context::Context;
-use super::guards::NOT_ENFORCED;
 use crate::error::Error;
 use crate::node_client::command_result::{CommandResult, classify_response};
 use crate::signing_api::SignRequest;
@@ -48,11 +47,10 @@ impl<'a> StampSigner<'a> {
     /// # Errors
     /// [`Error::Unsigned`] while admission cannot sign.
     pub(crate) async fn sign<S: Statement>(&self, stamp: &mut Signed<S>) -> Result<CommandResult<()>, Error> {
-        self.context.guards.refresh(&self.context.client).await;
-        if let Some(message) = self.context.guards.violation_in(&self.namespace) {
-            let reason = NOT_ENFORCED;
-            return Err(Error::Unsigned { reason, message });
-        }
+        self.context
+            .guards
+            .require_enforced(&self.context.client, &self.namespace)
+            .await?;
         // Release 0.1 stored signatures instead of MACs. Such a signature is kept on a governance stamp, because nodes
         // identify the stamp by it. Other stamps are re-signed once their key is retired.
         let is_signed = mac_of(stamp).is_none();

@@ -16,8 +16,8 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use crate::error::with_causes;
-use crate::runtime::guards::{AdmissionGuards, GuardObject};
+use crate::error::{Error, with_causes};
+use crate::runtime::guards::{AdmissionGuards, GuardObject, NOT_ENFORCED};
 use crate::telemetry::metrics::Metrics;
 
 /// Age at which a result is too old to sign or relay on. It is also the interval of checks while something is wrong.
@@ -69,9 +69,22 @@ impl AdmissionGuards {
         self.check_if_older(Duration::ZERO, client).await;
     }
 
-    /// Checks unless the latest check is recent. Call this before signing or relaying a stamp or a deletion.
-    pub(crate) async fn refresh(&self, client: &Client) {
-        self.check_if_older(MAX_AGE, client).await;
+    /// Checks unless the latest successful check is recent. Call this before signing or relaying a stamp or a deletion,
+    /// and do neither if it fails.
+    pub(crate) async fn refresh(&self, client: &Client) -> Result<(), String> {
+        // The limit includes the wait for other callers, whose checks fail one after another during an outage.
+        if timeout(CHECK_TIMEOUT, self.check_if_older(MAX_AGE, client)).await == Ok(true) {
+            return Ok(());
+        }
+        Err("cannot check admission policies, webhook and CRDs; try again when the API server answers".to_owned())
+    }
+
+    /// Fails unless a recent check allows relaying from the Kubernetes namespace `namespace`.
+    pub(crate) async fn require_enforced(&self, client: &Client, namespace: &str) -> Result<(), Error> {
+        let unchecked = self.refresh(client).await.err();
+        let obstacle = self.violation_in(namespace).or(unchecked);
+        let reason = NOT_ENFORCED;
+        obstacle.map_or(Ok(()), |message| Err(Error::Unsigned { reason, message }))
     }
 
     /// Returns false if the API server was asked and did not answer.
@@ -84,9 +97,10 @@ impl AdmissionGuards {
             Ok(result) => result.map_err(|error| with_causes(&error)),
             Err(elapsed) => Err(elapsed.to_string()),
         };
-        *checked_at = Some(Instant::now());
         if let Err(error) = &result {
             tracing::warn!(%error, "cannot check admission policies, webhook and CRDs");
+        } else {
+            *checked_at = Some(Instant::now());
         }
         result.is_ok()
     }
@@ -199,8 +213,23 @@ mod tests {
         guards.violations.write().clear();
         for (age, is_noticed) in [(Duration::ZERO, false), (MAX_AGE, true)] {
             *guards.checked_at.lock().await = Instant::now().checked_sub(age);
-            guards.refresh(&client).await;
+            guards.refresh(&client).await.expect("the API server answers");
             assert_eq!(guards.violation().is_some(), is_noticed);
+        }
+    }
+
+    #[tokio::test]
+    async fn failed_check_does_not_renew_an_old_result() {
+        let failing = tower::service_fn(|_: Request<Body>| async {
+            Response::builder().status(500).body(Body::from(Vec::new()))
+        });
+        let client = Client::new(failing, "default");
+        let guards = AdmissionGuards::for_installation("elsewhere").expect("the manifest can be read");
+        guards.violations.write().clear();
+        for (age, is_allowed) in [(Duration::ZERO, true), (MAX_AGE, false)] {
+            *guards.checked_at.lock().await = Instant::now().checked_sub(age);
+            guards.check(&client).await;
+            assert_eq!(guards.require_enforced(&client, "team").await.is_ok(), is_allowed);
         }
     }
 }

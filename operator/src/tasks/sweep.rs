@@ -147,8 +147,7 @@ async fn sweep_cluster(context: &SharedContext, cluster: &ConfmanCluster, canari
 
 /// Whether the policies on who may delete an object are in force, by a recent check.
 async fn is_deletion_guarded(context: &Context) -> bool {
-    context.guards.refresh(&context.client).await;
-    context.guards.violation().is_none()
+    context.guards.refresh(&context.client).await.is_ok() && context.guards.violation().is_none()
 }
 
 /// Withdraws open requests whose `PublishRequest` or `ConfigNamespace` object has been deleted.

@@ -23,8 +23,10 @@ pub(super) async fn execute(
     let Some(client) = client else {
         return Ok(published_before_withdrawal);
     };
-    let api = context.namespaced_api::<PublishRequest>(&observed.set.namespace().unwrap_or_default());
+    let namespace = observed.set.namespace().unwrap_or_default();
+    let api = context.namespaced_api::<PublishRequest>(&namespace);
     for request_ref in &plan.withdraw {
+        context.guards.require_enforced(&context.client, &namespace).await?;
         match withdraw(request_ref, client).await? {
             Some(keys) => published_before_withdrawal.extend(keys),
             None => delete(&api, request_ref).await?,
