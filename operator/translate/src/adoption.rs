@@ -7,6 +7,8 @@ mod baseline;
 #[doc(hidden)]
 pub mod deploys;
 mod edits;
+#[doc(hidden)]
+pub mod moving;
 #[cfg(test)]
 mod tests;
 

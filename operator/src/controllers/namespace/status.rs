@@ -3,6 +3,7 @@
 use confman_api::digest::Digest;
 use confman_api::internal::{ConfigNamespace as Declared, RequestState};
 use confman_crds::{ConfigNamespace, ConfigNamespaceStatus, PendingGovernance, Projection};
+use confman_translate::adoption::moving;
 use confman_translate::inheritance::governance_approvals;
 use confman_translate::mac::{signed_digest, status_digests};
 use confman_translate::pending::to_status;
@@ -34,11 +35,14 @@ pub(super) fn compute_status(
     let missing = describe_missing(&old)
         .map(|text| format!("; {text}"))
         .unwrap_or_default();
+    let unfinished = moving::continue_command(&observed.object)
+        .map(|command| format!("; the move of a workload to it is unfinished, so continue with `{command}`"))
+        .unwrap_or_default();
     let obstacles = describe_deletion_obstacles(synced);
     let ready_conditions = |revision: u64| {
         Reason::Declared
             .with(format!(
-                "{path} is as declared since index {revision}{missing}{obstacles}"
+                "{path} is as declared since index {revision}{missing}{unfinished}{obstacles}"
             ))
             .ready()
     };

@@ -6,6 +6,7 @@
 
 use confman_api::ids::NamespacePath;
 use confman_crds::{ConfigNamespace, ConfigSet, ConfmanCluster, Projection};
+use confman_translate::adoption::moving;
 use confman_translate::reader_rollout::has_restart_stage;
 use kube::ResourceExt as _;
 
@@ -65,7 +66,7 @@ async fn check_objects(connection: &Connection, cluster: Option<&ConfmanCluster>
         findings.extend(check_delegation(object, cluster));
         findings.extend(check_stamp(object, cluster));
         findings.extend(check_status(object));
-        findings.extend(check_switch(object));
+        findings.extend(check_move(object).or_else(|| check_switch(object)));
         findings.extend(check_drift(object));
     }
     let recovering: Vec<_> = objects
@@ -162,6 +163,15 @@ fn check_status(object: &ConfigNamespace) -> Option<Finding> {
         stalled.reason, stalled.message
     );
     (!is_reported).then(|| Finding::warning("config-namespaces", message))
+}
+
+fn check_move(object: &ConfigNamespace) -> Option<Finding> {
+    let command = moving::continue_command(object)?;
+    let message = format!(
+        "the move to {} is unfinished, so changes may reach its workload without a rollout",
+        object.spec.path
+    );
+    Some(Finding::warning("config-namespaces", message).with_fix(format!("continue it: {command}")))
 }
 
 fn check_drift(object: &ConfigNamespace) -> Option<Finding> {

@@ -12,12 +12,13 @@ mod origin;
 mod values;
 
 use confman_crds::{ConfigNamespace, ROLLOUT_OPT_IN_ANNOTATION, ReaderRollout, WorkloadRef};
+use confman_translate::adoption::moving::MOVE_ANNOTATION;
 use confman_translate::adoption::{self, NEXT_OWNER_ANNOTATION};
 use kube::ResourceExt as _;
 use serde_json::json;
 
 pub(in crate::command::onboard) use self::origin::Origin;
-use self::origin::{MOVE_ANNOTATION, Record};
+use self::origin::Record;
 use super::access;
 use crate::command::onboard::config_namespace;
 use crate::command::onboard::input::Input;
@@ -90,11 +91,13 @@ fn declare(
     let mut fresh = config_namespace::desired(input, None, None, false)?;
     fresh.spec.projections.clone_from(&origin.projections);
     plan.has_other_settings = desired.spec != fresh.spec;
+    let reference = workload.reference();
     let record = Record {
         from: origin.object.name_any(),
+        workload: format!("{:?}/{}", reference.kind, reference.name).to_lowercase(),
         config_maps: origin.config_maps.clone(),
         values: origin.values_id(),
-        rollout: origin.rollout().map(|rollout| only_for(rollout, &workload.reference())),
+        rollout: origin.rollout().map(|rollout| only_for(rollout, &reference)),
     };
     let text = json!(record).to_string();
     if let Some(object) = existing.filter(|_| origin.record.as_ref() != Some(&record)) {

@@ -6,6 +6,7 @@ use confman_api::digest::Digest;
 use confman_api::effective::EffectiveValueView;
 use confman_api::ids::{ConfigKey, NamespacePath};
 use confman_crds::{ConfigNamespace, Projection, PublishRequest, ReaderRollout};
+use confman_translate::adoption::moving::MOVE_ANNOTATION;
 use confman_translate::{adoption, pod_template};
 use kube::ResourceExt as _;
 use serde::{Deserialize, Serialize};
@@ -19,14 +20,14 @@ use crate::failure::Failure;
 use crate::request::waiting::is_returning;
 use crate::{projection, standby};
 
-/// Holds the `Record` on the new `ConfigNamespace` until the move is finished.
-pub(super) const MOVE_ANNOTATION: &str = "confman.io/moving";
-
 /// What the last steps of a move need, and the origin no longer has by then.
 #[derive(PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Record {
     pub(super) from: String,
+    /// As `kind/name`, for the command that continues the move.
+    #[serde(default)]
+    pub(super) workload: String,
     pub(super) config_maps: Vec<String>,
     /// Identifies the values that were copied.
     pub(super) values: Digest,
