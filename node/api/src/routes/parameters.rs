@@ -89,6 +89,10 @@ pub(super) const READ_AUDIT_PARAMS: &[Parameter] = &[
         "allTimes",
         "for a full, unfiltered export of /: true to include the events whose time was later reset",
     ),
+    parameter(
+        "allUndos",
+        "for an export: true to include automatic undos after the undo window",
+    ),
     LIMIT,
     CURSOR,
 ];

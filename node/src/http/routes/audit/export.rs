@@ -9,12 +9,13 @@ use std::sync::Arc;
 use axum::body::{Body, Bytes};
 use confman_api::audit::{AuditBegin, AuditEnd, AuditLine};
 use confman_api::problem::{Problem, ProblemType};
-use confman_core::audit::{AuditEvent, AuditHead};
+use confman_core::audit::{AuditAction, AuditEvent, AuditHead};
 use confman_core::causes::with_causes;
 use confman_core::cluster::ClusterRecord;
 use confman_core::cluster_version::Feature;
 use confman_core::ids::{ConfigKey, NamespacePath};
 use confman_core::log_time::TimeResets;
+use confman_core::principal::Principal;
 use confman_core::state::StateView as _;
 use confman_store::{AuditPosition, AuditRange, FilterAction, ReadError, ScanOrder, SnapshotView, StateReader};
 use http::header::{ACCEPT, CONTENT_TYPE};
@@ -29,10 +30,11 @@ use crate::http::response::reply;
 /// Media types that request an export. The response uses the first.
 const EXPORT_MEDIA_TYPES: [&str; 2] = ["application/x-ndjson", "application/jsonl"];
 const BATCH_SIZE: usize = 64;
-/// How many events an export searches for `change.restsOn` before it sends its first line.
+/// How many events an export searches for one that it must hide before it sends its first line.
 const MAX_EVENTS_SEARCHED: usize = 100_000;
 
 /// Selects the events that an export shows in full.
+#[expect(clippy::struct_excessive_bools, reason = "each is a query parameter")]
 pub(super) struct ExportScope {
     /// Events outside this namespace and its descendants are hidden.
     pub(super) namespace: NamespacePath,
@@ -43,6 +45,8 @@ pub(super) struct ExportScope {
     pub(super) is_full: bool,
     /// Whether events whose time was later reset are shown. Verifiers before 0.6.0 reject a time that goes back.
     pub(super) has_all_times: bool,
+    /// Whether automatic undos after the undo window are shown. Verifiers before 0.7.0 report them as violations.
+    pub(super) has_all_undos: bool,
     /// Returns whether an event inside `namespace` may be read by the caller.
     pub(super) is_readable: Box<dyn Fn(&AuditEvent) -> bool + Send + Sync>,
 }
@@ -82,6 +86,23 @@ impl ExportScope {
         if !cluster.has(Feature::UnsettledChanges) {
             return Ok(false);
         }
+        self.may_cover(view, cluster, |event| Ok(needs_full_export(event)))
+    }
+
+    fn may_hide_late_undo(&self, view: &SnapshotView<'_>, cluster: &ClusterRecord) -> Result<bool, ReadError> {
+        if self.has_all_undos || !cluster.has(Feature::LateUndo) {
+            return Ok(false);
+        }
+        self.may_cover(view, cluster, |event| is_late_undo(view, event))
+    }
+
+    /// Whether it covers a matching event from cluster version 5 on, or there are too many events to tell.
+    fn may_cover(
+        &self,
+        view: &SnapshotView<'_>,
+        cluster: &ClusterRecord,
+        matches: impl Fn(&AuditEvent) -> Result<bool, ReadError>,
+    ) -> Result<bool, ReadError> {
         let range = AuditRange {
             from: Bound::Included(AuditPosition {
                 index: cluster.layers_since.unwrap_or(0),
@@ -92,15 +113,32 @@ impl ExportScope {
             limit: 1,
             walk: MAX_EVENTS_SEARCHED,
         };
-        let found = view.audit_in_subtree(&self.namespace, range, |event| {
-            if needs_full_export(event) && (self.is_readable)(event) {
-                FilterAction::Keep
-            } else {
-                FilterAction::PassOver
+        let mut failed = None;
+        let found = view.audit_in_subtree(&self.namespace, range, |event| match matches(event) {
+            Ok(true) if (self.is_readable)(event) => FilterAction::Keep,
+            Ok(_) => FilterAction::PassOver,
+            Err(error) => {
+                failed = Some(error);
+                FilterAction::End
             }
         })?;
-        Ok(!found.items.is_empty() || found.next.is_some())
+        failed.map_or(Ok(!found.items.is_empty() || found.next.is_some()), Err)
     }
+}
+
+/// Whether the operator undoes a request in `event`, after the undo window that the request was approved with.
+fn is_late_undo(view: &SnapshotView<'_>, event: &AuditEvent) -> Result<bool, ReadError> {
+    let is_automatic = event.action == AuditAction::ConfigRolledBack && event.actor.principal == Principal::operator();
+    let Some(workflow) = event.workflow.as_ref().filter(|_| is_automatic) else {
+        return Ok(false);
+    };
+    let (Some(window), None) = (workflow.terms.undo_window, workflow.terms.expires_after) else {
+        return Ok(false);
+    };
+    let published_at = view
+        .request(&workflow.request_id)?
+        .and_then(|request| request.published_at());
+    Ok(published_at.is_some_and(|time| event.time >= window.end_from(time)))
 }
 
 fn needs_full_export(event: &AuditEvent) -> bool {
@@ -131,7 +169,7 @@ pub(super) fn is_requested(ctx: &RequestContext) -> Result<bool, Problem> {
     if !requested {
         reject_parameters(
             ctx,
-            &["erased", "full", "allTimes"],
+            &["erased", "full", "allTimes", "allUndos"],
             "is for an export; a page always has such events",
         )?;
         return Ok(false);
@@ -167,17 +205,18 @@ pub(super) async fn export(app: &App, scope: ExportScope) -> Result<Response<Bod
     // This view is at least as new as the head, so the search misses no event of the export.
     let search = app.read_blocking(move |view| {
         let hiding_resets = scope.hiding_resets(view, &cluster)?;
-        let filtered = !hiding_resets.is_unused() || scope.needs_filtered_flag(view, &cluster)?;
+        let has_gaps = !hiding_resets.is_unused() || scope.may_hide_late_undo(view, &cluster)?;
+        let filtered = has_gaps || scope.needs_filtered_flag(view, &cluster)?;
         drop(permit);
-        Ok((scope, filtered, hiding_resets))
+        Ok((scope, filtered, has_gaps, hiding_resets))
     });
-    let (scope, filtered, hiding_resets) = search.await?;
+    let (scope, filtered, has_gaps, hiding_resets) = search.await?;
     let begin = AuditLine::Begin(AuditBegin {
         format: AuditBegin::FORMAT,
         cluster_id,
         namespace: scope.namespace.clone(),
         filtered,
-        all_versions: filtered && scope.is_full && scope.filter.is_empty() && hiding_resets.is_unused(),
+        all_versions: filtered && scope.is_full && scope.filter.is_empty() && !has_gaps,
     });
     let mut first = Vec::new();
     begin.write(&mut first).map_err(|error| {
@@ -286,6 +325,14 @@ impl AuditExporter {
 
     /// An erased event is shown only together with its attestation, without which it would count as altered.
     fn is_shown(&mut self, view: &SnapshotView<'_>, event: &AuditEvent) -> io::Result<bool> {
+        if !self.scope.has_all_undos && is_late_undo(view, event).map_err(io::Error::other)? {
+            if is_undo_beneath(event) && self.scope.is_full && self.scope.covers(event) {
+                // Later events with `restsOn` may depend on this one, so the rest of the export hides them too.
+                self.scope.is_full = false;
+                self.scope.shows_erased = true;
+            }
+            return Ok(false);
+        }
         // Without this undo, the later expiry would seem to skip a version that still stands.
         let is_needed = is_undo_beneath(event) && written_key(event).is_some_and(|key| self.shown_keys.contains(&key));
         let is_visible = self.scope.covers(event)

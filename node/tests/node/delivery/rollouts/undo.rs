@@ -1,15 +1,18 @@
 //! `workflow.autoUndo`, and how an undo reaches held readers.
 
+use std::process::Command;
 use std::time::Duration;
 
 use confman_api::client::ClientError;
 use confman_api::rollout::RolloutStep;
 use confman_core::ids::RequestId;
 use confman_core::proposal::{FailedRollout, RolloutResult};
+use confman_launcher::processes::workspace_binary;
 use serde_json::{Value, json};
 
 use super::{Staged, assert_refused, fail, parse};
 use crate::inheritance::tree::{changes, encrypted, merged, warnings};
+use crate::storage::recovery::assert_succeeded;
 
 fn auto_undo(require_approval: bool) -> Value {
     json!({"workflow": {"requireApproval": require_approval, "autoUndo": true}})
@@ -160,6 +163,37 @@ async fn automatic_undo_outlasts_its_window_until_the_change_is_tested() {
             assert_eq!(staged.served("colour").await, ["blue", "blue"]);
             let again = staged.tree.dry_run(&staged.path, changes(json!({"colour": colour})));
             assert_eq!(warnings(&again.await.json()), ["FailedBefore"], "{colour}");
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_has_a_stub_for_a_late_undo_unless_asked() {
+    for (window, is_late) in [("1h", false), ("1s", true)] {
+        let workflow = json!({"requireApproval": true, "autoUndo": true, "defaultUndoWindow": window});
+        let staged = Staged::new(json!({"workflow": workflow})).await;
+        staged.start(json!({"colour": "red"})).await;
+        tokio::time::sleep(Duration::from_millis(1100)).await;
+        assert_eq!(undo_running(&staged).await, 1);
+        staged.tree.publish(&staged.path, json!({"colour": "green"})).await;
+        let ada = staged.tree.user("ada");
+        for (query, is_hidden) in [
+            ("", is_late),
+            ("?full=true&allTimes=true", is_late),
+            ("?full=true&allUndos=true", false),
+        ] {
+            let path = format!("/audit{}{query}", staged.path);
+            let export = ada.get(&path).header("accept", "application/x-ndjson").await;
+            export.assert_contains(&format!(r#""filtered":{is_hidden}}}"#));
+            assert_eq!(
+                export.text.contains("config.rolled-back"),
+                !is_hidden,
+                "{window} {query}"
+            );
+            let file = staged.tree.cluster().path("late-undo.jsonl");
+            std::fs::write(&file, &export.text).expect("the export can be written");
+            let verifier = workspace_binary("audit-verifier").expect("the independent verifier");
+            assert_succeeded(&Command::new(verifier).arg(file).output().expect("it runs"));
         }
     }
 }
