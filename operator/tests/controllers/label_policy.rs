@@ -54,7 +54,8 @@ async fn backup_has_only_the_labels_that_policies_demand() {
     let metadata = json!({"name": "web", "labels": labels, "annotations": {"confman.io/adopt": "payments"}});
     let original = json!({"metadata": metadata, "data": {"api-version": "v1"}});
     world.api::<ConfigMap>().must_create(original).await;
-    let projections = json!([{"configMapName": "web", "format": "keys", "acceptDeploys": true}]);
+    let projections =
+        json!([{"configMapName": "web", "format": "keys", "files": ["api-version"], "acceptDeploys": true}]);
     world.create_payments(json!({"projections": projections})).await;
     set_governance_reviews(&world, "payments", &[("deputy", Decision::Approve)]).await;
     let backup = wait_data(&world, &backup_name("web"), "api-version", "v1").await;

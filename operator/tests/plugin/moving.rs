@@ -74,7 +74,7 @@ async fn workload_moves_to_its_own_path_with_its_hotfix_and_merge_base() {
 
     // The old path still delivers a hotfix, and the move does not go on without it.
     let hotfix = json!({"apiVersion": "confman.io/v1alpha1", "kind": "PublishRequest", "metadata": {"name": "hotfix"},
-        "spec": {"namespaceRef": {"name": "shop"}, "key": to_stored("worker/LEVEL"), "value": "hotfix"}});
+        "spec": {"namespaceRef": {"name": "shop"}, "key": to_stored("worker/LEVEL"), "operation": "Put", "value": "hotfix"}});
     assert_shows(
         &run(&format!("echo '{hotfix}' | kubectl --context platform create -f -")),
         0,

@@ -75,7 +75,7 @@ impl Team {
             "restart": true, "soak": soak});
         let owner = json!({"apiVersion": "confman.io/v1alpha1", "kind": "ConfigNamespace", "metadata": {"name": name},
             "spec": {"clusterRef": {"name": "demo", "namespace": cluster_namespace}, "path": format!("/{}/{name}", self.name),
-                "projections": [{"configMapName": name, "format": "keys", "acceptDeploys": true}],
+                "projections": [{"configMapName": name, "format": "keys", "files": ["colour"], "acceptDeploys": true}],
                 "workflow": {"autoUndo": true}, "rollout": {"stages": [stage], "bake": "5s"}}});
         self.owners.must_create(owner).await;
         Box::pin(self.approve_governance(&name)).await;

@@ -155,6 +155,7 @@ impl Installation {
         let keys = json!({"metadata": {"name": "api-keys"}, "stringData": {"reader": Digest::of(API_KEY.as_bytes())}});
         world.api::<Secret>("admin").await.must_create(keys).await;
         let spec = json!({"replicas": NODES, "image": "localhost/confman-node:dev", "rootAdmins": ["user:platform", "user:admin"],
+            "identity": {"humans": {"include": ["user:*", "user:admin"]}},
             "delegations": delegations, "auth": {"apiKeysSecretRef": {"name": "api-keys"}}});
         let create = async || world.create("platform", "confmanclusters", "demo", spec.clone()).await;
         let cluster = eventually("the cluster is admitted", create).await;
