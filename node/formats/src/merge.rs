@@ -1,8 +1,11 @@
 //! The three-way merge of text by line, in which edits of neighbouring lines do not conflict. [`merge_lines`] settles
 //! every conflict, for deploys. [`try_merge_lines`] stops at one, for changes that a person can resolve.
+//! [`merge_with_markers`] shows conflicts as Git does, and [`diff_lines`] is the diff that people see.
 
 mod diff;
 mod endings;
+mod hunks;
+mod marked;
 mod outline;
 mod settle;
 mod strict;
@@ -12,6 +15,8 @@ mod tests;
 use serde::de::IgnoredAny;
 
 use self::endings::Endings;
+pub use self::hunks::{Hunk, diff_lines};
+pub use self::marked::merge_with_markers;
 pub use self::settle::MergedLines;
 pub use self::strict::try_merge_lines;
 

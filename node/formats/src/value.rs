@@ -5,7 +5,7 @@ use confman_core::value::{ConfigValue, canonical_json_text};
 use crate::credentials::Findings;
 use crate::message::{Message, Report, Severity};
 use crate::options::Options;
-use crate::read::json;
+use crate::read::{json, yaml};
 use crate::resolve::{ValueResolver, check_order, deduplicate};
 use crate::syntax::SyntaxError;
 use crate::tree::{Node, Path, Value};
@@ -45,6 +45,25 @@ pub fn parse_json_value(text: &str) -> Result<(ConfigValue, Vec<Message>), JsonE
         Some(Message { key, text, .. }) => Err(JsonError::Lossy(format!("{}: {text}", key.as_deref().unwrap_or("")))),
         None => Ok((value, messages)),
     }
+}
+
+/// Lists the numbers in the YAML `text` that would not be stored as they are written, such as `1.10`, with their lines.
+pub fn find_respelled_numbers(text: &str) -> Vec<(usize, String)> {
+    let mut pending = yaml::read(text).unwrap_or_default();
+    let mut found = Vec::new();
+    while let Some(Node { line, value, .. }) = pending.pop() {
+        if let Value::Number(number) = value {
+            if !canonical_json_text(&number.source_text).is_ok_and(|stored| stored == number.source_text) {
+                found.push((line, number.source_text));
+            }
+        } else if let Value::List(items) = value {
+            pending.extend(items);
+        } else if let Value::Map(members) = value {
+            pending.extend(members.into_iter().map(|(_, member)| member));
+        }
+    }
+    found.reverse();
+    found
 }
 
 /// Rejects numbers that would be rounded. An import keeps them as text, but inside a JSON value that would change their

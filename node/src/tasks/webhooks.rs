@@ -8,6 +8,7 @@
 //! Delivery is at least once: if a result is not committed, this leader or the next repeats the attempt.
 
 pub mod address;
+mod changed_lines;
 pub mod outbox;
 pub mod payload;
 pub mod resolve;

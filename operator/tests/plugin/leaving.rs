@@ -126,3 +126,21 @@ async fn ready_condition_lists_deletion_obstacles_without_naming_keys() {
     )
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dismiss_warns_before_it_disarms_a_switch() {
+    let cluster = Cluster::serving().await;
+    let terminal = &cluster.terminal();
+    let id = approve(terminal, "submit payments/limit 1 --standby throttle");
+    let arguments = format!("dismiss {id} user:bob --context bob");
+    let line = format!("kubectl confman {arguments}");
+    let declined = tokio::task::block_in_place(|| terminal.run_with_input(&line, "n"));
+    let screen = String::from_utf8_lossy(&declined.stdout);
+    assert!(screen.contains("nothing was dismissed"), "{screen}");
+    check(
+        terminal,
+        &arguments,
+        0,
+        &["DisarmsStandby", "throttle", "PendingReview"],
+    );
+}

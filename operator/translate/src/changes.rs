@@ -8,9 +8,9 @@ use confman_api::ids::RequestId;
 use confman_api::setting_name::to_shown;
 use confman_api::text::is_file;
 use confman_api::value::{ConfigValue, ValueType};
+use confman_formats::merge::diff_lines;
 use serde_json::Value;
 use serde_json::value::RawValue;
-use similar::{ChangeTag, DiffTag, TextDiff};
 
 pub use crate::compat::changes::*;
 use crate::text::{escape_unprintable, truncate};
@@ -26,8 +26,6 @@ const SECRET_PREFIX: &str = "a secret value, which is not shown: ";
 const HUNK_PREFIX: &str = "@@ -";
 const MAX_LINE_BYTES: usize = 2 * 1024;
 const CONTEXT_LINES: usize = 3;
-/// Above this many differing lines, no line diff is computed: all old lines are removed and all new ones added.
-const MAX_COMPARED_LINES: usize = 2_000;
 
 /// Renders `diff` for the status of request `id`, in at most 16 KiB. If truncated, the last line says where to find the
 /// rest.
@@ -209,49 +207,28 @@ fn write_value_diff(before: Option<DiffSide>, after: Option<DiffSide>, writer: &
     write_line_diff(&lines(before), &lines(after), has_numbers, writer);
 }
 
-/// Writes a line diff. The common prefix and suffix are skipped first, so a small change is found in a text of any
-/// length.
+/// Writes a line diff. Changes whose context would touch share one header.
 fn write_line_diff(before: &[String], after: &[String], has_numbers: bool, writer: &mut DiffWriter) {
-    let same = |(first, second): &(&String, &String)| first == second;
-    let front = before.iter().zip(after).take_while(same).count();
-    let front = front.saturating_sub(CONTEXT_LINES);
-    let (before, after) = (&before[front..], &after[front..]);
-    let back = before.iter().rev().zip(after.iter().rev()).take_while(same).count();
-    let back = back.saturating_sub(CONTEXT_LINES);
-    let (before, after) = (&before[..before.len() - back], &after[..after.len() - back]);
-    if before.len().max(after.len()) > MAX_COMPARED_LINES {
-        if has_numbers {
-            writer.push_hunk_header(front, [0..before.len(), 0..after.len()]);
-        }
-        for line in before {
-            writer.push_content('-', line);
-        }
-        for line in after {
-            writer.push_content('+', line);
-        }
-        return;
-    }
     let [before, after] = [before, after].map(|lines| lines.iter().map(String::as_str).collect::<Vec<_>>());
-    let diff = TextDiff::from_slices(&before, &after);
-    for (index, group) in diff.grouped_ops(CONTEXT_LINES).iter().enumerate() {
+    let hunks = diff_lines(&before, &after);
+    let groups = hunks.chunk_by(|one, next| next.old.start - one.old.end <= 2 * CONTEXT_LINES);
+    for (index, group) in groups.enumerate() {
+        let (first, last) = (&group[0], &group[group.len() - 1]);
+        let above = CONTEXT_LINES.min(first.old.start);
+        let below = CONTEXT_LINES.min(before.len() - last.old.end);
+        let (mut next, end) = (first.old.start - above, last.old.end + below);
         if has_numbers {
-            let old_count = group.iter().map(|operation| operation.old_range().len()).sum::<usize>();
-            let new_count = group.iter().map(|operation| operation.new_range().len()).sum::<usize>();
-            // A hunk begins with context, unless it is at the start of the text.
-            let context = group.first().filter(|operation| operation.tag() == DiffTag::Equal);
-            let (old, new) = context.map_or((0, 0), |equal| (equal.old_range().start, equal.new_range().start));
-            writer.push_hunk_header(front, [old..old + old_count, new..new + new_count]);
+            writer.push_hunk_header([next..end, first.new.start - above..last.new.end + below]);
         } else if index > 0 {
             writer.push_line(' ', "...");
         }
-        for change in group.iter().flat_map(|operation| diff.iter_changes(operation)) {
-            let sign = match change.tag() {
-                ChangeTag::Equal => ' ',
-                ChangeTag::Delete => '-',
-                ChangeTag::Insert => '+',
-            };
-            writer.push_content(sign, change.value());
+        for hunk in group {
+            writer.push_content(' ', &before[next..hunk.old.start]);
+            writer.push_content('-', &before[hunk.old.clone()]);
+            writer.push_content('+', &after[hunk.new.clone()]);
+            next = hunk.old.end;
         }
+        writer.push_content(' ', &before[next..end]);
     }
 }
 
@@ -275,9 +252,9 @@ impl DiffWriter {
         }
     }
 
-    /// Writes the old and new line numbers as Git does. The ranges count from the first line after the `skipped` ones.
-    fn push_hunk_header(&mut self, skipped: usize, ranges: [Range<usize>; 2]) {
-        let [old, new] = ranges.map(|range| match (skipped + range.start, range.len()) {
+    /// Writes the old and new line numbers as Git does.
+    fn push_hunk_header(&mut self, ranges: [Range<usize>; 2]) {
+        let [old, new] = ranges.map(|range| match (range.start, range.len()) {
             (start, 0) => format!("{start},0"),
             (start, 1) => (start + 1).to_string(),
             (start, count) => format!("{},{count}", start + 1),
@@ -285,10 +262,12 @@ impl DiffWriter {
         self.push_line('@', &format!("@ -{old} +{new} @@"));
     }
 
-    fn push_content(&mut self, sign: char, line: &str) {
-        self.push_line(sign, line.strip_suffix('\n').unwrap_or(line));
-        if !line.ends_with('\n') {
-            self.push_line('\\', " No newline at end of file");
+    fn push_content(&mut self, sign: char, lines: &[&str]) {
+        for &line in lines {
+            self.push_line(sign, line.strip_suffix('\n').unwrap_or(line));
+            if !line.ends_with('\n') {
+                self.push_line('\\', " No newline at end of file");
+            }
         }
     }
 
@@ -424,5 +403,17 @@ mod tests {
     fn secret_value_is_masked() {
         let view = json!({"entries": [{"op": "replace", "path": ""}], "truncated": false, "masked": true});
         assert_eq!(render_view(&view), " a secret value, which is not shown: replace");
+    }
+
+    #[test]
+    fn two_edits_far_apart_are_two_hunks() {
+        for count in [2_100, 100_000] {
+            let before: Vec<_> = (1..=count).map(|line: usize| line.to_string()).collect();
+            let mut after = before.clone();
+            after[4].push('x');
+            after[count - 11].push('x');
+            let text = render_replacement(&before.join("\n"), &after.join("\n"));
+            assert_eq!((text.matches(HUNK_PREFIX).count(), text.lines().count()), (2, 18));
+        }
     }
 }

@@ -5,12 +5,14 @@ use super::context::{ApplyError, ApplyResult, Context};
 use super::unsettled::find_returning_key;
 use crate::access::Action;
 use crate::ids::{ConfigKey, NamespacePath, Timestamp};
-use crate::namespace::{is_authorized, iter_lineage};
+use crate::namespace::{SchemaBinding, is_authorized, iter_lineage, schema_lineage};
 use crate::principal::Actor;
 use crate::state::StateView;
 
 /// How many keys, requests and descendants are named, each.
 const MAX_NAMED: usize = 10;
+/// The keywords by which a schema can refuse to let every key go. Only validation knows whether it does.
+const REQUIRING_KEYWORDS: [&str; 4] = ["required", "minProperties", "x-confman-immutable", "$ref"];
 
 /// Lists what the namespace at `path` still holds, each with the command that removes it, in an order that works.
 /// Nothing is named without `admin`, an admin of the namespace with aliases resolved.
@@ -58,6 +60,7 @@ fn describe_content<V: StateView>(
         .list_keys(path, MAX_NAMED + 1)
         .map_err(ApplyError::Storage)?;
     if !keys.is_empty() {
+        obstacles.extend(describe_schemas(context, path)?);
         let names = if admin.is_some() {
             name_keys(&keys)
         } else {
@@ -67,6 +70,36 @@ fn describe_content<V: StateView>(
     }
     if context.view.has_drafts(path).map_err(ApplyError::Storage)? {
         obstacles.push(format!("drafts: run `kubectl confman delete {path} --drafts`"));
+    }
+    Ok(obstacles)
+}
+
+fn describe_schemas<V: StateView>(context: &Context<'_, V>, path: &NamespacePath) -> ApplyResult<Vec<String>, V> {
+    let lineage = context.lineage(path)?;
+    let mut obstacles = Vec::new();
+    for owner in schema_lineage(iter_lineage(&lineage)) {
+        let text = match &owner.settings.governance.schema {
+            Some(SchemaBinding::Inline(text)) => text.clone(),
+            Some(SchemaBinding::Stored(reference)) => {
+                let stored = context.view.schema(reference).map_err(ApplyError::Storage)?;
+                stored.map(|schema| schema.text).unwrap_or_default()
+            }
+            None => continue,
+        };
+        if !REQUIRING_KEYWORDS
+            .iter()
+            .any(|keyword| text.contains(&format!("\"{keyword}\"")))
+        {
+            continue;
+        }
+        let advice = if owner.path != *path {
+            "ask its admins to make them optional, or to give them values there".to_owned()
+        } else if owner.claim.is_some() {
+            "remove spec.schema from its ConfigNamespace".to_owned()
+        } else {
+            format!("remove it in the console, or PUT {{\"schema\": null}} to /api/v1/namespaces{path}:schema")
+        };
+        obstacles.push(format!("the schema of {}, if it requires keys: {advice}", owner.path));
     }
     Ok(obstacles)
 }

@@ -3,7 +3,7 @@
 use confman_core::access::Role;
 use confman_core::apply::list_deletion_obstacles;
 use confman_core::ids::Timestamp;
-use confman_core::namespace::Governance;
+use confman_core::namespace::{Governance, SchemaBinding};
 use confman_core::principal::{Actor, Principal};
 use confman_core::proposal::{Command, Precondition, PutDraft};
 use confman_testing::builders::{
@@ -58,4 +58,25 @@ fn all_obstacles_are_listed_and_only_readable_ones_named() {
         "namespaces below it: see `kubectl confman tree /shop`",
     ];
     assert_eq!(list(None), unnamed);
+}
+
+#[test]
+fn schema_that_requires_keys_is_listed_before_them() {
+    for (schema, first) in [(r#"{"required":["rate"]}"#, "the schema of /shop"), ("{}", "keys")] {
+        let mut world = World::with_floor(UNREVIEWED);
+        let mut rules = governance(&[(Role::Admin, &["ann"])]);
+        world
+            .apply(put_namespace_command("root", "/shop", settings(rules.clone())))
+            .expect("a new namespace");
+        world
+            .apply(put_entry_command("ann", "/shop", "rate", "1"))
+            .expect("a value");
+        rules.schema = Some(SchemaBinding::Inline(schema.to_owned()));
+        world
+            .apply(put_namespace_command("root", "/shop", settings(rules)))
+            .expect("a binding");
+        let listed =
+            list_deletion_obstacles(&world.state, Timestamp::from_millis(0), None, &path("/shop")).expect("a list");
+        assert!(listed[0].starts_with(first), "{listed:?}");
+    }
 }

@@ -6,7 +6,7 @@ use std::hash::Hash;
 use std::ops::Range;
 
 /// Enough for about 2,000 added or removed items that also occur on the other side. The rest cost nothing.
-const MAX_STEPS: usize = 2_000_000;
+pub(super) const MAX_STEPS: usize = 2_000_000;
 
 /// A part of the old sequence, and what the new one has in its place.
 pub(super) struct Block {
@@ -27,6 +27,10 @@ pub(super) fn pick_changed<T: Copy + PartialEq>([base, winner, other]: [T; 3]) -
 
 /// Divides both sequences into blocks, with as many equal ones as possible. Returns `None` if that takes too long.
 pub(super) fn compare<T: Eq + Hash>(old: &[T], new: &[T]) -> Option<Vec<Block>> {
+    compare_within(old, new, MAX_STEPS)
+}
+
+pub(super) fn compare_within<T: Eq + Hash>(old: &[T], new: &[T], steps: usize) -> Option<Vec<Block>> {
     let ids: HashMap<&T, usize> = old.iter().zip(0..).collect();
     let shared = new
         .iter()
@@ -44,7 +48,7 @@ pub(super) fn compare<T: Eq + Hash>(old: &[T], new: &[T]) -> Option<Vec<Block>> 
         .filter(|(_, id)| is_shared[*id]);
     let (old_indexes, old_ids): (Vec<usize>, Vec<usize>) = shared.unzip();
 
-    let pairs = longest_common(&old_ids, &new_ids)?.into_iter();
+    let pairs = longest_common(&old_ids, &new_ids, steps)?.into_iter();
     let pairs = pairs.map(|(left, right)| (old_indexes[left], new_indexes[right]));
     let mut blocks = Vec::new();
     let mut next = (0, 0);
@@ -74,10 +78,9 @@ pub(super) fn distance(blocks: &[Block]) -> usize {
     changed.map(|block| block.old.len() + block.new.len()).sum()
 }
 
-fn longest_common(old: &[usize], new: &[usize]) -> Option<Vec<(usize, usize)>> {
+fn longest_common(old: &[usize], new: &[usize], mut budget: usize) -> Option<Vec<(usize, usize)>> {
     // `rows[edits][removals]` is how far into `old` a path gets with that many edits, of which that many are removals.
     let mut rows: Vec<Vec<usize>> = Vec::new();
-    let mut budget = MAX_STEPS;
     loop {
         let edits = rows.len();
         let mut row = Vec::with_capacity(edits + 1);

@@ -37,7 +37,7 @@ impl Replacement<'_> {
 ///
 /// If both give one setting a new value, `keeps_ours` gets the three lines in the same order, and can let ours stay.
 pub fn try_merge_lines(base: &str, ours: &str, theirs: &str, keeps_ours: impl Fn([&str; 3]) -> bool) -> Option<String> {
-    let mut lines = split_lines(base);
+    let lines = split_lines(base);
     let mut all = replacements(&lines, ours)?;
     let mut others = replacements(&lines, theirs)?;
     let changed = changed_settings(&lines, &all);
@@ -55,11 +55,15 @@ pub fn try_merge_lines(base: &str, ours: &str, theirs: &str, keeps_ours: impl Fn
     {
         return None;
     }
-    for replacement in all.into_iter().rev() {
-        lines.splice(replacement.start..replacement.end, replacement.lines);
+    let (mut merged, mut next) = (Vec::new(), 0);
+    for replacement in all {
+        merged.extend_from_slice(&lines[next..replacement.start]);
+        merged.extend(replacement.lines);
+        next = replacement.end;
     }
-    let are_separate = lines.iter().rev().skip(1).all(|line| line.ends_with('\n'));
-    are_separate.then(|| lines.concat())
+    merged.extend_from_slice(&lines[next..]);
+    let are_separate = merged.iter().rev().skip(1).all(|line| line.ends_with('\n'));
+    are_separate.then(|| merged.concat())
 }
 
 /// Maps the lines of `base` whose value is gone after `edits` to their new text. A value remains in a line that was moved,

@@ -29,7 +29,7 @@ use crate::http::App;
 use crate::http::extract::body;
 use crate::http::extract::context::RequestContext;
 use crate::http::response::reply;
-use crate::time::now;
+use crate::time::{log_seconds_ahead, now};
 
 /// The most items from each source: ledgers, blocked rollouts, deploys, temporary changes, the inbox and freezes.
 const MAX_ITEMS: usize = 100;
@@ -67,6 +67,7 @@ fn collect(view: &SnapshotView<'_>, finder: &ActionFinder, deploys: &[FailedDepl
         rehearsals: BTreeMap::new(),
         found: NowView::default(),
     };
+    collector.found.log_time_ahead_seconds = log_seconds_ahead(view)?;
     collector.add_rollouts()?;
     collector.add_idle_blocked_rollouts();
     collector.add_failed_deploys(deploys);

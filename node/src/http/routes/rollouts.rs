@@ -1,5 +1,6 @@
 //! Shows a namespace's rollout or watch, and lets reviewers promote, abort or retry its changes.
 
+mod overrides;
 mod readers;
 mod stages;
 mod view;
@@ -130,12 +131,17 @@ async fn public_view(app: &App, ctx: &RequestContext, path: &NamespacePath) -> R
     let fetches = futures::future::join(fetch_readers(app, path), app.reporter.fetch_observation(path));
     let (mut records, observed) = Box::pin(fetches).await;
     let owner = path.clone();
+    let caller = ctx.authenticated()?.clone();
     let latest = observed.as_ref().map(|observed| observed.latest.clone());
     let state = app.read_blocking(move |view| {
         if let Some(observed) = &observed {
             readers::match_with_pods(&mut records, observed);
         }
-        view::load(view, &owner, records, Audience::Public)
+        let mut loaded = view::load(view, &owner, records, Audience::Public)?;
+        if let Some(rollout) = &mut loaded {
+            overrides::explain(view, &caller, &mut rollout.view)?;
+        }
+        Ok(loaded)
     });
     let mut view = state.await?.ok_or_else(|| no_rollout(path))?.view;
     // If some projections have stages, only the operator knows which others have none, so add those from its report.

@@ -215,7 +215,8 @@ fn summarise_changes(
         } else {
             changes::diff_for_request(&mut baseline, request, &change, None)?
         };
-        let summary = result.to_view(&request.namespace).summary;
+        let summary =
+            super::changed_lines::summarise(&result).unwrap_or_else(|| result.to_view(&request.namespace).summary);
         let note = if covered.contains(change.key) {
             " (a temporary value still applies)"
         } else {

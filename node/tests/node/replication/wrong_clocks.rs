@@ -7,6 +7,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::access::identity::{TokenIssuer, cluster_with_settings};
+use crate::delivery::temporary::with_terms;
+use crate::harness::bodies::request_path;
 use crate::harness::cluster::{Cluster, Settings};
 
 const YEAR: u32 = 365 * 86_400;
@@ -90,6 +92,11 @@ async fn time_from_a_wrong_start_is_reported_keeps_freezes_and_can_be_reset() {
 
         let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
         ada.get("/admin/status").await.assert_contains("logTimeAheadSeconds");
+        tokens
+            .api(&cluster, "pat")
+            .get("/now")
+            .await
+            .assert_contains("logTimeAheadSeconds");
         ada.put_namespace("/apps/sale", json!({"inherit": true})).await;
         // With a value of its own, its freeze does not stop the writes to its parent.
         let own = cluster.api(0).put("/config/apps/sale/rate", 0).await;
@@ -120,4 +127,25 @@ async fn time_from_a_wrong_start_is_reported_keeps_freezes_and_can_be_reset() {
             assert_eq!(times.is_sorted(), is_sorted, "released verifiers need sorted times");
         }
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn activation_after_a_jump_warns_that_it_ends_early() {
+    let tokens = TokenIssuer::new();
+    let (cluster, clock) = Box::pin(start(&tokens, 1)).await;
+    let (ada, bob) = (tokens.api(&cluster, "ada"), tokens.api(&cluster, "bob"));
+    let body = with_terms(json!({"pay": false}), json!({"namespace": "/apps", "standby": "off"}));
+    let submitted = ada.post("/publish-requests", body).await;
+    submitted.assert_status(201);
+    let standby = submitted.json();
+    if standby["state"] == "PendingReview" {
+        bob.decide(&standby, "approve").await.assert_status(200);
+    }
+    let path = format!("{}/activate", request_path(&standby));
+    ada.post(&path, json!({"for": "10m"})).await.assert_omits("EndsEarly");
+    // The tokens outlast this jump.
+    clock.set_ahead(240);
+    ada.post(&path, json!({"for": "20m"}))
+        .await
+        .assert_contains("EndsEarly");
 }

@@ -2,8 +2,6 @@
 
 mod settings;
 
-use std::time::{Duration, Instant};
-
 use clap_complete::engine::ArgValueCandidates;
 use confman_api::activity::{ActivityKey, ActivityValue, ActivityView};
 use confman_api::audit::{AuditAction, OmissionReason};
@@ -14,8 +12,8 @@ use confman_api::listing::{Page, Paging};
 use confman_api::text::is_file;
 use confman_api::value::ValueType;
 use confman_api::watch::ChangeKind;
+use confman_formats::merge::diff_lines;
 use serde::Serialize;
-use similar::{Algorithm, DiffTag, capture_diff_slices_deadline};
 
 use super::key_path::{self, Purpose};
 use crate::backend::{self, Backend};
@@ -34,8 +32,6 @@ use crate::text::{comma_separated, excerpt, sanitize, sanitize_diff, shown_path}
 const MAX_CHARS: usize = 30;
 /// How much of a shortened value is shown before its first difference.
 const CONTEXT_CHARS: usize = 14;
-/// After this time, the rest of a file is compared only roughly.
-const DIFF_TIMEOUT: Duration = Duration::from_millis(100);
 /// The width at which a reason is cut, and beyond which values go below their key.
 const LINE_CHARS: usize = 100;
 
@@ -312,7 +308,7 @@ pub(super) fn describe_change(key: &ActivityKey, is_wide: bool) -> String {
 }
 
 /// Returns `None` unless both sides are the JSON of a file, and one of their lines differs.
-fn describe_first_changed_line(before: &str, after: &str) -> Option<String> {
+pub(super) fn describe_first_changed_line(before: &str, after: &str) -> Option<String> {
     let parse = |json: &str| {
         serde_json::from_str::<String>(json)
             .ok()
@@ -320,13 +316,11 @@ fn describe_first_changed_line(before: &str, after: &str) -> Option<String> {
     };
     let (before, after) = parse(before).zip(parse(after))?;
     let (before, after): (Vec<_>, Vec<_>) = (before.lines().collect(), after.lines().collect());
-    let deadline = Instant::now() + DIFF_TIMEOUT;
-    let mut changes = capture_diff_slices_deadline(Algorithm::Myers, &before, &after, Some(deadline));
-    changes.retain(|change| change.tag() != DiffTag::Equal);
+    let changes = diff_lines(&before, &after);
     let first = changes.first()?;
-    let (removed, added) = (before.get(first.old_range())?, after.get(first.new_range())?);
+    let (removed, added) = (before.get(first.old.clone())?, after.get(first.new.clone())?);
     let [old, new] = [removed, added].map(|lines| lines.first().copied().unwrap_or("(none)"));
-    let number = first.new_range().start + 1;
+    let number = first.new.start + 1;
     let is_only_change = changes.len() == 1 && removed.len() <= 1 && added.len() <= 1;
     let place = if is_only_change { "line" } else { "from line" };
     Some(format!("{place} {number}: {}", describe_pair(old, new, false)))

@@ -12,7 +12,7 @@ use confman_api::publish_request::PublishRequestView;
 use confman_api::value::{ConfigValue, ValueType};
 use confman_formats::export::to_json;
 
-use super::edit::{is_blank, parse_changes};
+use super::edit::{is_blank, number_warnings, parse_changes};
 use super::ui::kubernetes::build_object;
 use crate::backend::lookup::connect_to_request;
 use crate::backend::{Backend, Target, http_api, kubernetes};
@@ -24,7 +24,7 @@ use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
-use crate::output::print_notice;
+use crate::output::{print_notice, warnings};
 use crate::request::outcome::WaitArgs;
 use crate::text::sanitize;
 use crate::{candidates, files};
@@ -253,6 +253,7 @@ fn apply_document(text: &str, live: &EffectiveView, changes: &mut Changes) -> Re
     }
     let before = editable_values(changes).map(|(key, value)| (key.clone(), value.clone()));
     let edited = parse_changes(&before.collect(), text, &BTreeSet::new()).map_err(usage)?;
+    warnings::print_all(&number_warnings(text));
     for (key, value) in edited {
         changes.remove(&key);
         changes.extend(value.map(|value| (key.clone(), Change::put(live.own_version(&key), value))));

@@ -1,13 +1,18 @@
 //! `dismiss`: stops one person's approval of a request from counting.
 
+use std::io::{self, IsTerminal as _};
+
 use clap_complete::engine::ArgValueCandidates;
+use confman_api::internal::RequestState;
 use confman_api::principal::Principal;
-use confman_api::publish_request::DismissalBody;
+use confman_api::publish_request::{DismissalBody, PublishRequestView};
+use confman_api::warning::Warning;
 
 use crate::backend::lookup::connect_to_request;
 use crate::candidates;
 use crate::client::connection::Options;
-use crate::failure::Failure;
+use crate::failure::{Failure, FailureKind};
+use crate::output::{confirm, warnings};
 use crate::text::sanitize;
 
 /// Arguments of `dismiss`.
@@ -27,6 +32,15 @@ pub(crate) struct Dismiss {
 pub(crate) async fn run(options: &Options, args: &Dismiss) -> Result<(), Failure> {
     let (name, approver) = (&args.name, &args.approver);
     let (nodes, id) = connect_to_request(options, name).await?;
+    let current = Box::pin(nodes.client.get_publish_request(&id)).await.ok().flatten();
+    if let Some(warning) = current.and_then(|request| standby_warning(&request, approver)) {
+        warnings::print_all(&[warning]);
+        // A script is only warned, so that offboarding keeps working.
+        let is_interactive = io::stdin().is_terminal() && io::stderr().is_terminal();
+        if is_interactive && !confirm("Dismiss the approval?", "")? {
+            return Err(FailureKind::Runtime.with_message("nothing was dismissed"));
+        }
+    }
     let body = DismissalBody {
         approver: approver.clone(),
         comment: args.comment.clone(),
@@ -37,6 +51,25 @@ pub(crate) async fn run(options: &Options, args: &Dismiss) -> Result<(), Failure
         let state = request.state;
         sanitize(&format!(
             "{name}: dismissed the approval of {approver}; it is {state}\n"
+        ))
+    })
+}
+
+/// Warns if `request` is a usable standby change that rests on the approval of `approver`.
+fn standby_warning(request: &PublishRequestView, approver: &Principal) -> Option<String> {
+    let name = request.temporary.as_ref()?.standby?;
+    let review = request.review.as_ref()?;
+    let has_approved = review.approvals_counted.contains(approver) || request.approvers.contains(approver);
+    // An approver rule can need this person even if the others are enough in number.
+    let has_spare = review.approvals_counted.len() > usize::from(review.approvals_needed);
+    let verb = if has_spare { "may return" } else { "returns" };
+    (request.state == RequestState::Approved && has_approved).then(|| {
+        sanitize(&format!(
+            "warning: {}: this {verb} the standby change {name} in {} to review, where it cannot be activated until \
+             another reviewer runs `kubectl confman approve {}`",
+            Warning::DISARMS_STANDBY,
+            request.namespace,
+            request.id
         ))
     })
 }

@@ -8,7 +8,8 @@ use clap_complete::engine::ArgValueCandidates;
 use confman_api::ids::ConfigKey;
 use confman_api::setting_name::to_shown;
 use confman_api::value::{ConfigValue, ValueType};
-use confman_formats::find_wrapper;
+use confman_formats::{find_respelled_numbers, find_wrapper};
+use confman_translate::changes::render_between;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::submit::ChangeSetArgs;
@@ -17,12 +18,14 @@ use crate::candidates;
 use crate::change::editor::Editor;
 use crate::change::merge;
 use crate::change::proposal::Proposal;
+use crate::change::sensitive::SensitiveKeys;
 use crate::change::view::EffectiveView;
 use crate::client::connection::Options;
 use crate::client::nodes::parse_value;
 use crate::failure::{Failure, FailureKind};
 use crate::output::suggestion::{KUBECTL_CONFMAN, shell_quote};
 use crate::output::{print_notice, warnings};
+use crate::request::colorize_diff;
 
 /// Arguments of `edit`.
 #[derive(Clone, Debug, clap::Args)]
@@ -81,6 +84,7 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
     }
     let mut changes =
         parse_changes(&before, &text, &hidden_keys).map_err(|error| FailureKind::Usage.with_message(error))?;
+    warnings::print_all(&number_warnings(&text));
     if changes.is_empty() {
         print_notice("nothing was changed");
         return Ok(());
@@ -93,6 +97,7 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
             return Err(FailureKind::Rejected.with_message(message));
         }
     }
+    Box::pin(print_diff(options, &args.change_set, &live, &changes)).await?;
     let request_args = args.change_set.to_request_args(None);
     backend
         .submit(
@@ -102,6 +107,44 @@ async fn edit_namespace(options: &Options, backend: &Backend, args: &Edit, edito
             args.change_set.wait,
         )
         .await
+}
+
+/// Shows what is about to be submitted, after any merge.
+async fn print_diff(
+    options: &Options,
+    args: &ChangeSetArgs,
+    live: &EffectiveView,
+    changes: &BTreeMap<ConfigKey, Option<ConfigValue>>,
+) -> Result<(), Failure> {
+    if options.output.is_machine_readable() {
+        return Ok(());
+    }
+    let sensitive = Box::pin(SensitiveKeys::find(live, changes, &args.to_request_args(None))).await?;
+    for (key, after) in changes {
+        let current = live.values.get(key);
+        let may_be_secret = sensitive.marked.contains(key) || sensitive.unknown.contains(key);
+        let lines = if may_be_secret || current.is_some_and(|current| current.sensitive) {
+            " not shown, because it may be a secret".to_owned()
+        } else {
+            let before = current.map(|current| parse_value(current.value.get(), current.value_type));
+            render_between(before.transpose()?.as_ref(), after.as_ref())
+        };
+        print_notice(colorize_diff(&format!("@ {}\n{lines}", key.shown())).trim_end());
+    }
+    Ok(())
+}
+
+/// Warns about each number that [`parse_changes`] does not keep as it is written.
+pub(super) fn number_warnings(text: &str) -> Vec<String> {
+    let describe = |(line, written): (usize, String)| {
+        let parsed = serde_yaml::from_str::<serde_yaml::Value>(&written).ok();
+        let json = serde_json::to_string(&parsed.filter(serde_yaml::Value::is_number)?).ok()?;
+        let stored = ConfigValue::from_json_text(&json).ok()?.to_json_text();
+        Some(format!(
+            "warning: line {line}: {written} is read as the number {stored}; quote it if it is text"
+        ))
+    };
+    find_respelled_numbers(text).into_iter().filter_map(describe).collect()
 }
 
 /// Returns whether a YAML document has nothing but comments.
@@ -248,5 +291,13 @@ mod tests {
         ] {
             assert!(edited(text).is_err_and(|found| found.contains(error)), "{text}");
         }
+    }
+
+    #[test]
+    fn number_that_loses_its_spelling_warns() {
+        let expected = "warning: line 2: 1.10 is read as the number 1.1; quote it if it is text";
+        assert_eq!(number_warnings("a: 1.5\nchart: 1.10\n"), [expected]);
+        assert_eq!(number_warnings("a:\n  charts: [1.10]\n"), [expected]);
+        assert_eq!(number_warnings("a: '1.10'\nb: |\n  chart: 1.10\n"), [""; 0]);
     }
 }

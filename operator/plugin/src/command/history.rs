@@ -12,6 +12,7 @@ use confman_api::principal::Principal;
 use confman_translate::changes::render_between;
 use serde_json::json;
 
+use super::activity::describe_first_changed_line;
 use super::key_path::{self, KeyFlag, Purpose};
 use crate::backend::Backend;
 use crate::candidates;
@@ -119,6 +120,12 @@ fn render_diff(version: &VersionView, versions: &[VersionView]) -> Option<String
         return Some(" nothing changes".to_owned());
     }
     Some(render_between(before.as_ref(), after.as_ref()))
+}
+
+/// Names the first line that `version` changed in a file, since most versions of one begin alike.
+fn describe_edit(version: &VersionView, versions: &[VersionView]) -> Option<String> {
+    let previous = versions.iter().find(|earlier| earlier.version + 1 == version.version)?;
+    describe_first_changed_line(previous.value.as_ref()?.get(), version.value.as_ref()?.get())
 }
 
 fn namespace_advice(namespace: &NamespacePath) -> String {
@@ -249,7 +256,7 @@ fn format_table(
         let value = match (&version.value, version.deleted) {
             (_, true) => "(deleted)".to_owned(),
             _ if version.erased => "(erased)".to_owned(),
-            (Some(value), _) => excerpt(value.get(), 60),
+            (Some(value), _) => describe_edit(version, versions).unwrap_or_else(|| excerpt(value.get(), 60)),
             (None, _) => "(not shown)".to_owned(),
         };
         let approvers: Vec<_> = version.approvers.iter().map(Principal::to_string).collect();

@@ -127,14 +127,17 @@ async fn collect_changes(
     requests: &[PublishRequest],
 ) -> ChangeReport {
     let mut report = ChangeReport::default();
-    for ClusterReport { object, .. } in clusters {
+    for ClusterReport {
+        object, nodes: health, ..
+    } in clusters
+    {
         let Ok(nodes) = Box::pin(NodeConnection::for_cluster(connection, object, None)).await else {
             continue;
         };
         let Ok(listed) = Box::pin(standby::list_with_details(&nodes, None)).await else {
             continue;
         };
-        report.now.extend(Box::pin(now::fetch(&nodes)).await);
+        report.now.extend(Box::pin(now::fetch(&nodes, health.is_some())).await);
         report.standby.extend(listed);
         report
             .erasures
@@ -308,7 +311,7 @@ fn node_table(cluster: &ClusterReport) -> String {
 }
 
 fn time_warning(status: &ClusterStatusView) -> Option<String> {
-    let (problem, fix) = log_time::describe_ahead(status)?;
+    let (problem, fix) = log_time::describe_ahead(status.log_time_ahead_seconds)?;
     Some(format!("{WARNING}warning:{WARNING:#} {problem}; {fix}\n"))
 }
 

@@ -133,7 +133,8 @@ fn describe_reader_wait(view: &RolloutView, change: &RolloutChangeView, has_kube
         ));
     }
     if let Some(why) = &change.message {
-        return Some(format!("{name} is queued: {why}"));
+        let state = if is_queued { "queued" } else { "rolling out" };
+        return Some(format!("{name} is {state}: {why}"));
     }
     let promote = format!("{KUBECTL_CONFMAN} rollout promote {target}");
     let Some(attempt) = &view.attempt else {

@@ -6,13 +6,16 @@ use std::collections::BTreeMap;
 use confman_api::problem::Problem;
 use confman_api::temporary::TemporaryView;
 use confman_core::cluster_version::Feature;
-use confman_core::ids::RequestId;
+use confman_core::ids::{Period, RequestId};
+use confman_core::log_time::seconds_ahead;
 use confman_core::publish_request::PublishRequest;
 use confman_core::state::StateView as _;
+use confman_core::warning::Warning;
 use confman_store::ReadError;
 
 use crate::http::App;
 use crate::http::routes::page_history::PageHistory;
+use crate::time::now;
 
 fn is_active(page: &mut PageHistory<'_, '_>, request: &PublishRequest) -> Result<bool, ReadError> {
     if request.activates().is_none() || !request.awaits_expiry() {
@@ -89,4 +92,15 @@ pub(super) async fn load_temporary_view(app: &App, request: &PublishRequest) -> 
     let request = request.clone();
     app.read_blocking(move |view| temporary_view(&mut PageHistory::new(view), &request))
         .await
+}
+
+/// Timestamps ignore a jump of the clock at first, so an activation in that time loses the jump once it is believed.
+pub(super) fn early_end_warning(activation: &PublishRequest, asked: Period) -> Option<Warning> {
+    let end = TemporaryView::from_request(activation)?.expires_at?;
+    let minutes = seconds_ahead(asked.end_from(now()), end)?.div_ceil(60);
+    let message = format!(
+        "by this node's clock, the activation ends {minutes} minutes sooner than asked. If the clock has just jumped, as \
+         after a virtual machine's pause, that takes effect within five minutes; activate it again then"
+    );
+    Some(Warning::new(Warning::ENDS_EARLY, activation.keys().next()?, message))
 }

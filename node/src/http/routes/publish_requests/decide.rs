@@ -11,6 +11,7 @@ use confman_core::ids::RequestId;
 use confman_core::outcome::Outcome;
 use confman_core::proposal::{ActivateStandby, AuthenticatedReview, Command, DecideErasure, DismissApproval};
 use confman_core::publish_request::{Decision, PublishRequest, RequestState};
+use confman_core::warning::Warning;
 use http::{Response, StatusCode};
 
 use super::super::write;
@@ -89,7 +90,7 @@ pub(crate) async fn dismiss(app: &App, ctx: &RequestContext, body: Body) -> Resu
         approver,
         comment,
     });
-    propose_and_show(app, ctx, incoming, command).await
+    propose_and_show(app, ctx, incoming, command, |_| None).await
 }
 
 pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Result<Response<Body>, Problem> {
@@ -126,7 +127,9 @@ pub(crate) async fn activate(app: &App, ctx: &RequestContext, body: Body) -> Res
             return Err(problem);
         }
     }
-    propose_and_show(app, ctx, incoming, command_for(last)).await
+    let asked = duration.or(request.terms.expires_after).filter(|_| !end);
+    let warn = move |activated: &PublishRequest| activation::early_end_warning(activated, asked?);
+    propose_and_show(app, ctx, incoming, command_for(last), warn).await
 }
 
 async fn propose_and_show(
@@ -134,12 +137,15 @@ async fn propose_and_show(
     ctx: &RequestContext,
     incoming: write::IncomingWrite,
     command: Command,
+    warn: impl FnOnce(&PublishRequest) -> Option<Warning>,
 ) -> Result<Response<Body>, Problem> {
     let result = write::propose(app, incoming, command).await?;
     let Outcome::Request(request) = result.outcome else {
         return Err(reply::unexpected_outcome(&result.outcome));
     };
-    let view = view_after_write(app, ctx, *request, result.index).await?;
+    let warning = warn(&request);
+    let mut view = view_after_write(app, ctx, *request, result.index).await?;
+    view.warnings.extend(warning);
     write::json_response(StatusCode::OK, &view, result.index)
 }
 

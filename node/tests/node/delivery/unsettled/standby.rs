@@ -118,3 +118,19 @@ async fn only_standby_change_with_under_two_weeks_left_is_listed() {
     assert_eq!(listed.len(), 1, "{listed:?}");
     assert_eq!(listed[0]["request"], lapsing["id"]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rollout_names_a_descendants_temporary_override() {
+    let site = Site::new(json!({}), json!({})).await;
+    site.publish(PARENT, json!({"pool": 5})).await;
+    site.publish_body(PROD, temporary(json!({"pool": 50}))).await;
+    site.add_rollout(PARENT).await;
+    let request = site.publish(PARENT, json!({"pool": 0})).await;
+    site.decide(PARENT, "promote", &request).await;
+    let status = site
+        .tree
+        .user("pat")
+        .get(&format!("/rollouts{}", site.paths[PARENT]))
+        .await;
+    status.assert_contains(&format!("{} overrides pool until", site.paths[PROD]));
+}

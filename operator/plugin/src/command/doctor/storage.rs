@@ -55,8 +55,8 @@ fn check_status(status: &ClusterStatusView) -> Vec<Finding> {
         Some(Finding::warning("volume", message).with_fix(remedy(&tables)))
     });
     let purges = status.members.iter().filter_map(check_purge);
-    let time =
-        log_time::describe_ahead(status).map(|(problem, fix)| Finding::warning("log time", problem).with_fix(fix));
+    let time = log_time::describe_ahead(status.log_time_ahead_seconds)
+        .map(|(problem, fix)| Finding::warning("log time", problem).with_fix(fix));
     std::iter::once(sizes)
         .chain(filling)
         .chain(purges)

@@ -82,6 +82,7 @@ pub(super) async fn edit(
         value = Some(resolve(editor, key, &conflict)?);
     }
     let changes = BTreeMap::from([(key.clone(), value)]);
+    Box::pin(super::print_diff(options, args, &base, &changes)).await?;
     let proposal = Proposal::Values(&base, &changes);
     Box::pin(backend.submit(options, &proposal, &args.to_request_args(None), args.wait)).await
 }

@@ -29,7 +29,7 @@ pub(super) async fn run(options: &Options) -> Result<(), Failure> {
         }
     };
     let (status, note) = (health.as_ref().ok(), health.as_ref().err());
-    let current = Box::pin(now::fetch(&nodes)).await;
+    let current = Box::pin(now::fetch(&nodes, status.is_some())).await;
     let data = json!({"now": current, "nodes": status, "note": note, "openRequests": requests, "standby": on_standby});
     options.output.print(&data, || {
         let mut parts = Vec::new();

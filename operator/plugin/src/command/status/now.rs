@@ -4,16 +4,20 @@ use confman_api::delivery::{NowItem, NowKind};
 
 use crate::client::nodes::NodeConnection;
 use crate::output::table::{BOLD, ERROR, WARNING};
-use crate::output::{actions, print_notice};
+use crate::output::{actions, log_time, print_notice};
 use crate::request::waiting::to_line;
 use crate::text::{sanitize, shown_keys};
 
-/// A failure is only a warning, so that the cluster's health is still shown.
-pub(super) async fn fetch(nodes: &NodeConnection) -> Vec<NowItem> {
+/// A failure is only a warning, so that the cluster's health is still shown. With `shows_health`, that part reports
+/// the log's time.
+pub(super) async fn fetch(nodes: &NodeConnection, shows_health: bool) -> Vec<NowItem> {
     match nodes.client.now().await {
         Ok(view) => {
             if view.truncated {
                 print_notice("warning: more may be going on than is listed under Now");
+            }
+            if !shows_health && let Some((problem, fix)) = log_time::describe_ahead(view.log_time_ahead_seconds) {
+                print_notice(&format!("warning: {problem}; {fix}"));
             }
             view.items
         }
