@@ -1,10 +1,13 @@
 //! Seeded random histories. `twins` checks laws 1 and 2, and `oracle` checks laws 3 to 6 after every step. `on_call`
-//! takes a harmful change back by doing only what the nodes offer.
+//! takes a harmful change back by doing only what the nodes offer. `files` plays incidents inside generated files, and
+//! takes its seeds from `CONFMAN_FILE_SEEDS`.
 //!
 //! `CONFMAN_UNSETTLED_SEEDS=500` runs that many seeds; `CONFMAN_UNSETTLED_SEEDS=17..18` runs a range. A failing seed
 //! prints its history, in which levels 0, 1 and 2 are the parent, production and its region, and step N writes `vN`.
 
 mod command;
+mod document;
+mod files;
 mod generator;
 mod incident;
 mod on_call;

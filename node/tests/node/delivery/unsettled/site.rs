@@ -2,7 +2,7 @@
 //!
 //! The people are those of [`Tree`]. `key:reader` is every rollout's canary, and `key:stranger` another application.
 
-use std::sync::{Arc, Weak};
+use std::sync::{Arc, LazyLock, Weak};
 
 use confman_api::client::{ClientError, OperatorClient};
 use confman_api::rollout::{MoveRollout, RolloutState, RolloutStep};
@@ -32,7 +32,13 @@ pub(super) type Values = Map<String, Value>;
 /// The body of an accepted command, or the problem with which it was refused.
 pub(super) type Answer = Result<Value, Value>;
 
-pub(super) fn is_released() -> bool {
+/// Returns whether the node is a release before 0.5.0, whose decisions cannot name a request.
+pub(super) fn decides_whole_rollouts() -> bool {
+    static IS_OLD: LazyLock<bool> = LazyLock::new(|| is_released() && released_node().1.cluster_version < 5);
+    *IS_OLD
+}
+
+fn is_released() -> bool {
     std::env::var_os("CONFMAN_RELEASED").is_some()
 }
 
@@ -71,10 +77,16 @@ impl Site {
         Self { tree, operator, paths }
     }
 
-    /// Gives the parent settled `values`, then `governance` and a rollout.
-    pub(super) async fn staged(values: Value, governance: Value) -> Self {
+    /// Gives the parent `values`, and no rollout.
+    pub(super) async fn with_values(values: Value) -> Self {
         let site = Self::new(json!({}), json!({})).await;
         site.publish(PARENT, values).await;
+        site
+    }
+
+    /// Gives the parent settled `values`, then `governance` and a rollout.
+    pub(super) async fn staged(values: Value, governance: Value) -> Self {
+        let site = Self::with_values(values).await;
         site.govern(PARENT, governance).await.expect("the rules apply");
         site.add_rollout(PARENT).await;
         site
@@ -201,7 +213,7 @@ impl Site {
 
     /// Promotes, aborts or retries `request`, with a second publisher if the node asks for one.
     pub(super) async fn try_decide(&self, level: usize, action: &str, request: &Value) -> Answer {
-        let body = if !is_released() {
+        let body = if !decides_whole_rollouts() {
             json!({"action": action, "request": request["id"]})
         } else if action == "retry" {
             json!({"action": "promote", "retry": true})

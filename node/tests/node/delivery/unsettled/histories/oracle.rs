@@ -11,9 +11,10 @@ use super::command::{Action, Cases, Command, Edit, FILE, FORBIDDEN, GUARDED, KEY
 use super::generator::Generator;
 use super::world::{Change, Listed, World, approvals};
 use crate::delivery::unsettled::site::{
-    Answer, LEVELS, PARENT, PROD, REGION, Values, assert_warns, diff_replaces, is_released, items, named_command,
+    Answer, LEVELS, PARENT, PROD, REGION, Values, assert_warns, decides_whole_rollouts, diff_replaces, items,
+    named_command,
 };
-use crate::inheritance::tree::{field_values, warnings};
+use crate::inheritance::tree::field_values;
 
 const STEPS: usize = 24;
 const ACTIONS: &[Action] = &[
@@ -56,6 +57,8 @@ struct Oracle<'a> {
     cases: &'a mut Cases,
     /// Every failure that a rollout has shown, and that nobody has retried since.
     failures: BTreeSet<Listed>,
+    /// The steps that have ever failed. A key remembers that beyond a retry.
+    failed_steps: BTreeSet<usize>,
     listed: BTreeSet<Listed>,
     /// What the applications got before the current step.
     before: Vec<[Values; 2]>,
@@ -69,6 +72,7 @@ pub(super) async fn run(seed: u64, cases: &mut Cases) {
         world,
         cases,
         failures: BTreeSet::new(),
+        failed_steps: BTreeSet::new(),
         listed: BTreeSet::new(),
         before,
     };
@@ -127,9 +131,9 @@ impl Oracle<'_> {
             step,
         } = command
         {
-            // A released node retries all failed changes of a rollout together.
+            // An old node retries all failed changes of a rollout together.
             self.failures
-                .retain(|failure| failure.level < *level || (failure.step != *step && !is_released()));
+                .retain(|failure| failure.level < *level || (failure.step != *step && !decides_whole_rollouts()));
         }
         if matches!(command, Command::Undo(_)) && self.listed.iter().any(|listed| listed.has_failed) {
             self.cases.add("a change ends while another has failed");
@@ -166,17 +170,22 @@ impl Oracle<'_> {
                 self.cases.add("a request replaces a switch");
                 assert_warns(shown, "ReplacesActivation");
             }
-            let permanent = earlier.into_iter().find(|other| !other.kind.expires());
-            let Some(old) = permanent.and_then(|other| other.value(key)).map(Value::from) else {
+            let candidates = self.last_good_candidates(edit.level, key);
+            let is_old_side = |old: &&Value| {
+                if key == SECRET {
+                    candidates.len() == 1
+                } else {
+                    diff_replaces(shown, old)
+                }
+            };
+            let Some(old) = candidates.iter().flatten().find(is_old_side) else {
+                assert!(
+                    key == SECRET || candidates.contains(&None),
+                    "law 4: the diff is against none of {candidates:?}: {shown}"
+                );
                 continue;
             };
-            // A file that carries failed lines is compared with the one before them, so that they show.
-            let shows_failed_lines = key == FILE && warnings(shown).contains(&"FailedBefore");
-            assert!(
-                key == SECRET || shows_failed_lines || diff_replaces(shown, &old),
-                "law 4: the diff is not against {old}: {shown}"
-            );
-            if self.before[edit.level].iter().any(|view| view.get(key) != Some(&old)) {
+            if self.before[edit.level].iter().any(|view| view.get(key) != Some(old)) {
                 self.cases.add("readers have another value than the diff's old side");
                 let is_told = field_values(&shown["review"]["unsettled"], "key").contains(&key);
                 assert!(
@@ -199,6 +208,26 @@ impl Oracle<'_> {
         }
     }
 
+    /// Lists the permanent values beneath the newest change, down to the first that no failure can have touched.
+    fn last_good_candidates(&self, level: usize, key: &str) -> Vec<Option<Value>> {
+        let mut candidates = Vec::new();
+        for (step, change) in self.world.changes.iter().rev().skip(1) {
+            let edit = &change.edit;
+            if change.has_ended || edit.kind.expires() || edit.level != level || !edit.values.contains_key(key) {
+                continue;
+            }
+            candidates.push(edit.value(key).map(Value::from));
+            let may_have_failed = self.failed_steps.range(..=*step).any(|failed| {
+                failed == step || (key == FILE && self.world.changes[failed].edit.values.contains_key(FILE))
+            });
+            if !may_have_failed {
+                return candidates;
+            }
+        }
+        candidates.push(None);
+        candidates
+    }
+
     async fn check_urgent_change_starts(&mut self, edit: &Edit, request: &Value) {
         if edit.kind != Kind::Urgent || self.failures.is_empty() {
             return;
@@ -219,6 +248,7 @@ impl Oracle<'_> {
     async fn observe(&mut self) {
         self.listed = self.world.listed().await;
         for listed in &self.listed {
+            self.failed_steps.extend(listed.has_failed.then_some(listed.step));
             if listed.has_failed && self.world.changes[&listed.step].edit.kind != Kind::Switch {
                 self.failures.insert(*listed);
             }
