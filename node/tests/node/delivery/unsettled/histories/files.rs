@@ -88,11 +88,18 @@ impl Story {
 
     /// Checks what the reviewers of the later edit are shown after the abort.
     fn check_review(&self, shown: &Value) {
-        let (good, later) = (&self.good.settings, &self.later.settings);
-        if differences(good, &self.bad.settings).is_disjoint(&differences(good, later)) {
-            assert!(!warnings(shown).contains(&"FailedBefore"), "a false warning: {shown}");
-        } else {
+        let (good, bad, later) = (&self.good.settings, &self.bad.settings, &self.later.settings);
+        let (harmed, changed) = (differences(good, bad), differences(good, later));
+        // An aborted setting that is gone, and turns up in another block, may warn or not.
+        let has_moved = |from: &String| {
+            let is_same =
+                |to: &String| to.rsplit('.').next() == from.rsplit('.').next() && later.get(to) == bad.get(from);
+            !later.contains_key(from) && changed.iter().any(is_same)
+        };
+        if !harmed.is_disjoint(&changed) {
             assert_warns(shown, "FailedBefore");
+        } else if !harmed.iter().any(has_moved) {
+            assert!(!warnings(shown).contains(&"FailedBefore"), "a false warning: {shown}");
         }
         let before = self.format.read(&shown["review"]["diff"]["entries"][0]["before"]);
         assert_eq!(before, *good, "the diff is not against what applications have");
