@@ -14,7 +14,7 @@ use super::document::{Document, Format, Settings, differences, kept};
 use super::generator::Generator;
 use crate::delivery::unsettled::promotion::plan;
 use crate::delivery::unsettled::site::{PARENT, Site, assert_warns, items, shared_node, temporary, way_back};
-use crate::inheritance::tree::{changes, users, warnings};
+use crate::inheritance::tree::{changes, field_values, users, warnings};
 
 const DEFAULT_SEEDS: u64 = 12;
 /// A value that no other edit writes.
@@ -101,8 +101,16 @@ impl Story {
         } else if !harmed.iter().any(has_moved) {
             assert!(!warnings(shown).contains(&"FailedBefore"), "a false warning: {shown}");
         }
-        let before = self.format.read(&shown["review"]["diff"]["entries"][0]["before"]);
-        assert_eq!(before, *good, "the diff is not against what applications have");
+        let entries = &shown["review"]["diff"]["entries"];
+        let in_diff: BTreeSet<_> = if self.format == Format::JsonObject {
+            field_values(entries, "path")
+                .iter()
+                .map(|pointer| pointer.trim_start_matches('/').replace('/', "."))
+                .collect()
+        } else {
+            differences(&self.format.read(&entries[0]["before"]), later)
+        };
+        assert_eq!(in_diff, changed, "the diff is not against what applications have");
     }
 
     async fn abort(&mut self) -> &'static str {
